@@ -12,6 +12,8 @@ export function registerBenchCommands(program: Command): void {
     .command('bench')
     .addArgument(
       new Argument('<what>', 'what to measure').choices([
+        'all',
+        'footprint',
         'store',
         'addresses',
         'resync',
@@ -46,7 +48,7 @@ export function registerBenchCommands(program: Command): void {
     .addOption(
       new Option(
         '--engine <release>',
-        "docker, dataplane: Debian's packages of it, unpacked; the machine's own Docker",
+        "all, docker, dataplane: Debian's packages of it, unpacked; the machine's own Docker",
       ).choices(engineReleases),
     )
     .option('--endpoints <n,…>', 'scale: sizes of the network; 1000,10000,50000')
@@ -59,17 +61,21 @@ export function registerBenchCommands(program: Command): void {
       '--profile <folder>',
       'write CPU profiles of the managers and the client to this folder',
     )
+    .option('--from <file>', 'all: show the JSON of an earlier run instead of measuring')
+    .option('--write <page>', 'all: replace the table between the markers of this Markdown file')
     .option('--json', 'print JSON')
     .option('--no-color', 'print without colors')
     .addHelpText(
       'after',
-      '\nGroups:\n  store      puts,gets,transactions,watches,failover,keys' +
+      '\nGroups:\n  all        store,failover,docker,runtimes,tcp,footprint' +
+        '\n  store      puts,gets,transactions,watches,failover,keys' +
         '\n  addresses  attaches,keyed,batches,detaches,addresses' +
         '\n  dataplane  tcp-1,tcp-8,udp,latency,latency-loaded,steps' +
         '\n  docker     warm,cold,lone,many, and quiet, which takes a minute per round' +
         '\n  kills      none,registry,ipam,leader,follower,nats,gateway,agent' +
         '\n\ndataplane compares pairs of transfers in random order. Client and server each have their own processor.' +
-        '\n\nExamples:\n  skein bench store --vs etcd\n  skein bench store --quick --only puts,gets --json' +
+        '\n\nExamples:\n  skein bench all --json > run.json\n  skein bench all --from run.json --write docs/performance.md' +
+        '\n  skein bench store --vs etcd\n  skein bench store --quick --only puts,gets --json' +
         '\n  skein bench addresses --quick\n  skein bench addresses --store etcd --only attaches\n  skein bench addresses --only attaches --profile profiles' +
         '\n  skein bench resync\n  skein bench scale --endpoints 1000,10000\n  skein bench membership --vs serf\n  skein bench dataplane --vs swarm' +
         '\n  skein bench docker --vs swarm\n  skein bench docker --vs swarm --engine docker-28\n  skein bench runtimes' +

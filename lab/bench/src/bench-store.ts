@@ -92,6 +92,7 @@ export class StoreBench {
       await warmUp(peer, plan.warmUpMs);
     }
     for (const each of callFigures.filter(({ group }) => this.has(group))) {
+      if (plan.figures?.includes(each.figure) === false) continue;
       await this.inTurns(each, each.measures, peers, (peer) => measureCalls(peer, each, plan));
     }
     for (const watchers of this.has('watches') ? watcherCounts : []) {
@@ -125,16 +126,19 @@ export class StoreBench {
 
   /** Peers that are measured at the same time. Both ways to Skein lead to the same managers. */
   private together(): Peer[] {
-    const { etcd } = this.settings;
-    const skein = this.skein(etcd !== null);
-    return etcd === null ? [skein] : [skein, new EtcdApiPeer(skein), this.etcd(etcd)];
+    const { etcd, plan } = this.settings;
+    if (etcd === null) return [this.skein(false)];
+    if (!plan.withEtcdApi) return [this.skein(false), this.etcd(etcd)];
+    const skein = this.skein(true);
+    return [skein, new EtcdApiPeer(skein), this.etcd(etcd)];
   }
 
   /** Peers that are measured one after the other. */
   private makers(): (() => Peer)[] {
-    const { etcd } = this.settings;
+    const { etcd, plan } = this.settings;
     const skein = (): Peer => this.skein(false);
     if (etcd === null) return [skein];
+    if (!plan.withEtcdApi) return [skein, () => this.etcd(etcd)];
     return [skein, () => new EtcdApiPeer(this.skein(true)), () => this.etcd(etcd)];
   }
 

@@ -61,13 +61,13 @@ export function rowsOf(
   });
 }
 
-function isMet(goal: Goal, value: number | null, ratio: number | null): boolean | null {
+export function isMet(goal: Goal, value: number | null, ratio: number | null): boolean | null {
   const judged = goal.of === 'ratio' ? ratio : value;
   if (judged === null) return null;
   return 'atLeast' in goal ? judged >= goal.atLeast : judged <= goal.atMost;
 }
 
-function goalText(goal: Goal, unit: string): string {
+export function goalText(goal: Goal, unit: string): string {
   const [sign, bound] = 'atLeast' in goal ? ['≥', goal.atLeast] : ['≤', goal.atMost];
   return goal.of === 'ratio' ? `${sign} ${bound}×` : `${sign} ${bound} ${unit}`;
 }

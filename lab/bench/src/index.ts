@@ -36,3 +36,6 @@ export {
   type RuntimesReport,
 } from './runtimes/bench-runtimes';
 export type { LimitRow } from './limit-rows';
+export { benchAll, type AllReport } from './all/bench-all';
+export { goalGroups, type GoalRow } from './all/goals';
+export { benchFootprint, type FootprintReport } from './footprint/bench-footprint';

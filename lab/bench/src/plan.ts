@@ -5,6 +5,10 @@ export type Group = (typeof groups)[number];
 
 export interface BenchPlan {
   readonly only: readonly Group[];
+  /** Limits the puts, gets and transactions to these figures; null: all. */
+  readonly figures: readonly string[] | null;
+  /** Whether Skein's etcd API is measured too if etcd is. */
+  readonly withEtcdApi: boolean;
   readonly rounds: number;
   readonly warmUpMs: number;
   readonly durationMs: number;
@@ -27,6 +31,8 @@ export function planOf(options: PlanOptions): BenchPlan {
   const { quick } = options;
   return {
     only: options.only ?? groups,
+    figures: null,
+    withEtcdApi: true,
     rounds: options.rounds ?? (quick ? 1 : 5),
     warmUpMs: quick ? 300 : 1_000,
     durationMs: options.durationMs ?? (quick ? 1_000 : 3_000),

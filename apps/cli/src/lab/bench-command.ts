@@ -20,7 +20,15 @@ export async function bench(
     const message = `skein bench ${what} does not compare external stores`;
     throw new SkeinError('invalid_request', message, { field: 'store' });
   }
+  for (const field of what === 'all' ? [] : ['from', 'write']) {
+    if (options[field] === undefined) continue;
+    throw new SkeinError('invalid_request', `Only skein bench all takes --${field}`, { field });
+  }
   switch (what) {
+    case 'all':
+      return (await import('./bench-all')).benchAllCommand(settings);
+    case 'footprint':
+      return (await import('./bench-footprint')).benchFootprintCommand(settings);
     case 'store':
       return (await import('./bench')).benchStore(settings);
     case 'membership':
@@ -44,7 +52,7 @@ export async function bench(
 }
 
 async function pathWith(release: EngineRelease, what: string, home: string): Promise<string> {
-  if (what !== 'docker' && what !== 'dataplane') {
+  if (what !== 'all' && what !== 'docker' && what !== 'dataplane') {
     const message = `skein bench ${what} does not use Docker engines`;
     throw new SkeinError('invalid_request', message, { field: 'engine' });
   }

@@ -152,7 +152,7 @@ async function processOf(
 }
 
 /** Waits until the cluster has recovered from the last kill: every process runs, every replica follows the leader, every host is up. */
-async function settled(stack: BenchStack, signal: AbortSignal): Promise<void> {
+export async function settled(stack: BenchStack, signal: AbortSignal): Promise<void> {
   const deadline = performance.now() + settleTimeoutMs;
   while (!(await isSettled(stack))) {
     signal.throwIfAborted();

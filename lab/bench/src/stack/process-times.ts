@@ -62,7 +62,8 @@ function pidsInside(supervisor: number): Map<number, number> {
   return found;
 }
 
-function cpuMs(pid: number): { own: number; ended: number } {
+/** Of the process itself, and of its children that have ended. */
+export function cpuMs(pid: number): { own: number; ended: number } {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

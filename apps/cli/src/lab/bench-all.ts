@@ -1,0 +1,105 @@
+// skein bench all: the table of performance goals, from a new run or from the JSON of an earlier one. Can write it into a Markdown page.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { benchAll, goalGroups, type AllReport, type GoalRow } from '@skein/bench';
+import { SkeinError } from '@skein/errors';
+import { Output } from '../output/output';
+import { machineLine, ratioText, spread, type BenchOptions } from './bench';
+import { provided } from './provided';
+
+export interface BenchAllOptions extends BenchOptions {
+  readonly from?: string;
+  readonly write?: string;
+}
+
+const head = ['measurement', 'Skein', 'compared with', 'ratio', 'goal', 'result'];
+const startMarker = '<!-- bench all: start -->';
+const endMarker = '<!-- bench all: end -->';
+
+export async function benchAllCommand(options: BenchAllOptions): Promise<void> {
+  const { from, write } = options;
+  const out = new Output(options.json);
+  // Fails before the run, which takes minutes.
+  if (write !== undefined) aroundTable(read(write, 'write'));
+  const report = from === undefined ? await run(options) : reportIn(from);
+  out.show(report, ({ rows }) => {
+    return `${out.table(head, rows.map(cellsOf), 'nothing was measured')}\n\n${footOf(report)}`;
+  });
+  if (write !== undefined) writeFileSync(write, withTable(read(write, 'write'), report));
+}
+
+async function run(options: BenchAllOptions): Promise<AllReport> {
+  const { home, path, quick = false } = options;
+  const only: readonly string[] = options.only ?? goalGroups;
+  const etcd =
+    only.includes('store') || only.includes('failover')
+      ? await provided('etcd', home).then(
+          (program) => ({ program }),
+          (thrown: unknown) => ({ program: null, reason: SkeinError.from(thrown).message }),
+        )
+      : { program: null };
+  const progress = (text: string): void => void process.stderr.write(`${text}\n`);
+  return benchAll({ home, path, quick, only, etcd, progress });
+}
+
+function read(file: string, field: string): string {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch (cause) {
+    const message = `Cannot read ${file} (${(cause as NodeJS.ErrnoException).code})`;
+    throw new SkeinError('invalid_request', message, { field, cause });
+  }
+}
+
+function reportIn(file: string): AllReport {
+  const text = read(file, 'from');
+  try {
+    const report = JSON.parse(text) as { what?: unknown };
+    if (report.what === 'all') return report as AllReport;
+  } catch {
+    // Reported below.
+  }
+  const message = `${file} is not the output of skein bench all --json`;
+  throw new SkeinError('invalid_request', message, { field: 'from' });
+}
+
+/** Replaces the text between the page's markers. */
+export function withTable(page: string, report: AllReport): string {
+  const [before, after] = aroundTable(page);
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+  const rows = report.rows.map((row) => line(cellsOf(row)));
+  const table = [line(head), '|---|---:|---:|---:|---:|---|', ...rows].join('\n');
+  return [before, table, footOf(report), after].join('\n\n');
+}
+
+function aroundTable(page: string): [before: string, after: string] {
+  const [start, end] = [page.indexOf(startMarker), page.indexOf(endMarker)];
+  if (start >= 0 && end > start) return [page.slice(0, start) + startMarker, page.slice(end)];
+  const message = `The page needs the lines ${startMarker} and ${endMarker}`;
+  throw new SkeinError('invalid_request', message, { field: 'write' });
+}
+
+function cellsOf(row: GoalRow): string[] {
+  const { title, skein, peer, peerName, ratio, ratioError, goal, met, notMeasured } = row;
+  const figure = (median: number): string => spread(row, { median, least: median, most: median });
+  const results = met === null ? [] : [met ? 'met' : 'missed'];
+  if (notMeasured !== null) {
+    const missing = skein === null ? 'not measured' : `${peerName} not measured`;
+    results.push(`${missing}: ${notMeasured.replaceAll(/\s+/g, ' ')}`);
+  }
+  return [
+    title,
+    skein === null ? '' : figure(skein.median),
+    peer === null ? '' : `${peerName} ${figure(peer.median)}`,
+    ratio !== null && ratioError === null ? `${ratio.toFixed(2)}×` : ratioText(row),
+    goal ?? '',
+    results.join('; '),
+  ];
+}
+
+function footOf({ build, machine, engine, quick }: AllReport): string {
+  const commit = `${build.commit ?? 'unknown'}${build.modified ? ' with changes' : ''}`;
+  const docker = engine === null ? '' : `, Docker ${engine}`;
+  return `Medians of one ${quick ? 'quick ' : ''}run at commit ${commit}, on ${machineLine(machine)}${docker}.`;
+}

@@ -1,0 +1,135 @@
+// `bench all`: runs the parts of the other benchmarks that have a goal, one after the other, and collects them in one table.
+
+import { SkeinError } from '@skein/contracts';
+import { buildInfo, type BuildInfo } from '@skein/installation';
+import { findProgram } from '@skein/local-cluster';
+import { benchDataplane } from '../dataplane/bench-dataplane';
+import { benchDocker } from '../docker/bench-docker';
+import type { FigureRow } from '../figure';
+import { benchFootprint, type ProcessFootprint } from '../footprint/bench-footprint';
+import { measureLeaderLoss } from '../kills/leader-loss';
+import type { LimitRow } from '../limit-rows';
+import { describeMachine, type Machine } from '../machine';
+import { planOf, type Group } from '../plan';
+import { ofMedians, type Ratio } from '../ratio';
+import { benchRuntimes } from '../runtimes/bench-runtimes';
+import { interruptible } from '../stack/bench-stack';
+import { runInWorld } from '../world';
+import {
+  goalGroups,
+  goalRows,
+  goals,
+  type GoalGroup,
+  type GoalRow,
+  type GroupResult,
+} from './goals';
+
+export interface AllOptions {
+  readonly home: string;
+  readonly path: string;
+  readonly quick: boolean;
+  readonly only: readonly string[];
+  /** The path of etcd, or why there is none. */
+  readonly etcd: { readonly program: string | null; readonly reason?: string };
+  readonly progress: (text: string) => void;
+}
+
+export interface AllReport {
+  readonly what: 'all';
+  readonly build: BuildInfo;
+  readonly machine: Machine;
+  /** Docker's version; null if its connects were not measured. */
+  readonly engine: string | null;
+  readonly quick: boolean;
+  readonly seconds: number;
+  readonly rows: readonly GoalRow[];
+  /** The idle cluster by process. */
+  readonly processes: readonly ProcessFootprint[];
+}
+
+type Result = GroupResult & Partial<Pick<AllReport, 'engine' | 'processes'>>;
+
+export function benchAll(options: AllOptions): Promise<AllReport> {
+  const { home, path, quick, etcd, progress } = options;
+  const groups = groupsOf(options.only);
+  return interruptible<AllReport>(async (signal) => {
+    const startedAt = performance.now();
+    const elapsed = (): number => Math.round((performance.now() - startedAt) / 1_000);
+    const natsServer = findProgram('nats-server', home, path);
+    const machine = describeMachine({ folder: home, natsServer, etcd: etcd.program });
+    const rows: GoalRow[] = [];
+    const processes: ProcessFootprint[] = [];
+    let engine: string | null = null;
+    for (const group of groups) {
+      // A group that cannot run here must not cost the results of the others.
+      const result = await measure(group, options, signal).catch((thrown: unknown): Result => ({
+        rows: [],
+        reason: (thrown as Error).message,
+      }));
+      signal.throwIfAborted();
+      rows.push(...goalRows(group, result));
+      processes.push(...(result.processes ?? []));
+      engine = result.engine ?? engine;
+      progress(`${group}: done at ${elapsed()} s`);
+    }
+    const seconds = elapsed();
+    return { what: 'all', build: buildInfo, machine, engine, quick, seconds, rows, processes };
+  });
+}
+
+function groupsOf(only: readonly string[]): GoalGroup[] {
+  const unknown = only.find((name) => !goalGroups.some((group) => group === name));
+  if (unknown === undefined) return goalGroups.filter((group) => only.includes(group));
+  const message = `Measurement '${unknown}' not found. Available: ${goalGroups.join(', ')}`;
+  throw new SkeinError('invalid_request', message, { field: 'only' });
+}
+
+async function measure(
+  group: GoalGroup,
+  options: AllOptions,
+  signal: AbortSignal,
+): Promise<Result> {
+  const { home, path, quick, etcd, progress } = options;
+  const common = { home, path, progress };
+  const kills = quick ? 1 : 7;
+  const store = async (...only: Group[]): Promise<readonly FigureRow[]> => {
+    const plan = {
+      ...planOf({ quick, only, kills, ...(quick ? {} : { rounds: 3, durationMs: 2_500 }) }),
+      figures: goals.store.map(([figure]) => figure),
+      withEtcdApi: false,
+    };
+    return (await runInWorld({ ...common, plan, etcd: etcd.program })).rows;
+  };
+  switch (group) {
+    case 'store':
+      return { rows: await store('puts', 'gets', 'transactions'), reason: etcd.reason };
+    case 'failover': {
+      const writes = await store('failover');
+      const attaches = await measureLeaderLoss({ ...common, kills }, signal);
+      return { rows: [...writes, ...attaches], reason: etcd.reason };
+    }
+    case 'docker': {
+      const plan = { rounds: quick ? 2 : 20, containers: 0, only: ['warm'], withSwarm: false };
+      const { rows, ofBridge, engine } = await benchDocker({ ...common, ...plan });
+      return { rows: rows.map((row) => comparedWith("docker's bridge", row, ofBridge)), engine };
+    }
+    case 'runtimes': {
+      const { rows, lacking } = await benchRuntimes({ ...common, rounds: quick ? 1 : 10 });
+      return { rows, reason: lacking['Podman'] };
+    }
+    case 'tcp': {
+      const plan = { rounds: quick ? 1 : 10, seconds: 1, only: ['tcp-1'], withSwarm: false };
+      const { rows } = await benchDataplane({ ...common, ...plan });
+      return { rows: rows.map((row) => comparedWith('bare veth', row, null)) };
+    }
+    case 'footprint':
+      return benchFootprint({ ...common, quick });
+  }
+}
+
+/** Makes one of the row's limits its peer. Without a ratio of pairs, the medians are compared. */
+function comparedWith(limit: string, row: LimitRow, ofPairs: Ratio | null): FigureRow {
+  const peer = row.others[limit] ?? null;
+  const compared = ofPairs ?? ofMedians([row.skein?.median], [peer?.median]);
+  return { ...row, peer, ratio: compared?.ratio ?? null, ratioError: compared?.error ?? null };
+}
