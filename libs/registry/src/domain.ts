@@ -4,6 +4,7 @@
 import type { Logger, Messenger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/time';
+import { CommandFence } from './command-fence';
 import { AddressRelease } from './endpoints/address-release';
 import { Attachments } from './endpoints/attachments';
 import { Detachments } from './endpoints/detachments';
@@ -22,7 +23,7 @@ import { HostRelease } from './hosts/host-release';
 import { LivenessLoop } from './hosts/liveness-loop';
 import { defaultLivenessLimits } from './hosts/liveness-rule';
 import { Roster } from './hosts/roster';
-import { fencedCommands, type SendCommand } from './network-commands';
+import type { SendCommand } from './network-commands';
 import type { Fence, IdGenerator } from './ports';
 import { ServiceCatalog } from './services/service-catalog';
 import type { HostEntry } from './state/entries';
@@ -51,7 +52,8 @@ export type Domain = ReturnType<typeof domainOf>;
 
 export function domainOf(parts: DomainParts, fence: Fence) {
   const { config, messenger, logger, store, view, program, time, ids } = parts;
-  const send = fencedCommands(parts.send, fence);
+  const commands = new CommandFence({ send: parts.send, fence, store, time, logger });
+  const { send } = commands;
   const roster = new Roster(time.monotonicMs());
   const feeds = new Feeds({ view, program, time, logger });
   const { hostLeaseMs: leaseMs = defaultHostLeaseMs } = config;
@@ -99,7 +101,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     detachments: new Detachments({
       view,
       feeds,
-      send,
+      commands,
       release: addressRelease,
       time,
       silentInMs,
@@ -128,11 +130,18 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       holdDownMs: config.holdDownMs,
     }),
     addressRelease,
+    commands,
   };
 }
 
 /** Starts the periodic tasks of the active replica. Returns a function that stops them. */
-export function startDomain({ feeds, liveness, fencing, addressRelease }: Domain): () => void {
+export function startDomain({
+  feeds,
+  liveness,
+  fencing,
+  addressRelease,
+  commands,
+}: Domain): () => void {
   feeds.start();
   liveness.start();
   fencing.start();
@@ -141,6 +150,7 @@ export function startDomain({ feeds, liveness, fencing, addressRelease }: Domain
     fencing.stop();
     liveness.stop();
     addressRelease.stop();
+    commands.stop();
     feeds.stop();
   };
 }

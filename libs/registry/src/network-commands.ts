@@ -9,7 +9,6 @@ import {
 } from '@skein/contracts';
 import { RequestBatcher, type Messenger, type RequestContext } from '@skein/messaging';
 import type { Time } from '@skein/time';
-import type { Fence } from './ports';
 
 export interface CommandContext extends RequestContext {
   /** Called before the command is sent again although an earlier attempt may still take effect. */
@@ -44,25 +43,7 @@ export function networkCommands(messenger: Pick<Messenger, 'request'>, time: Tim
   };
 }
 
-const replaced = 'Another replica of the registry is now active';
-
-/** Refuses commands of a replaced replica, even if they arrive late, because they were based on an old view. */
-export function fencedCommands(send: SendCommand, fence: Fence): SendCommand {
-  return async (network, command, context) => {
-    const { key, value } = fence();
-    // Lease renewals do not write the activation's key, so its last write is its creation.
-    const activation = { key, revision: Number(value) };
-    const conditions = [activation, ...(command.conditions ?? [])];
-    try {
-      return await send(network, { ...command, conditions }, context);
-    } catch (thrown) {
-      const { code, facts } = SkeinError.from(thrown);
-      if (code !== 'precondition_failed' || facts['key'] !== key) throw thrown;
-      // With this code, the gateway sends the request again, to the replica that is now active.
-      throw new SkeinError('not_leader', replaced, { cause: thrown });
-    }
-  };
-}
+export const replaced = 'Another replica of the registry is now active';
 
 type AnswerEach = (message: unknown, context: RequestContext) => Promise<never>;
 

@@ -12,8 +12,8 @@ import {
 } from '@skein/contracts';
 import { within, type RequestContext } from '@skein/messaging';
 import { atMost, type Time } from '@skein/time';
+import type { CommandFence } from '../command-fence';
 import type { Feeds, Programmed } from '../feeds/feeds';
-import type { SendCommand } from '../network-commands';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { AddressRelease } from './address-release';
@@ -22,7 +22,7 @@ import { answerMs, waitOf } from './attachments';
 export interface DetachmentsOptions {
   readonly view: FreshView;
   readonly feeds: Feeds;
-  readonly send: SendCommand;
+  readonly commands: CommandFence;
   readonly release: AddressRelease;
   readonly time: Time;
   /** Time until a host that is down has certainly silenced its endpoints on fenced networks. Null if the host is not down. */
@@ -46,11 +46,13 @@ export class Detachments {
   }
 
   async delete(request: DeleteRequest, context: RequestContext): Promise<Detached> {
-    const { view, feeds, time, send, release } = this.#options;
+    const { view, feeds, time, commands, release } = this.#options;
     const network = await view.findNetwork(request.network, context.deadline);
     const hosts = [...view.state.participantsOf(network.id).keys()];
     const known = view.endpoint(network.id, request.endpoint);
     if (known !== undefined) this.#demandSilent(network, known);
+    // Invariant (P7): after `endpoint_not_found`, an attach with an unknown outcome must not create the endpoint.
+    else await commands.expireUnanswered(context).catch(ignoreFullStore);
     const expected = await this.#expected(network, request, context).catch(SkeinError.from);
     const isRefused = expected instanceof SkeinError;
     if (isRefused && request.command === undefined) throw expected;
@@ -66,7 +68,7 @@ export class Detachments {
       ? { endpointIds: [], conditions: [] }
       : { ...found, conditions: expected };
     const { detached = [], revision } = await within(context, 'commit', () =>
-      send(network.id, { kind: 'detach', ...wanted, isSilent: false, cause }, context),
+      commands.send(network.id, { kind: 'detach', ...wanted, isSilent: false, cause }, context),
     );
     const [id] = detached;
     if (id === undefined && isRefused) throw expected;
@@ -126,6 +128,11 @@ function possibleReferences(reference: string): { endpointIds: string[]; name?: 
     endpointIds: idSchema.safeParse(reference).success ? [reference] : [],
     ...(name === undefined ? {} : { name }),
   };
+}
+
+/** A full store refuses the attach too, but must still take detaches. */
+function ignoreFullStore(thrown: unknown): void {
+  if (SkeinError.from(thrown).code !== 'no_space') throw thrown;
 }
 
 function notFound(network: NetworkEntry, reference: string): SkeinError {

@@ -124,6 +124,7 @@ export class World {
 
   async close(): Promise<void> {
     this.domain.feeds.stop();
+    this.domain.commands.stop();
     this.#follower.stop();
     await this.ipam.stop();
   }
