@@ -327,7 +327,8 @@ export class HostAgent {
         ...(this.#docker === undefined ? {} : { enrolment: this.#docker.enrolmentMark }),
       }),
       onEnrolment: () => this.#docker?.followEnrolment(),
-      onRegistered: ({ peers }) => {
+      onRegistered: ({ peers, minRevision }) => {
+        this.#programmer.registered(minRevision);
         this.#dismissal = null;
         this.#gossip.join(peers.map(({ gossip }) => gossip));
         this.#connectRuntimes();

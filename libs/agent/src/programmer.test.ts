@@ -54,7 +54,7 @@ const push = (pushed = share) => {
   return programmer.program({ kind: 'snapshot', revision, digest, share: pushed });
 };
 
-beforeEach(() => {
+function start(): void {
   now = revision = programMs = lookMs = 0;
   timers = [];
   looks = [];
@@ -86,6 +86,38 @@ beforeEach(() => {
     onTaken: () => isAwaited,
     onRepair: () => undefined,
     logger: silentLogger,
+  });
+}
+
+beforeEach(() => {
+  start();
+  programmer.registered();
+});
+
+describe('a restarted agent', () => {
+  beforeEach(start);
+
+  it('programs only snapshots that are as new as its registration', async () => {
+    const [stale, fresh] = [push(), push()];
+    await pass(1);
+    expect(programmed).toBe(0);
+    programmer.registered(2);
+    await turn();
+    await pass(1);
+    expect(await stale).toMatchObject({ snapshotWanted: true, programmed: 0 });
+    expect(await fresh).toMatchObject({ snapshotWanted: false, programmed: 2 });
+  });
+
+  it('refuses pushes while it cannot register', async () => {
+    const answer = push().catch((thrown: unknown) => thrown);
+    await pass(1_000);
+    expect(await answer).toMatchObject({ code: 'unavailable' });
+    expect(programmed).toBe(0);
+  });
+
+  it('withdraws its endpoints without a registration', async () => {
+    await Promise.all([programmer.withdraw(), pass(1)]);
+    expect(programmed).toBe(1);
   });
 });
 

@@ -3,6 +3,7 @@
 
 import {
   maxListedFaults,
+  SkeinError,
   type AgentFault,
   type ReplyOf,
   type programContract,
@@ -11,7 +12,7 @@ import {
 } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
-import type { Time } from '@skein/time';
+import { atMost, type Time } from '@skein/time';
 import type { Observed, Repair } from '@skein/vxlan';
 import type { Dropped, Reconciler } from './reconciler';
 import { PushParts, ShareIntake, type ProgramRequest, type Push } from './share-intake';
@@ -61,6 +62,9 @@ const maxFaults = 2_000;
 /** After this many checks whose result could not be used, pushes wait for the next one. */
 const maxDiscardedLooks = 3;
 
+/** The first push usually arrives just before the answer to the registration, and waits this long for it. */
+const registrationWaitMs = 500;
+
 export class Programmer {
   readonly #options: ProgrammerOptions;
   readonly #intake = new ShareIntake();
@@ -78,6 +82,9 @@ export class Programmer {
   #cancelLook: (() => void) | undefined;
   #isStopped = false;
   #programmed = { revision: 0, digest: '' };
+  /** Undefined until this process has registered. */
+  #minRevision: number | undefined;
+  readonly #awaitingRegistration = new Set<() => void>();
 
   constructor(options: ProgrammerOptions) {
     this.#options = options;
@@ -123,29 +130,53 @@ export class Programmer {
     return this.#options.reconciler.observe();
   }
 
+  /**
+   * Accepts pushes from this revision on. Invariant (P4): after a restart the agent does not know which revision its kernel has, and an
+   * older snapshot, from a replaced registry or delayed on its way, would unplug running containers.
+   */
+  registered(minRevision = 0): void {
+    this.#minRevision = Math.max(this.#minRevision ?? 0, minRevision);
+    for (const resume of this.#awaitingRegistration) resume();
+  }
+
   /** A part of a push is answered at once. The last part is answered when the whole push is programmed. */
   program(request: ProgramRequest): Promise<ProgramReply> {
-    const push = this.#parts.take(request);
+    if (this.#minRevision === undefined) return this.#programWhenRegistered(request);
+    const push = request.revision < this.#minRevision ? null : this.#parts.take(request);
     if (push === null) return Promise.resolve(this.#reply({ snapshotWanted: true }));
     if (typeof push === 'number') return Promise.resolve(this.#reply({ partsHeld: push }));
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ push, resolve, reject });
-      this.#pushes += 1;
-      void this.#work();
-    });
+    return this.#enqueue(push);
   }
 
   /** Removes everything: this host no longer has endpoints. */
   async withdraw(): Promise<void> {
     const share: Share = { hosts: [], networks: [], endpoints: [] };
     const { revision } = this.#intake;
-    await this.program({ kind: 'snapshot', revision, digest: digestOf(share), share });
+    await this.#enqueue({ kind: 'snapshot', revision, digest: digestOf(share), share });
   }
 
   /** Does not change the kernel. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelLook?.();
+  }
+
+  async #programWhenRegistered(request: ProgramRequest): Promise<ProgramReply> {
+    let resume = (): void => undefined;
+    const registration = new Promise<void>((resolve) => (resume = resolve));
+    this.#awaitingRegistration.add(resume);
+    await atMost(this.#options.time, registrationWaitMs, registration);
+    this.#awaitingRegistration.delete(resume);
+    if (this.#minRevision !== undefined) return this.program(request);
+    throw new SkeinError('unavailable', 'The agent has not registered yet');
+  }
+
+  #enqueue(push: Push): Promise<ProgramReply> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ push, resolve, reject });
+      this.#pushes += 1;
+      void this.#work();
+    });
   }
 
   async #work(): Promise<void> {

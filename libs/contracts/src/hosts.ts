@@ -99,6 +99,8 @@ export const registerHostContract = defineContract({
   reply: z.object({
     host: hostRecordSchema,
     revision: revisionSchema,
+    /** The agent refuses pushes of lower revisions: they may be older than its kernel's state. Absent in release 0.1. */
+    minRevision: revisionSchema.optional(),
     /** `address:port` of other hosts' SWIM members. */
     peers: z.array(z.object({ host: idSchema, gossip: z.string() })),
   }),

@@ -166,7 +166,10 @@ export class Host implements KernelPlace {
       }),
       onLease: (sentAt, leaseMs) => void guard.granted(sentAt, leaseMs),
       onDismissed: () => void programmer.withdraw().catch(() => undefined),
-      onRegistered: ({ peers }) => this.join(peers.map(({ gossip }) => gossip)),
+      onRegistered: ({ peers, minRevision }) => {
+        programmer.registered(minRevision);
+        this.join(peers.map(({ gossip }) => gossip));
+      },
     });
     heartbeats.start();
   }

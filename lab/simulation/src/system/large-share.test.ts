@@ -24,12 +24,14 @@ const push = { kind: 'snapshot', revision: 5, digest: digestOf(share), share } a
 
 function agent(): Programmer {
   const reconciler = { isComplete: true, faults: [], program: () => Promise.resolve([]) };
-  return new Programmer({
+  const programmer = new Programmer({
     ...{ hostId: 'h1', bootId: 'b1', reconcileMs: 60_000, onRepair: () => undefined },
     reconciler: reconciler as unknown as Reconciler,
     time: { ...systemTime, after: () => () => undefined },
     logger: silentLogger,
   });
+  programmer.registered();
+  return programmer;
 }
 
 describe('a share of 50,000 endpoints', () => {

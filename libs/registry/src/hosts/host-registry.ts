@@ -190,6 +190,8 @@ export class HostRegistry {
     const known = view.state.host(registration.id);
     this.#refuseConflict(registration);
     this.#refuseFlapping(known);
+    // Invariant (P4): the commit proves that this replica is still active, so no agent had a later attach when it sent this request.
+    const minRevision = view.revision;
     const revision = await this.#commit(registration, known, context);
     if (revision === undefined) return undefined;
     const reached = await view.reached(revision, context.deadline.remainingMs());
@@ -201,7 +203,12 @@ export class HostRegistry {
     const feed = feeds.feed(entry.id);
     if (feed === feedBefore) feed?.resync();
     else feed?.begin();
-    return { host: recordOf(entry), revision: entry.revision, peers: this.#peersOf(entry.id) };
+    return {
+      host: recordOf(entry),
+      revision: entry.revision,
+      minRevision,
+      peers: this.#peersOf(entry.id),
+    };
   }
 
   /** Returns the revision of the registration, or undefined if the compared record was outdated. */
@@ -217,7 +224,10 @@ export class HostRegistry {
     refuseUnconfirmed(registration, known);
     const admitted = (await this.#options.admit?.(registration.id, context)) ?? [];
     const record = registered(registration, known, removed?.record, time.wallMs());
-    if (known !== undefined && isSameRecord(recordOf(known), record)) return known.revision;
+    if (known !== undefined && isSameRecord(recordOf(known), record)) {
+      const confirmed = await store.txn({ compare: [fence(), unchanged(known)] }, { context });
+      return confirmed.succeeded ? known.revision : undefined;
+    }
     if (known !== undefined && known.bootId !== record.bootId) {
       if (known.state === 'up' || !this.#reboot.isReleased(known.id)) return undefined;
     }

@@ -31,6 +31,18 @@ async function silence(...silent: string[]): Promise<string[]> {
 }
 
 describe('registration', () => {
+  it('tells a restarted agent a revision that contains all its endpoints', async () => {
+    await world.host('h1');
+    const { revision } = await world.attach('web', 'h1');
+    expect((await world.host('h1')).minRevision).toBe(revision);
+  });
+
+  it('is refused by a replaced replica, even if it changes nothing', async () => {
+    await world.host('h1');
+    world.domain = await world.takeOver();
+    await expect(world.host('h1')).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
   it('commits the host as up and returns its gossip peers', async () => {
     await world.host('h1');
     const { host, peers, revision } = await world.host('h2');
