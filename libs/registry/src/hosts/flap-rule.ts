@@ -25,6 +25,15 @@ export function flapsAfterDown(
   return Math.max(0, flaps - Math.floor(Math.max(0, upForMs) / forgiveMs)) + 1;
 }
 
+/**
+ * The count after a reboot that ended before the host was missed, such as in a restart of the whole cluster. That is not a flap. Undefined
+ * instead of 0, as in the host's record.
+ */
+export function flapsAfterReboot(flaps: number, upForMs: number): number | undefined {
+  const left = flapsAfterDown(flaps, upForMs) - 1;
+  return left === 0 ? undefined : left;
+}
+
 /** Minimum time down for a host with this count. */
 export function holdBackMs(flaps: number, limits: FlapLimits = defaultFlapLimits): number {
   const counted = flaps - limits.freeDowns;

@@ -214,6 +214,12 @@ describe('a flapping host', () => {
     await world.host('h1');
   }
 
+  it('is not one that reboots without ever being missed', async () => {
+    for (let boot = 2; boot <= 10; boot += 1) {
+      expect((await world.host('h1', { bootId: `boot-${boot}` })).host.state).toBe('up');
+    }
+  });
+
   it('is kept down longer each time, and the error contains the time', async () => {
     for (let time = 0; time < 3; time += 1) {
       await flap();

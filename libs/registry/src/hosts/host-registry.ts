@@ -23,7 +23,7 @@ import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { Mutex } from '../state/mutex';
 import type { DownSightings } from './down-sightings';
-import { flapsAfterDown, holdBackMs } from './flap-rule';
+import { flapsAfterDown, flapsAfterReboot, holdBackMs } from './flap-rule';
 import { HostReboot } from './host-reboot';
 import {
   absent,
@@ -75,7 +75,8 @@ export class HostRegistry {
   constructor(options: HostRegistryOptions) {
     this.#options = options;
     const { view, release } = options;
-    const takeDown = (host: string, reason: string) => this.takeDown([{ host, reason }]);
+    const takeDown = (host: string, reason: string) =>
+      this.takeDown([{ host, reason }], flapsAfterReboot);
     this.#reboot = new HostReboot({ view, release, takeDown });
   }
 
@@ -114,7 +115,10 @@ export class HostRegistry {
   }
 
   /** Commits all hosts as down in one revision, or none if a record has changed. Returns whether it succeeded. */
-  async takeDown(hosts: readonly { host: string; reason: string }[]): Promise<boolean> {
+  async takeDown(
+    hosts: readonly { host: string; reason: string }[],
+    countFlaps: (flaps: number, upForMs: number) => number | undefined = flapsAfterDown,
+  ): Promise<boolean> {
     const { store, view, time, roster, fence } = this.#options;
     const entries = hosts.flatMap(({ host, reason }) => {
       const entry = view.state.host(host);
@@ -129,7 +133,7 @@ export class HostRegistry {
           state: 'down',
           since: time.wallMs(),
           reason,
-          flaps: flapsAfterDown(entry.flaps ?? 0, now - roster.upSince(entry.id)),
+          flaps: countFlaps(entry.flaps ?? 0, now - roster.upSince(entry.id)),
         }),
       ),
     });
