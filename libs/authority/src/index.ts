@@ -5,6 +5,7 @@ export {
   createServerCertificate,
   type CertificateAndKey,
 } from './certificates';
+export { NativeKeyPair } from './key-pair';
 export { createAuthorityKeys, createHostKey, publicKeyOf, type AuthorityKeys } from './keys';
 export {
   hostInboxPrefix,

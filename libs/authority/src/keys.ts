@@ -6,10 +6,10 @@ import {
   createOperator,
   createUser,
   fromPublic,
-  fromSeed,
   type KeyPair,
 } from '@nats-io/nkeys';
 import { SkeinError } from '@skein/contracts';
+import { NativeKeyPair } from './key-pair';
 import { userNames, type UserName } from './permissions';
 
 export interface AuthorityKeys {
@@ -26,7 +26,7 @@ const text = new TextDecoder();
 const bytes = new TextEncoder();
 
 export const seedOf = (pair: KeyPair): string => text.decode(pair.getSeed());
-export const pairOf = (seed: string): KeyPair => fromSeed(bytes.encode(seed.trim()));
+export const pairOf = (seed: string): KeyPair => new NativeKeyPair(bytes.encode(seed.trim()));
 
 export function createAuthorityKeys(): AuthorityKeys {
   const users = userNames.map((name) => [name, seedOf(createUser())] as const);
@@ -40,12 +40,12 @@ export function createAuthorityKeys(): AuthorityKeys {
 
 /** A host's own key, created on the host. */
 export function createHostKey(): { readonly seed: Uint8Array; readonly publicKey: string } {
-  const pair = createUser();
-  return { seed: pair.getSeed(), publicKey: pair.getPublicKey() };
+  const seed = createUser().getSeed();
+  return { seed, publicKey: publicKeyOf(seed) };
 }
 
 export function publicKeyOf(seed: Uint8Array): string {
-  return fromSeed(seed).getPublicKey();
+  return new NativeKeyPair(seed).getPublicKey();
 }
 
 /** Throws `invalid_request` for text whose checksum is wrong. */
