@@ -33,6 +33,7 @@ import type { ClusterSide, DockerPlugin } from './docker/docker-plugin';
 import { Forwarder } from './names/forwarder';
 import { NameService } from './names/name-service';
 import { NameserversFile } from './names/nameservers-file';
+import { NetlinkWatch } from './netlink-watch';
 import { hasIpv6, probeSockets } from './overlay-probes';
 import { tunnelFaults, Underlay } from './underlay';
 
@@ -49,6 +50,7 @@ export class HostAgent {
   readonly #messenger: Messenger;
   readonly #logger: Logger;
   readonly #kernel: IprouteKernel;
+  readonly #watch = new NetlinkWatch((netns) => this.#kernel.pathOf(netns));
   readonly #names: NameService;
   readonly #programmer: Programmer;
   readonly #gossip: Gossip;
@@ -117,6 +119,7 @@ export class HostAgent {
           filtersSources: true,
         },
         kernel: this.#kernel,
+        watch: this.#watch,
         names: this.#followers(),
         time: systemTime,
         logger,
@@ -151,7 +154,7 @@ export class HostAgent {
   }
 
   async start(): Promise<void> {
-    await this.#underlay.start();
+    await Promise.all([this.#underlay.start(), this.#watch.start()]);
     if (this.#config.hostResolver) await this.#openHostResolver();
     await this.#gossip.start();
     this.#servings = this.#serve();
@@ -168,6 +171,7 @@ export class HostAgent {
     this.#heartbeats.stop();
     this.#underlay.stop();
     this.#programmer.stop();
+    this.#watch.stop();
     this.#prober.stop();
     this.#names.closeAll();
     if (this.#config.hostResolver) await releaseAddress(resolverPrefix);

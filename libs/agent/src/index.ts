@@ -3,7 +3,7 @@
 export { HeartbeatLoop, heartbeatMs, type HeartbeatLoopOptions } from './heartbeat-loop';
 export { HostLease, type Moment } from './lease';
 export { LeaseGuard, type LeaseGuardOptions } from './lease-guard';
-export type { Guard, GuardRenewal, Kernel, Names } from './ports';
+export type { ChangeWatch, Guard, GuardRenewal, Kernel, Names } from './ports';
 export {
   Prober,
   probeEveryMs,

@@ -36,6 +36,14 @@ export interface Kernel {
   ): Promise<readonly KernelFault[]>;
 }
 
+/** The kernel's announcements of changes, which cost far less than reading its state. They do not cover firewall rules. */
+export interface ChangeWatch {
+  /** Whether these namespaces or their sandboxes may have changed since the last call. */
+  hasChanged(namespaces: ReadonlySet<string>): boolean;
+  /** Closes the socket in a namespace that will be deleted or created again. */
+  release(netns: string): void;
+}
+
 export interface GuardRenewal {
   readonly netns: string;
   /** Ports of the bridge whose traffic is allowed. All others are silenced. */

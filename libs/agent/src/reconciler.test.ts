@@ -1,6 +1,6 @@
 // The reconciler with a simulated kernel, which accepts all changes except those that a test refuses.
 
-import { expect, it } from '@jest/globals';
+import { describe, expect, it } from '@jest/globals';
 import type { Share } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { settled, type Change, type Desired } from '@skein/vxlan';
@@ -122,4 +122,69 @@ it('changes only the network that is added or removed, not five hundred others',
     new Set(['sk-501']),
   );
   expect(removed.map(({ kind, action }) => [kind, action])).toEqual([['namespace', 'remove']]);
+});
+
+describe('with a watch of the kernel', () => {
+  async function watching(programmed: Share) {
+    const seen = { hasChanged: false, reads: 0, sandboxes: new Set<string>() };
+    const kernel: Kernel = {
+      observe: async (desired, sandboxes = []) => {
+        seen.reads += 1;
+        for (const path of sandboxes) seen.sandboxes.add(path);
+        return settled(desired);
+      },
+      observeNetworks: async () => new Map(),
+      observeSandboxes: async () => new Map(),
+      apply: async () => [],
+    };
+    const reconciler = new Reconciler({
+      ...{ self: 'h1', kernel, names, logger: silentLogger },
+      watch: { hasChanged: () => seen.hasChanged, release: () => undefined },
+      settings: { vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' },
+      time: { after: () => () => undefined },
+    });
+    await reconciler.program(programmed);
+    seen.reads = 0;
+    const check = async (times: number): Promise<void> => {
+      for (let done = 0; done < times; done += 1) {
+        const look = await reconciler.look();
+        seen.hasChanged = false;
+        if (look !== null) await reconciler.mend(look);
+      }
+    };
+    return { seen, check, reconciler };
+  }
+
+  it('reads an unchanged kernel only at each fourth check', async () => {
+    const { seen, check } = await watching(share);
+    await check(12);
+    expect(seen.reads).toBe(3);
+  });
+
+  it('reads a fenced network at each check', async () => {
+    const networks = share.networks.map((each) => ({ ...each, onHostLoss: 'fence' as const }));
+    const { seen, check } = await watching({ ...share, networks });
+    await check(12);
+    expect(seen.reads).toBe(12);
+  });
+
+  it('reads again if the result of the check after a change was not used', async () => {
+    const { seen, reconciler } = await watching(share);
+    seen.hasChanged = true;
+    await reconciler.look();
+    seen.hasChanged = false;
+    expect(await reconciler.look()).not.toBeNull();
+  });
+
+  it('reads all sandboxes without a pause after one change', async () => {
+    const endpoints = Array.from({ length: 200 }, (_, at) => ({
+      ...{ id: `e${at}`, networkId: 'n', host: 'h1', addresses: [`10.1.0.${at + 2}/24`] },
+      mac: `02:00:00:00:00:${at.toString(16).padStart(2, '0')}`,
+      sandbox: { netns: `/run/netns/c${at}` },
+    }));
+    const { seen, check } = await watching({ ...share, endpoints } as unknown as Share);
+    seen.hasChanged = true;
+    await check(50);
+    expect(seen.sandboxes.size).toBe(200);
+  });
 });

@@ -24,8 +24,8 @@ import {
 } from '@skein/vxlan';
 import { atMost, type Time } from '@skein/time';
 import { agentFaults } from './faults';
-import { LookRounds, type LookPart } from './look-rounds';
-import type { Kernel, Names } from './ports';
+import { LookRounds, networksPerLook, type LookPart } from './look-rounds';
+import type { ChangeWatch, Kernel, Names } from './ports';
 import type { EndpointChange } from './share-intake';
 
 /** The kernel's state when it was read, and the desired state at that time. */
@@ -50,6 +50,8 @@ export interface ReconcilerOptions {
   readonly self: string;
   readonly settings: OverlaySettings;
   readonly kernel: Kernel;
+  /** Absent: each check reads the kernel. */
+  readonly watch?: ChangeWatch;
   readonly names: Names;
   readonly time: Pick<Time, 'after'>;
   readonly logger: Logger;
@@ -82,6 +84,8 @@ export class Reconciler {
   #due: ReadonlySet<string> = new Set();
   #faults: readonly AgentFault[] = [];
   #nextSandbox = 0;
+  /** Checks that are left until everything has been read since the kernel's last change. */
+  #looksLeft = 0;
   readonly #rounds = new LookRounds();
   #dropped: Dropped = { spoofed: new Map(), strangers: 0 };
 
@@ -154,28 +158,38 @@ export class Reconciler {
     return faults;
   }
 
-  /** Reads the kernel, a few networks at a time if there are many. Changes nothing. Null before the first share. */
+  /** Reads the kernel, a few networks at a time if there are many. Changes nothing. Null if there is nothing to read. */
   async look(): Promise<Look | null> {
     const desired = this.#desired;
     if (desired === null) return null;
-    const refused = this.#refusedSandboxes(desired);
-    const sandboxes = [...this.#someSandboxes(desired), ...refused];
-    const { kernel } = this.#options;
+    const { kernel, names, watch } = this.#options;
+    if (watch?.hasChanged(new Set(desired.networks.keys())) ?? true)
+      this.#looksLeft = looksForAll(desired);
+    const sandboxes = (): string[] => [
+      ...this.#someSandboxes(desired),
+      ...this.#refusedSandboxes(desired),
+    ];
     // After a fault filters are not assumed to be correct: a port must not be connected without its filter.
     if (this.#settled === null) {
-      const observed = await kernel.observe(desired, sandboxes);
+      const observed = await kernel.observe(desired, sandboxes());
       this.#noteDropped(desired, observed);
       return { desired, seen: desired, observed, isWhole: true };
     }
     const { faulty } = this.#settled;
     const always = new Set([...faulty, ...this.#refusedIn(desired)]);
     const part = this.#rounds.next([...desired.networks.keys()], always);
+    // Rounds that read the filters always run. They also find changes that the kernel has not announced.
+    if (this.#looksLeft === 0 && always.size === 0 && !part.readsFilters && !hasGuards(desired)) {
+      this.#rounds.advance();
+      void names.openAll();
+      return null;
+    }
     const lookedFor = partOf(desired, part);
     const seen = (isFresh: (netns: string) => boolean): Desired =>
       part.readsFilters ? lookedFor : trustingFilters(lookedFor, isFresh);
     const observed = await kernel.observe(
       seen((netns) => faulty.has(netns)),
-      sandboxes,
+      sandboxes(),
       part.skipped,
     );
     if (part.readsFilters) this.#noteDropped(desired, observed);
@@ -196,6 +210,7 @@ export class Reconciler {
     const faults = changes.length === 0 ? [] : await kernel.apply(changes);
     this.#conclude(desired, observed, faults);
     if (!isWhole) this.#rounds.advance();
+    this.#looksLeft = Math.max(0, this.#looksLeft - 1);
     void names.openAll();
     const failed = new Set(faults.map(({ change }) => keyOf(change)));
     return repairsOf(
@@ -243,12 +258,14 @@ export class Reconciler {
   }
 
   /**
-   * An open socket keeps its namespace and VNI in use, so resolvers are closed before their namespace is created again
+   * An open socket keeps its namespace and VNI in use, so sockets are closed before their namespace is created again
    * or removed.
    */
   #letGo(changes: readonly Change[]): void {
     for (const change of changes) {
-      if (change.kind === 'namespace') this.#options.names.release(change.netns);
+      if (change.kind !== 'namespace') continue;
+      this.#options.names.release(change.netns);
+      this.#options.watch?.release(change.netns);
     }
   }
 
@@ -314,16 +331,28 @@ export class Reconciler {
 
   /** A few sandboxes of connected endpoints, others at each call. */
   #someSandboxes(desired: Desired): string[] {
-    const all = new Set<string>();
-    for (const { endpoints } of desired.networks.values()) {
-      for (const { sandbox } of endpoints) if (sandbox !== null) all.add(sandbox);
-    }
-    const paths = [...all];
+    const paths = sandboxesOf(desired);
     if (paths.length <= sandboxesPerPass) return paths;
     const first = this.#nextSandbox % paths.length;
     this.#nextSandbox = first + sandboxesPerPass;
     return [...paths, ...paths].slice(first, first + sandboxesPerPass);
   }
+}
+
+function sandboxesOf({ networks }: Desired): string[] {
+  const endpoints = [...networks.values()].flatMap((network) => network.endpoints);
+  return [...new Set(endpoints.flatMap(({ sandbox }) => sandbox ?? []))];
+}
+
+/** The number of checks that together read all networks and sandboxes. */
+function looksForAll(desired: Desired): number {
+  const forNetworks = desired.networks.size / networksPerLook;
+  return Math.ceil(Math.max(1, forNetworks, sandboxesOf(desired).length / sandboxesPerPass));
+}
+
+/** Guards are firewall rules, so no change of them is announced, and P1 depends on them. */
+function hasGuards({ networks }: Desired): boolean {
+  return [...networks.values()].some(({ isFenced }) => isFenced === true);
 }
 
 function namespacesOf(faults: readonly KernelFault[]): Set<string> {

@@ -2,10 +2,10 @@
 // the other namespace, binds the sockets, and returns before any other code runs.
 
 import { createSocket, type Socket } from 'node:dgram';
-import { closeSync, openSync } from 'node:fs';
+import { closeSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
-import { getSystemErrorName } from 'node:util';
 import { address, addressBytes } from '@skein/ip';
+import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from '../libc';
 
 export interface BoundSockets {
   readonly datagrams: readonly Socket[];
@@ -21,24 +21,11 @@ export interface BindRequest {
   readonly hasStreams?: boolean;
 }
 
-/** The functions of libc that Node does not provide. Each returns -1 on failure. */
-interface Libc {
-  setns(namespace: number, kind: number): number;
-  socket(family: number, kind: number, protocol: number): number;
-  setsockopt(socket: number, level: number, option: number, value: Buffer, size: number): number;
-  bind(socket: number, address: Buffer, size: number): number;
-  listen(socket: number, backlog: number): number;
-  errno(): number;
-}
-
 // From the Linux headers. Equal on all processors that Node has builds for.
-const CLONE_NEWNET = 0x4000_0000;
 const AF_INET = 2;
 const AF_INET6 = 10;
 const SOCK_STREAM = 1;
 const SOCK_DGRAM = 2;
-const SOCK_NONBLOCK = 0x800;
-const SOCK_CLOEXEC = 0x8_0000;
 const SOL_SOCKET = 1;
 const SO_REUSEADDR = 2;
 
@@ -75,56 +62,13 @@ export function closeSockets({ datagrams, streams }: BoundSockets): void {
   for (const server of streams) quietly(() => server.close());
 }
 
-let loading: Promise<Libc> | undefined;
-
-/** Loaded on first use: if the package has no build for a processor, everything except names and probes still works. */
-function loadLibc(): Promise<Libc> {
-  loading ??= import('koffi').then(({ default: koffi }) => {
-    const libc = koffi.load(null);
-    return {
-      setns: libc.func('int setns(int, int)'),
-      socket: libc.func('int socket(int, int, int)'),
-      setsockopt: libc.func('int setsockopt(int, int, int, const uint8_t *, uint32_t)'),
-      bind: libc.func('int bind(int, const uint8_t *, uint32_t)'),
-      listen: libc.func('int listen(int, int)'),
-      errno: () => koffi.errno(),
-    } as Libc;
-  });
-  return loading;
-}
-
-/** `work` must be synchronous. */
-function inNamespace(libc: Libc, path: string, work: () => void): void {
-  const own = openSync('/proc/thread-self/ns/net', 'r');
-  try {
-    const other = openSync(path, 'r');
-    try {
-      check(libc, 'setns', libc.setns(other, CLONE_NEWNET));
-    } finally {
-      closeSync(other);
-    }
-    try {
-      work();
-    } finally {
-      // Invariant: the agent's own connections and commands belong to the host's namespace.
-      if (libc.setns(own, CLONE_NEWNET) !== 0) process.abort();
-    }
-  } finally {
-    closeSync(own);
-  }
-}
-
 function boundSocket(libc: Libc, kind: number, text: string, port: number): number {
   const family = text.includes(':') ? AF_INET6 : AF_INET;
-  const flags = SOCK_NONBLOCK | SOCK_CLOEXEC;
-  const socket = check(libc, 'socket', libc.socket(family, kind | flags, 0));
+  const socket = openSocket(libc, family, kind);
   try {
     const place = socketAddress(family, text, port);
-    if (kind === SOCK_STREAM) {
-      // Like Node, because connections of an earlier agent may still be closing.
-      const yes = Buffer.from(new Int32Array([1]).buffer);
-      check(libc, 'setsockopt', libc.setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, yes, yes.length));
-    }
+    // Like Node, because connections of an earlier agent may still be closing.
+    if (kind === SOCK_STREAM) enableOption(libc, socket, SOL_SOCKET, SO_REUSEADDR);
     check(libc, `bind ${text}`, libc.bind(socket, place, place.length));
     if (kind === SOCK_STREAM) check(libc, `listen ${text}`, libc.listen(socket, backlog));
     return socket;
@@ -142,11 +86,6 @@ function socketAddress(family: number, text: string, port: number): Buffer {
   bytes.writeUInt16BE(port, 2);
   bytes.set(addressBytes(address(text)), isVersion6 ? 8 : 4);
   return bytes;
-}
-
-function check(libc: Libc, call: string, result: number): number {
-  if (result >= 0) return result;
-  throw new Error(`${call}: ${getSystemErrorName(-libc.errno())}`);
 }
 
 /** A socket that failed may be closed already. */

@@ -129,6 +129,7 @@ export class Host implements KernelPlace {
         self: hostId,
         settings: this.settings,
         kernel: this.kernel.portFor(time),
+        watch: this.kernel.watch(),
         names: noNames,
         time,
         logger: silentLogger,

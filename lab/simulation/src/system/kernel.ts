@@ -1,7 +1,7 @@
 // The simulated kernel of one host, with network namespaces and sandboxes. It keeps its state when the agent stops, makes one change at a
 // time, and can be changed by hand.
 
-import type { Guard, Kernel } from '@skein/agent';
+import type { ChangeWatch, Guard, Kernel } from '@skein/agent';
 import {
   bridgeName,
   vxlanName,
@@ -43,6 +43,7 @@ export class SimulatedKernel {
   readonly networks = new Map<string, KernelNetwork>();
   readonly sandboxes = new Map<string, KernelSandbox>();
   changes = 0;
+  private manualChanges = 0;
   private nextIndex = 1;
 
   constructor(
@@ -90,6 +91,17 @@ export class SimulatedKernel {
         return faults;
       },
     };
+  }
+
+  /** Announces the changes of agents and people. A sandbox that appears or disappears is not announced. */
+  watch(): ChangeWatch {
+    let seen = -1;
+    const hasChanged = (): boolean => {
+      const before = seen;
+      seen = this.changes + this.manualChanges;
+      return seen !== before;
+    };
+    return { hasChanged, release: () => undefined };
   }
 
   guardFor(time: Time): Guard {
@@ -153,6 +165,7 @@ export class SimulatedKernel {
     const [netns, network] = random.pick(networks);
     const done = changeByHand(random.pick(manualChanges), { network, random });
     if (done === null) return null;
+    this.manualChanges += 1;
     this.onChange(null);
     return `${netns} ${done}`;
   }

@@ -1,0 +1,31 @@
+// Changes a network's namespace and its sandbox by hand. Prints whether the watch noticed each change; netlink-watch.test.ts checks it.
+
+import { execFileSync } from 'node:child_process';
+import { setTimeout as delay } from 'node:timers/promises';
+import { NetlinkWatch } from '../../apps/host-agent/src/netlink-watch';
+import { cases } from './netlink-watch-cases';
+
+const sh = (script: string): void => void execFileSync('/bin/bash', ['-ec', script]);
+
+// Without IPv6, the kernel adds no addresses and routes of its own.
+sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns
+  for name in network sandbox; do
+    ip netns add $name
+    ip netns exec $name sh -c 'echo 1 > /proc/sys/net/ipv6/conf/default/disable_ipv6'
+  done
+  ip -n network link add br0 type bridge; ip -n network link add vx0 type vxlan id 7 dstport 4789
+  ip -n network link add port master br0 type veth peer name eth0 netns sandbox
+  ip -n sandbox link set lo up; ip -n network link show`);
+
+const watch = new NetlinkWatch((netns) => `/run/netns/${netns}`);
+await watch.start();
+const hasChanged = (): boolean => watch.hasChanged(new Set(['network']));
+
+const noticed: Record<string, boolean> = {};
+for (const [command] of cases) {
+  while (hasChanged()) await delay(10);
+  sh(command);
+  noticed[command] = hasChanged();
+}
+process.stdout.write(JSON.stringify(noticed));
+process.exit(0);

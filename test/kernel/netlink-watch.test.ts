@@ -1,0 +1,16 @@
+import { beforeAll, expect, it } from '@jest/globals';
+import { describeWherePossible } from '../support/where-possible';
+import { cases } from './netlink-watch-cases';
+import { lackingNamespaces, runScenario } from './run-scenario';
+
+describeWherePossible(await lackingNamespaces(), 'the watch of a namespace', () => {
+  let noticed: Record<string, boolean>;
+
+  beforeAll(async () => {
+    noticed = await runScenario('netlink-watch-scenario', []);
+  }, 180_000);
+
+  it.each(cases)('counts `%s` as a change: %s', (command, isChange) => {
+    expect(noticed[command]).toBe(isChange);
+  });
+});
