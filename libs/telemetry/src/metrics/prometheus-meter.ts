@@ -1,5 +1,6 @@
 // The meter for Prometheus: the metrics of one service from the catalog, and those of its process.
 
+import { setTimeout as delay } from 'node:timers/promises';
 import { collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
 import {
   catalog,
@@ -10,14 +11,17 @@ import {
 } from './catalog';
 import type { GaugeReading, Labels, Meter } from './meter';
 
+/** The interval at which prom-client samples the event loop. */
+const loopSampleMs = 10;
+
 export class PrometheusMeter implements Meter {
   readonly #registry = new Registry();
   readonly #service: ServiceName;
   readonly #histograms = new Map<Metric, Histogram>();
+  #processMetrics: Promise<void> | undefined;
 
   constructor(service: ServiceName) {
     this.#service = service;
-    collectDefaultMetrics({ register: this.#registry });
     for (const metric of Object.keys(catalog) as Metric[]) {
       const entry: MetricEntry = catalog[metric];
       if (entry.type !== 'histogram' || !entry.services.includes(service)) continue;
@@ -39,8 +43,16 @@ export class PrometheusMeter implements Meter {
     return this.#registry.contentType;
   }
 
-  text(): Promise<string> {
+  async text(): Promise<string> {
+    await (this.#processMetrics ??= this.#startProcessMetrics());
     return this.#registry.metrics();
+  }
+
+  /** Not before somebody asks for metrics: measuring the event loop wakes the process a hundred times a second. */
+  async #startProcessMetrics(): Promise<void> {
+    collectDefaultMetrics({ register: this.#registry });
+    // Without samples, the delay of the event loop would be reported as NaN.
+    for (let waited = 0; waited < 3; waited += 1) await delay(loopSampleMs);
   }
 
   observe(metric: Metric, seconds: number, labels: Labels = {}): void {
