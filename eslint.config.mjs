@@ -55,6 +55,14 @@ export default tseslint.config(
         { argsIgnorePattern: '^_', varsIgnorePattern: '^_' },
       ],
       '@typescript-eslint/consistent-type-imports': ['error', { fixStyle: 'inline-type-imports' }],
+      'no-restricted-syntax': [
+        'error',
+        {
+          selector:
+            'ImportDeclaration[source.value="zod"][importKind="value"] > [imported.name="z"]',
+          message: 'Write `import * as z`, so that the bundles contain only the used parts of Zod.',
+        },
+      ],
       '@nx/enforce-module-boundaries': [
         'error',
         {

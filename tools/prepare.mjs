@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { root, run } from './setup/process.mjs';
 
-if (!existsSync(join(root, 'node_modules/esbuild'))) {
+if (!existsSync(join(root, 'node_modules/rolldown'))) {
   console.error(
     'npm cannot install Skein from git with --global: it leaves out the packages that build Skein.\n' +
       'In a clone, run: ./skein setup && npm install --global "$(npm pack)"',

@@ -21,7 +21,7 @@ const packages = {
   '@photostructure/sqlite': new RegExp(`^(dist/[^/]*\\.[cm]js$|prebuilds/linux-${process.arch}/)`),
   'node-gyp-build': /^(index|node-gyp-build)\.js$/,
   'reflect-metadata': /^Reflect[^/]*\.js$/,
-  koffi: /^(index|src\/koffi\/(index|src\/static))\.js$/,
+  koffi: /^(index|src\/koffi\/(index|src\/static))\.cjs$/,
   // Its build for this machine's processor.
   ...Object.fromEntries(
     readdirSync(join(root, 'node_modules/@koromix')).map((name) => [`@koromix/${name}`, /./]),

@@ -68,6 +68,7 @@ function launcher(program: string, settings: ProgramSettings): string {
     `for (const [name, value] of Object.entries(${JSON.stringify(settings)}))`,
     '  process.env[name] = value.replace(/\\{(\\w+)\\}/g, (_, other) => process.env[other] ?? "");',
     `process.argv[1] = ${JSON.stringify(program)};`,
-    `await import(${JSON.stringify(pathToFileURL(program).href)});`,
+    // Valid in both kinds of module that releases have.
+    `import(${JSON.stringify(pathToFileURL(program).href)});`,
   ].join('\n');
 }

@@ -10,7 +10,7 @@ import {
 import { defineContract, SkeinError } from '@skein/contracts';
 import type { Messenger, Serving } from '@skein/messaging';
 import { bootService } from '@skein/service-boot';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const greetContract = defineContract({
   service: 'hello',

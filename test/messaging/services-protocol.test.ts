@@ -3,7 +3,7 @@ import { Svcm } from '@nats-io/services';
 import { connect, type NatsConnection, type QueuedIterator } from '@nats-io/transport-node';
 import { defineContract, SkeinError } from '@skein/contracts';
 import { Messenger, type ServiceListing } from '@skein/messaging';
-import { z } from 'zod';
+import * as z from 'zod';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 
 const shape = { service: 'ledger', reply: z.object({}), idempotent: true } as const;

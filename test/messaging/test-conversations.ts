@@ -1,7 +1,7 @@
 // Contracts for the messaging tests, one for each kind that the library supports.
 
 import { defineContract, defineEvent } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const service = 'test';
 const reply = z.object({ text: z.string() });

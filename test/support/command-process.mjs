@@ -1,8 +1,10 @@
 // The process of a CommandHost: for each message from its parent it runs the CLI again from its main module, and answers with the exit code
 // and the output.
 
+import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 
+const require = createRequire(import.meta.url);
 const [, , program] = process.argv;
 const { href } = pathToFileURL(program);
 let printed = { stdout: '', stderr: '' };
@@ -25,6 +27,9 @@ process.on('message', async ({ args, env }) => {
   process.env = env;
   process.exitCode = undefined;
   count += 1;
-  await import(`${href}?${count}`);
+  // Release 0.1.0 is an ES module, which has finished when it is imported. Later ones are CommonJS.
+  delete require.cache[require.resolve(program)];
+  const { finished } = await import(`${href}?${count}`);
+  await finished;
   process.send({ code: process.exitCode ?? 0, ...printed });
 });

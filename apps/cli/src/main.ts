@@ -1,5 +1,6 @@
 // The `skein` command. Parses the command line, runs the command, and converts errors to messages and exit codes.
 
+import { runMain } from '@skein/telemetry';
 import { CommanderError } from 'commander';
 import { isUsageFault, refuseByThrowing } from './output/usage';
 import { makeProgram } from './program';
@@ -12,22 +13,27 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   throw error;
 });
 
-const json = process.argv.includes('--json');
-const program = await makeProgram();
-refuseByThrowing(program, json);
+/** Resolves when the command has ended. */
+export const finished = runMain(main);
 
-try {
-  if (/^(-v|--version)$/.test(process.argv.slice(2).find((word) => word !== '--json') ?? '')) {
-    (await import('./version')).printVersion(json);
-  } else {
-    await program.parseAsync(process.argv);
-  }
-} catch (thrown) {
-  if (thrown instanceof CommanderError && !(json && isUsageFault(thrown))) {
-    process.exitCode = isUsageFault(thrown) ? usageExit : 0;
-  } else {
-    const { reportFailure } = await import('./output/failure');
-    const { usageError } = await import('./output/usage-error');
-    process.exitCode = reportFailure(usageError(thrown), json);
+async function main(): Promise<void> {
+  const json = process.argv.includes('--json');
+  const program = await makeProgram();
+  refuseByThrowing(program, json);
+
+  try {
+    if (/^(-v|--version)$/.test(process.argv.slice(2).find((word) => word !== '--json') ?? '')) {
+      (await import('./version')).printVersion(json);
+    } else {
+      await program.parseAsync(process.argv);
+    }
+  } catch (thrown) {
+    if (thrown instanceof CommanderError && !(json && isUsageFault(thrown))) {
+      process.exitCode = isUsageFault(thrown) ? usageExit : 0;
+    } else {
+      const { reportFailure } = await import('./output/failure');
+      const { usageError } = await import('./output/usage-error');
+      process.exitCode = reportFailure(usageError(thrown), json);
+    }
   }
 }

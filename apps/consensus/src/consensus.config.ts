@@ -3,7 +3,7 @@
 import { idSchema } from '@skein/contracts';
 import { replicaDefaults } from '@skein/replica';
 import { commaList, oneOf, wholeNumber } from '@skein/service-boot';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const number = (fallback: number, bounds: { min: number; max: number }) =>
   z.string().default(String(fallback)).pipe(wholeNumber(bounds));

@@ -4,7 +4,7 @@ import { service } from '@skein/service-boot';
 import { consensusSchema } from './consensus.config';
 import { ConsensusModule } from './consensus.module';
 
-export const start = await service(import.meta.url, {
+export const start = service(import.meta.url, {
   name: 'consensus',
   description: 'Replicated key-value store on Raft.',
   configSchema: consensusSchema,

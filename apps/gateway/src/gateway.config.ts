@@ -2,7 +2,7 @@
 
 import { maxTokenRequestsPerSecond } from '@skein/contracts';
 import { jsonText, wholeNumber } from '@skein/service-boot';
-import { z } from 'zod';
+import * as z from 'zod';
 import { tokenSchema, type TokenGrant } from './http/tokens';
 
 const maxTokens = 256;

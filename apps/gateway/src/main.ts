@@ -6,14 +6,14 @@ import { gatewayConfigSchema } from './gateway.config';
 import { GatewayModule } from './gateway.module';
 import { startHttp } from './start-http';
 
-const meter = await openPrometheusMeter('gateway');
+const meter = openPrometheusMeter('gateway');
 
-export const start = await service(import.meta.url, {
+export const start = service(import.meta.url, {
   name: 'gateway',
   description: 'HTTP API: REST, event stream, metrics.',
   configSchema: gatewayConfigSchema,
   meter: () => meter,
   module: async (config, parts) =>
-    GatewayModule.of(config, { ...parts, ...(await openStore(parts)), meter }),
+    GatewayModule.of(config, { ...parts, ...(await openStore(parts)), meter: await meter }),
   start: (module, logger, config) => startHttp(module, config, logger),
 });

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { idSchema, nameSchema } from '@skein/contracts';
 import { parseAddress } from '@skein/ip';
 import { commaList, oneOf, wholeNumber } from '@skein/service-boot';
-import { z } from 'zod';
+import * as z from 'zod';
 import { isGossipKey } from './membership/gossip-keys';
 
 const bootIdFile = '/proc/sys/kernel/random/boot_id';

@@ -6,7 +6,7 @@ import { HostAgentModule } from './host-agent.module';
 import { openDockerPlugin } from './docker/open-docker-plugin';
 import { identify } from './identity/identify';
 
-export const start = await service(import.meta.url, {
+export const start = service(import.meta.url, {
   name: 'host-agent',
   description: 'Programs one host: networks, rows and names.',
   configSchema: hostAgentConfigSchema,

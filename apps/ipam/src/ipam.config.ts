@@ -3,7 +3,7 @@
 import { parseCidr, subnetCount, type Cidr } from '@skein/ip';
 import { commaList, wholeNumber } from '@skein/service-boot';
 import { idSchema } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const cidrList = (fallback: string) =>
   commaList()

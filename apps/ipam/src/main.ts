@@ -4,7 +4,7 @@ import { openStore, service } from '@skein/service-boot';
 import { ipamConfigSchema } from './ipam.config';
 import { IpamModule } from './ipam.module';
 
-export const start = await service(import.meta.url, {
+export const start = service(import.meta.url, {
   name: 'ipam',
   description: 'Subnets and addresses of networks.',
   configSchema: ipamConfigSchema,

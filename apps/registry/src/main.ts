@@ -4,7 +4,7 @@ import { openStore, service } from '@skein/service-boot';
 import { registryConfigSchema } from './registry.config';
 import { RegistryModule } from './registry.module';
 
-export const start = await service(import.meta.url, {
+export const start = service(import.meta.url, {
   name: 'registry',
   description: 'Hosts, networks and endpoints, and their history.',
   configSchema: registryConfigSchema,

@@ -3,7 +3,7 @@
 import { idSchema } from '@skein/contracts';
 import { defaultHostLeaseMs, type StandingToken } from '@skein/registry';
 import { jsonText, wholeNumber } from '@skein/service-boot';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const maxStandingTokens = 1_024;
 const standingTokenSchema = z.strictObject({

@@ -1,6 +1,7 @@
 // All services of Skein except NATS in one process, for small machines. Each is the same program as in its own process, loaded from the
 // same folder, with its own settings and NATS connection. They communicate only over NATS.
 
+import { createRequire } from 'node:module';
 import {
   commonSchema,
   ConfigurationError,
@@ -16,7 +17,7 @@ const { common, parts } = readConfigurationOrExit();
 const logger = createLogger('single', common.logLevel);
 const started = new Map<PartName, StartedService>();
 
-await runProcess({
+void runProcess({
   logger,
   common,
   start: async () => {
@@ -28,8 +29,7 @@ await runProcess({
 });
 
 async function startPart(name: PartName): Promise<void> {
-  const program = new URL(`./${name}.js`, import.meta.url).href;
-  const { start } = (await import(program)) as { start: StartService };
+  const { start } = createRequire(import.meta.url)(`./${name}.js`) as { start: StartService };
   started.set(name, await start(parts[name]));
 }
 

@@ -1,7 +1,7 @@
 // Settings of the single process: the environment variables of each service in it.
 
 import { jsonText } from '@skein/service-boot';
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** Each depends on those before it. They stop in reverse order. */
 export const partNames = ['consensus', 'ipam', 'registry', 'gateway', 'host-agent'] as const;

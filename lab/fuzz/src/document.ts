@@ -1,7 +1,7 @@
 // Reads the gateway's OpenAPI document: the parameters and body of each operation, and its documented answers by status. Only the document
 // is used, not the gateway's own schemas.
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 export type JsonSchema = Readonly<Record<string, unknown>>;
 export type Definitions = Readonly<Record<string, JsonSchema>>;

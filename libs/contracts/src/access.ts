@@ -1,7 +1,7 @@
 // Access tokens for people and programs that use the gateway: the stored record and what is shown of it. The secret is
 // shown once. Only its digest is stored.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { idSchema, timeSchema } from './names';
 import { causeSchema } from './state';
 

@@ -2,7 +2,7 @@
 // bytes (big-endian) and its data; a frame of length 0 is the end. The last line contains the size and SHA-256 of the
 // state. A truncated file has no last line, so it is detected. No file access or hashing here.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { idSchema, revisionSchema, timeSchema } from './names';
 
 export const backupFormat = 1;

@@ -1,7 +1,7 @@
 // Status of the consensus group, and changes of its members. Only the leader answers. Requests that every replica
 // answers are in replica.ts. Raft's own messages are binary and defined in libs/raft.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { idSchema, revisionSchema, timeSchema } from './names';
 

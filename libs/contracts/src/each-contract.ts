@@ -1,6 +1,6 @@
 // Several requests of one contract in one message, each with its own reply.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract, type Contract } from './contract';
 
 const errorSchema = z.object({

@@ -1,6 +1,6 @@
 // Events, published after they are committed. Each body contains the revision from which on it is true.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineEvent, subjectPrefix, type EventContract } from './contract';
 import { idSchema, revisionSchema, timeSchema } from './names';
 

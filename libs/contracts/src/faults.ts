@@ -1,7 +1,7 @@
 // Faults: what a host could not program into its kernel, and the kernel's reason. Both as agents report them and as
 // users see them.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { idSchema } from './names';
 
 export const agentFaultSchema = z.object({

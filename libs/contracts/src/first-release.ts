@@ -1,6 +1,6 @@
 // Requests that only services of release 0.1 send. While a cluster is upgraded, services of today answer them.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { requestKeySchema } from './idempotency';
 import { allocateContract, maxBatch } from './ipam';

@@ -1,6 +1,6 @@
 // Requests to the agent of one host, each on a subject of that host.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { agentFaultSchema } from './faults';
 import { idSchema, revisionSchema } from './names';

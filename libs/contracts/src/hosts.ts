@@ -1,6 +1,6 @@
 // Requests to `registry` about hosts: registration, heartbeats, status, draining and removal.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { agentFaultSchema, hostFaultSchema, maxListedFaults } from './faults';
 import {

@@ -1,7 +1,7 @@
 // The record of a request with an `Idempotency-Key`: what is needed to recognize a repeated request and to return the
 // same answer.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { storedEndpointSchema } from './state';
 
 /** SHA-256 in hexadecimal. */

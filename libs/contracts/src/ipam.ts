@@ -1,6 +1,6 @@
 // Requests to `ipam`: create and delete networks and subnets, allocate and release addresses.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { eachOf } from './each-contract';
 import {

@@ -1,7 +1,7 @@
 // How a host joins: an admin creates a token. The host's agent creates a key, joins with the token, and gets a
 // credential that can be renewed until the host is removed. The key's seed never leaves the host.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { idSchema, revisionSchema, timeSchema } from './names';
 import { causeSchema } from './state';

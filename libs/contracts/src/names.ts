@@ -1,7 +1,7 @@
 // Schemas that many contracts share: ids, names and addresses. They check the form only; the services check the
 // meaning.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { whyUnusable } from './usable-name';
 
 /** Id of a network, endpoint or request. Can be a token of a subject. */

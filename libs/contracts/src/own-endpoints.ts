@@ -1,7 +1,7 @@
 // Requests of a host to `registry` about its own endpoints: the networks that it may use, and the endpoints of its
 // container engine. The host's credential allows these requests only for the host itself.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { endpointFaultSchema, networkFaultSchema } from './faults';
 import { networkSpecSchema } from './ipam';

@@ -1,7 +1,7 @@
 // Reads lists page by page. The cursor is the sort key of the last returned item, so no item is skipped or repeated
 // when others are added or removed.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { jsonBytes } from './message-size';
 import { revisionSchema } from './names';
 

@@ -1,7 +1,7 @@
 // Preconditions: a change is made only if the record still has one of the revisions that the caller has seen. The
 // commit must compare the same revision, so that no other change can happen in between.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { revisionSchema } from './names';
 import { SkeinError } from '@skein/errors';
 

@@ -1,7 +1,7 @@
 // Results of the hosts' probes of the paths between them in the overlay, and the matrix that the registry builds from
 // them.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { idSchema, nameSchema, revisionSchema } from './names';
 

@@ -1,6 +1,6 @@
 // Requests to `registry`: networks, endpoints and the event history.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { eachOf } from './each-contract';
 import { endpointFaultSchema, networkFaultSchema } from './faults';

@@ -1,7 +1,7 @@
 // Requests that every replica answers, leader or not, and without a quorum: its status, reads with a chosen
 // consistency, the hash of its state, backups, and recovery by an operator.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { backupHeaderSchema } from './backup';
 import { clusterStatusSchema, configurationSchema } from './consensus';
 import { defineContract } from './contract';

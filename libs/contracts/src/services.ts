@@ -1,7 +1,7 @@
 // Requests to `registry` about services: a name on a network for all endpoints that were attached with it. A service
 // exists without a record while it has backends. A declared service also exists, and is monitored, without any.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import {
   anyCaseNameSchema,

@@ -1,7 +1,7 @@
 // A host's share of the committed state: the networks on which it has endpoints, all endpoints of those networks, and
 // their hosts. The registry sends it and the agent programs it. libs/share derives and compares shares.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   addressSchema,
   cidrSchema,

@@ -2,7 +2,7 @@
 // these records. Keys are built and parsed only here.
 
 import { withGivenNames } from '@skein/share';
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   addressSchema,
   cidrSchema,

@@ -1,7 +1,7 @@
 // Several requests to the store in one message, executed in order. Each has its own sequence number, revision and
 // result. Clients send all requests of one turn this way.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { deleteContract, putContract, rangeContract, transactionContract } from './store';
 

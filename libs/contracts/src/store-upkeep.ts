@@ -1,7 +1,7 @@
 // Administration of the store: history, compaction, quota, alarms and single leases. The leader answers these
 // requests, like other requests to the store.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { alarmSchema } from './consensus';
 import { defineContract } from './contract';
 import { revisionSchema } from './names';

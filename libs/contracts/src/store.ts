@@ -1,7 +1,7 @@
 // Requests to the key-value store. Only the Raft leader answers them. Semantics are those of etcd v3 (one revision per
 // transaction). Keys and values are text, so that they are readable in the NATS CLI.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { revisionSchema, timeSchema } from './names';
 

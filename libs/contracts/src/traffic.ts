@@ -1,6 +1,6 @@
 // Overlay traffic between hosts, counted by the receiving host for each network and sender.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineContract } from './contract';
 import { idSchema, revisionSchema } from './names';
 

@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { engineAnswers } from '@skein/docker-engines';
 import { fileMode } from './private-files';
 import type { ProcessSpec } from './service-list';

@@ -1,7 +1,7 @@
 // Typed calls to the supervisor of a local cluster over its control socket.
 
 import { createConnection, type Socket } from 'node:net';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import type { ControlMethod, ControlParams, ControlResult } from './control-protocol';
 import { readLines } from './lines';
 

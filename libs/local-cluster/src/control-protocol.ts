@@ -1,6 +1,6 @@
 // The requests to the supervisor of a local cluster: one JSON object per line in each direction, over a Unix socket.
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const runResultSchema = z.object({
   code: z.int().nullable(),

@@ -3,7 +3,7 @@
 
 import { chmodSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import type { z } from 'zod';
 import { type ControlHandlers, type ControlMethod, controlMethods } from './control-protocol';
 import { readLines } from './lines';

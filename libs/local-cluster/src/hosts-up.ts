@@ -1,7 +1,10 @@
 // Waits until the hosts of a local cluster have registered, which takes a moment after their agents have started.
 
+import { once } from 'node:events';
+import { get, type IncomingMessage } from 'node:http';
+import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 
 const timeoutMs = 20_000;
 
@@ -25,10 +28,11 @@ export async function hostsUp(
 }
 
 async function countUp(url: string, token: string): Promise<number> {
-  const response = await fetch(`${url}/v1/hosts?limit=1000`, {
+  // Not `fetch`: loading it would take CPU time from the services that are starting.
+  const request = get(`${url}/v1/hosts?limit=1000`, {
     headers: { authorization: `Bearer ${token}` },
   });
-  if (!response.ok) return 0;
-  const { hosts } = (await response.json()) as { hosts: { state: string }[] };
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  const { hosts = [] } = (await json(response)) as { hosts?: { state: string }[] };
   return hosts.filter((host) => host.state === 'up').length;
 }

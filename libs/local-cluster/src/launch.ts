@@ -5,7 +5,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { cgroupJanitor } from '@skein/docker-engines';
 import { outsideMembers, ownEtcd } from './etcd';
 import { Watchdog } from './watchdog';
@@ -142,7 +142,8 @@ function spawnSupervisor(
     {
       cwd: home,
       detached: true,
-      env: { ...process.env, PATH: searchPath(home, path) },
+      // Node would read these certificates at its start, and the supervisor uses no TLS.
+      env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, PATH: searchPath(home, path) },
       stdio: ['ignore', log, log, 'ipc', ...sockets, ...attendants.map(({ lifeline }) => lifeline)],
     },
   );

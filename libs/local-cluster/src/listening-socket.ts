@@ -2,7 +2,7 @@
 // reached from the machine.
 
 import { createServer, type Server } from 'node:net';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 
 export interface ListeningSocket {
   readonly fd: number;

@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { enginesFolder } from '@skein/docker-engines';
 import { commandName, stateFolder } from '@skein/installation';
 import { demoPrefix, isDemoDir, updateClientFile } from './client-file';

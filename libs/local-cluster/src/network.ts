@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { type LocalLayout, placesOf, underlayAddress, underlayPrefixLength } from './layout';
 import { agentNetnsPrefix, netnsOfHost } from './service-list';
 

@@ -3,7 +3,7 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { remedyFor } from '@skein/installation';
 
 /** Folders in .skein/tools that contain programs of unpacked packages. */

@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { stateFolder } from '@skein/installation';
 import { ensurePrivateFolder, writePrivateFile } from './private-files';
 

@@ -3,7 +3,7 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import type { ServiceProcess } from './child-process';
 import { clientPort, ownEtcd } from './etcd';
 import { etcdProcess, underlayAddress, type LocalLayout } from './layout';

@@ -2,7 +2,7 @@
 // 5 are the listening sockets of the gateway and NATS, bound outside, and 6 that of the etcd API, if it is on.
 
 import { readFileSync, rmSync } from 'node:fs';
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { Supervisor, type SupervisorConfig } from './supervisor';
 
 interface MainConfig extends SupervisorConfig {
@@ -41,11 +41,15 @@ const tell = (message: object) => {
   if (process.connected) process.send?.(message, () => undefined);
 };
 
-try {
-  await supervisor.start((step) => tell({ type: 'progress', step }));
-  tell({ type: 'ready' });
-} catch (error) {
-  tell({ type: 'failed', error: SkeinError.from(error).toBody() });
-  // The starter saves the logs and ends the cluster. If it has exited, the supervisor must end it.
-  if (!process.connected) await end(1);
+void start();
+
+async function start(): Promise<void> {
+  try {
+    await supervisor.start((step) => tell({ type: 'progress', step }));
+    tell({ type: 'ready' });
+  } catch (error) {
+    tell({ type: 'failed', error: SkeinError.from(error).toBody() });
+    // The starter saves the logs and ends the cluster. If it has exited, the supervisor must end it.
+    if (!process.connected) await end(1);
+  }
 }

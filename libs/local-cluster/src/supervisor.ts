@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync }
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { pauseMs, SkeinError } from '@skein/contracts';
+import { pauseMs, SkeinError } from '@skein/errors';
 import { prepareEngine } from '@skein/docker-engines';
 import { resolverAddress } from '@skein/names';
 import { ServiceProcess } from './child-process';
@@ -63,6 +63,8 @@ const engineSettings = { dns: [resolverAddress] };
 const httpFd = 4;
 const natsFd = 5;
 const etcdFd = 6;
+
+const isManager = ({ spec }: ServiceProcess): boolean => /^(consensus|etcd)-/.test(spec.name);
 
 export class Supervisor {
   readonly #network: Network;
@@ -194,9 +196,12 @@ export class Supervisor {
     mkdirSync(resolverDir, { recursive: true });
     await writeNatsFiles(layout, dataDir, natsPort);
     this.#process('nats').start();
-    // Loading a service takes longer than the rest of the network, so those that need no namespace start now.
+    // The managers load while the network is built, and elect their leader while the other services load.
     const [engines, others] = this.#apart(({ spec }) => spec.engine !== undefined);
-    for (const process of others) if (process.spec.netns === undefined) process.start();
+    const first = others.filter(
+      (process) => isManager(process) && process.spec.netns === undefined,
+    );
+    for (const process of first) process.start();
     await this.#network.build(layout);
     await serveControl(join(dataDir, 'control.sock'), this.#handlers());
     await portOpen(natsPort);
@@ -206,6 +211,7 @@ export class Supervisor {
       relayTo(() => this.#etcdAddress()).listen({ fd: etcdFd });
     }
     progress(`${layout.store === undefined ? 'managers, ' : ''}services and agents`);
+    await Promise.all(first.map((process) => process.ready()));
     for (const process of others) process.start();
     await Promise.all(others.map((process) => process.ready()));
     if (engines.length === 0) return;
@@ -221,7 +227,7 @@ export class Supervisor {
     this.#stopping = true;
     const [engines, processes] = this.#apart(({ spec }) => spec.engine !== undefined);
     const [nats, ...others] = processes;
-    const managers = others.filter((process) => /^(consensus|etcd)-/.test(process.spec.name));
+    const managers = others.filter(isManager);
     const services = others.filter((process) => !managers.includes(process));
     await Promise.all(engines.map((process) => process.kill()));
     await Promise.all(services.map((process) => process.stop()));

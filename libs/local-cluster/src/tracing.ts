@@ -1,7 +1,7 @@
 // Lets the services of a local cluster reach a trace collector outside of their network namespace. They connect to an
 // address on the underlay, and the data is forwarded through a Unix socket.
 
-import { SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { underlayAddress } from './layout';
 
 /** `OTEL_…` settings as specified by OpenTelemetry. */

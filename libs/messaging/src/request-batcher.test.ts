@@ -3,7 +3,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { defineContract, eachOf, SkeinError } from '@skein/contracts';
 import { systemTime } from '@skein/time';
-import { z } from 'zod';
+import * as z from 'zod';
 import { Deadline } from './deadline';
 import { answerEach, RequestBatcher } from './request-batcher';
 

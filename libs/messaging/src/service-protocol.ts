@@ -5,7 +5,7 @@
 // subjects, and it does not measure asynchronous handlers. Its client checks these answers in test/messaging.
 
 import type { Contract } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { EndpointCounts } from './endpoint-stats';
 import type { Logger } from './logger';
 import type { ServiceListing } from './settings';

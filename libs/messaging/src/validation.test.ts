@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { SkeinError, transactionRequestSchema } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseBody } from './validation';
 
 function faultOf(schema: z.ZodType, body: unknown): SkeinError {

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import type { DynamicModule } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { buildInfo } from '@skein/installation';
-import { endOnCrash, withSources, type Meter } from '@skein/telemetry';
+import { endOnCrash, runMain, withSources, type Meter } from '@skein/telemetry';
 import {
   Messenger,
   readCredentials,
@@ -68,7 +68,7 @@ export interface BootOptions<S extends z.ZodObject, Prepared = undefined> {
     prepared: Prepared,
   ) => DynamicModule | Promise<DynamicModule>;
   /** The app's own meter, if it serves `/metrics` itself. Absent: a meter is created if a metrics port is set. */
-  readonly meter?: () => Meter;
+  readonly meter?: () => Promise<Meter>;
   /** The id under which NATS and traces name this replica or host. */
   readonly instanceId?: (config: Readonly<z.output<S>>) => string;
   /** Gets the app's credentials before it connects. Undefined: use those from the environment. */
@@ -97,11 +97,11 @@ export type StartService = (environment: Environment) => Promise<StartedService>
  * Every app's main module exports the result as `start`: a function that starts the service as part of another
  * process. If Node was started with the module at `url`, the service also starts at once.
  */
-export async function service<S extends z.ZodObject, Prepared = undefined>(
+export function service<S extends z.ZodObject, Prepared = undefined>(
   url: string,
   options: BootOptions<S, Prepared>,
-): Promise<StartService> {
-  if (isProgram(url)) await bootService(options);
+): StartService {
+  if (isProgram(url)) void bootService(options);
   return async (environment) => {
     const { common, config } = readConfiguration(options.configSchema, environment);
     const logger = createLogger(options.name, common.logLevel);
@@ -147,7 +147,7 @@ export async function runProcess({ logger, common, start, stop }: ProcessParts):
   endOnCrash((err, kind) => logger.fatal({ err, kind }, 'unhandled fault'));
   stopOnSignals({ logger, stop, exitWithParent: common.exitWithParent });
   try {
-    await start();
+    await runMain(start);
   } catch (thrown) {
     logger.fatal({ err: withSources(thrown) }, 'start failed');
     process.exit(1);

@@ -3,7 +3,7 @@
 
 import { defaultConnectTimeoutMs } from '@skein/messaging';
 import { plainValue, parseEtcdAddress } from '@skein/text';
-import { z } from 'zod';
+import * as z from 'zod';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 type Shape = Readonly<Record<string, z.ZodType>>;

@@ -22,7 +22,10 @@ interface MetricsParts {
 }
 
 export async function startMetrics(
-  { name, meter: own }: { readonly name: string; readonly meter?: (() => Meter) | undefined },
+  {
+    name,
+    meter: own,
+  }: { readonly name: string; readonly meter?: (() => Promise<Meter>) | undefined },
   { common, messenger, logger }: MetricsParts,
 ): Promise<{ meter: Meter; close: () => Promise<void> }> {
   const { metricsPort: port, metricsAddress: address } = common;
@@ -30,7 +33,7 @@ export async function startMetrics(
     return { meter: silentMeter, close: () => Promise.resolve() };
   }
   if (own !== undefined || port === undefined) {
-    const meter = own?.() ?? silentMeter;
+    const meter = (await own?.()) ?? silentMeter;
     measureConversations(name, meter, messenger);
     return { meter, close: () => Promise.resolve() };
   }

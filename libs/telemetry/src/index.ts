@@ -1,6 +1,7 @@
 // What a process reports about itself: metrics for Prometheus, traces for OpenTelemetry, and crash reports.
 
 export { endOnCrash, withSources } from './crash-report/crash';
+export { runMain } from './crash-report/run-main';
 export {
   catalog,
   isServiceName,

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { swarmDriver, swarmNetwork, swarmPlugin } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { copyProgram } from '@skein/installation';
-import { z } from 'zod';
+import * as z from 'zod';
 import { askEngine, refusalOf, type EngineAnswer } from '../client/engine';
 import { Output } from '../output/output';
 

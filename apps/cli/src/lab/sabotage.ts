@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import pc from 'picocolors';
-import { z } from 'zod';
+import * as z from 'zod';
 import { Output } from '../output/output';
 
 const sabotageSchema = z.strictObject({

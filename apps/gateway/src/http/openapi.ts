@@ -1,7 +1,7 @@
 // Generates the OpenAPI 3.1 document from the schemas that validate requests. zod-openapi is loaded only when it is needed.
 
 import { errorCodes, type ErrorCode } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { oas31, ZodOpenApiOperationObject, ZodOpenApiResponsesObject } from 'zod-openapi';
 import { problemSchema, problemType } from './problem';
 import type { Route } from './router';

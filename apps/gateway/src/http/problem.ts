@@ -1,7 +1,7 @@
 // Converts any thrown value to an `application/problem+json` answer (RFC 9457). The table of error codes contains the HTTP status.
 
 import { errorCodes, SkeinError, type ErrorCode } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const problemContentType = 'application/problem+json; charset=utf-8';
 

@@ -1,7 +1,7 @@
 // Schemas of path and query parameters that many routes share. They convert text to the types of the contracts.
 
 import { referenceSchema } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const noParams = z.strictObject({});
 export const noQuery = z.strictObject({});

@@ -3,7 +3,7 @@
 
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { roles, SkeinError, tokenDigestSchema, type Role } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const tokenSchema = z.strictObject({
   token: z.string().toLowerCase().pipe(tokenDigestSchema),

@@ -13,7 +13,7 @@ import {
   setSettingsContract,
   transferLeadershipContract,
 } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineRoute, type Route } from '../http/router';
 import { noParams, noQuery, present, queryInteger } from '../http/shapes';
 

@@ -15,7 +15,7 @@ import {
   type EndpointSpec,
   type ErrorCode,
 } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { measureAttach } from '../http/metrics';
 import { renameField } from '../http/rename-field';
 import { defineRoute, type Route, type RouteContext } from '../http/router';

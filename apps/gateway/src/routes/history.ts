@@ -8,7 +8,7 @@ import {
   referenceSchema,
   SkeinError,
 } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineRoute, type Route } from '../http/router';
 import { maxRevision, networkParam, noParams, present, queryInteger } from '../http/shapes';
 

@@ -10,7 +10,7 @@ import {
   readmitHostContract,
   removeHostContract,
 } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineRoute, type Route } from '../http/router';
 import { hostParam, noParams, noQuery, pageQuery, present, queryFlag } from '../http/shapes';
 

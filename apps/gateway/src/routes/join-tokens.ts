@@ -7,7 +7,7 @@ import {
   pageOf,
   revokeJoinTokenContract,
 } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineRoute, type Route } from '../http/router';
 import { noParams, noQuery, pageQuery, present } from '../http/shapes';
 

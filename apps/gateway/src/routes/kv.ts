@@ -15,7 +15,7 @@ import {
   transactionRequestSchema,
 } from '@skein/contracts';
 import { prefixEnd } from '@skein/store';
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineRoute, type Route } from '../http/router';
 import { maxRevision, noParams, noQuery, present, queryFlag, queryInteger } from '../http/shapes';
 import { streamWatch } from '../http/watch-feed';

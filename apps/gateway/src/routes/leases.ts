@@ -9,7 +9,7 @@ import {
   pageOf,
   revokeLeaseContract,
 } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineRoute, type Route } from '../http/router';
 import { noParams, noQuery, pageQuery, present, queryFlag } from '../http/shapes';
 

@@ -17,7 +17,7 @@ import {
   type NetworkRecord,
   type NetworkView,
 } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { renameField } from '../http/rename-field';
 import { defineRoute, type Route, type RouteContext } from '../http/router';
 import { networkParam, noParams, noQuery, pageQuery, present, queryFlag } from '../http/shapes';

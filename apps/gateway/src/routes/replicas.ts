@@ -12,7 +12,7 @@ import {
   unlockContract,
   backupContentType,
 } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { streamBackup } from '../http/backup-stream';
 import { defineRoute, type Route } from '../http/router';
 import { noParams, noQuery, present } from '../http/shapes';

@@ -9,7 +9,7 @@ import {
   serviceViewSchema,
   withdrawServiceContract,
 } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineRoute, type Route } from '../http/router';
 import { networkParam, noQuery, pageQuery, present } from '../http/shapes';
 import { newId } from './endpoints';

@@ -8,7 +8,7 @@ import {
   revisionSchema,
   roles,
 } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineRoute, type Route } from '../http/router';
 import { noParams, noQuery, pageQuery } from '../http/shapes';
 

@@ -1,7 +1,7 @@
 // A call of the CNI plugin (https://www.cni.dev/docs/spec): reads what the runtime has passed, and writes what it expects.
 
 import { parsePrefixedAddress } from '@skein/ip';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { AttachedInterface, InterfaceSpec } from './container-interfaces';
 
 /** Codes of errors, as the specification defines them; from 100 on they are Skein's. */

@@ -2,7 +2,7 @@
 // (https://github.com/containers/netavark/blob/main/plugin-API.md).
 
 import { SkeinError } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { AttachedInterface, InterfaceSpec } from './container-interfaces';
 
 const networkSchema = z.looseObject({

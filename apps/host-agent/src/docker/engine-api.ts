@@ -3,7 +3,7 @@
 
 import { SkeinError, swarmDriver } from '@skein/contracts';
 import { Pool, type Dispatcher } from 'undici';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { EngineNetwork, NetworkObject, SwarmObject } from './plugin-core';
 
 const textMap = z

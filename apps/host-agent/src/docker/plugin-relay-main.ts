@@ -11,13 +11,17 @@ const checkEveryMs = 2_000;
 const absenceLimitMs = 30_000;
 
 const [engineSocket = '', agentSocket = ''] = process.argv.slice(2);
-await listenAt(engineSocket, (path) => once(relayTo(agentSocket).listen(path), 'listening'));
-const { ino } = statSync(engineSocket);
-
 let seenAt = performance.now();
-setInterval(() => void check(), checkEveryMs);
+void start();
 
-async function check(): Promise<void> {
+async function start(): Promise<void> {
+  await listenAt(engineSocket, (path) => once(relayTo(agentSocket).listen(path), 'listening'));
+  const { ino } = statSync(engineSocket);
+  setInterval(() => void check(ino), checkEveryMs);
+}
+
+/** `ino`: the inode of this relay's socket. */
+async function check(ino: number): Promise<void> {
   const agent = await connected(agentSocket);
   agent?.destroy();
   if (agent !== null) seenAt = performance.now();

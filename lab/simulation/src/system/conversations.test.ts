@@ -4,7 +4,7 @@ import { describe, expect, it } from '@jest/globals';
 import { defineContract, SkeinError } from '@skein/contracts';
 import type { Conversations } from '@skein/messaging';
 import { elapsed } from '@skein/time';
-import { z } from 'zod';
+import * as z from 'zod';
 import { calmNetwork } from '../network';
 import { Place } from '../place';
 import { Random } from '../random';

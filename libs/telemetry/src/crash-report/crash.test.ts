@@ -1,17 +1,21 @@
-// The crash reports of programs that are bundled in the same way as by tools/build.mjs.
+// The crash reports of programs that are bundled by the build's own code.
 
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from '@jest/globals';
-import { build } from 'esbuild';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-crash-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-async function crash(statement: string) {
+const bundler = new URL('../../../../tools/build/bundle-programs.mjs', import.meta.url);
+const bundle = `import { bundlePrograms } from '${bundler.href}';
+  await bundlePrograms({ program: process.argv[1] }, process.argv[2]);`;
+
+function crash(statement: string) {
   const source = `
+    import { runMain } from '${join(import.meta.dirname, 'run-main')}';
     const padding = '${'x'.repeat(5_000)}';
     export function openLog(): never {
       throw new Error('the log can not be opened', { cause: new Error('the disk is full') });
@@ -19,24 +23,33 @@ async function crash(statement: string) {
     ${statement}
     console.log(padding.length);`;
   writeFileSync(join(folder, 'program.ts'), source);
-  await build({
-    entryPoints: [join(folder, 'program.ts')],
-    outfile: join(folder, 'dist/program.mjs'),
-    inject: [join(import.meta.dirname, 'install.ts')],
-    ...{ bundle: true, format: 'esm', platform: 'node', minifyWhitespace: true },
-    sourcemap: 'linked',
-  });
-  return spawnSync(process.execPath, ['dist/program.mjs'], { cwd: folder, encoding: 'utf8' });
+  const args = [
+    '--input-type=module',
+    '-e',
+    bundle,
+    join(folder, 'program.ts'),
+    join(folder, 'dist'),
+  ];
+  execFileSync(process.execPath, args);
+  return spawnSync(process.execPath, ['dist/program.js'], { cwd: folder, encoding: 'utf8' });
 }
 
 it.each([
   ['while it loads', 'openLog();'],
+  ['in its main function', 'void runMain(async () => openLog());'],
   ['in a callback', 'setTimeout(() => openLog(), 1);'],
   ['in a promise', 'void Promise.resolve().then(() => openLog());'],
-])('contains the error, its cause and the place in the source: %s', async (_when, statement) => {
-  const { status, stderr } = await crash(statement);
+])('contains the error, its cause and the place in the source: %s', (_when, statement) => {
+  const { status, stderr } = crash(statement);
   expect(status).toBe(1);
-  expect(stderr).toMatch(/^Error: the log can not be opened\n +at openLog \(program\.ts:4:\d+\)/);
+  expect(stderr).toMatch(/^Error: the log can not be opened\n +at openLog \(program\.ts:5:\d+\)/);
   expect(stderr).toContain('[cause]: Error: the disk is full');
   expect(stderr).not.toContain('xxxx');
+});
+
+it.each([
+  ['finishes', 'Promise.resolve()', 0],
+  ['can never finish', 'new Promise(() => undefined)', 13],
+])('tells by the exit code that the main function %s', (_how, promise, code) => {
+  expect(crash(`void runMain(() => ${promise});`).status).toBe(code);
 });

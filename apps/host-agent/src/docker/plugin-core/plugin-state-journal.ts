@@ -1,7 +1,7 @@
 // The text format of the plugin's state: the first line contains the whole state, each further line a change. So a change needs only a
 // small write. An incomplete last line, as after a crash, is ignored.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { bindingSchema, PluginState, holdSchema, type Binding, type Hold } from './plugin-state';
 
 const wholeSchema = z.object({

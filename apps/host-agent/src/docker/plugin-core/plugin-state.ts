@@ -2,7 +2,7 @@
 // engine sends some of it only once, so it is saved. `EngineLink` corrects differences from the engine's own state.
 
 import type { ErrorCode } from '@skein/contracts';
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** The network that a network object of the engine represents. */
 export const bindingSchema = z.object({

@@ -1,7 +1,7 @@
 // The requests of Docker's plugin protocol for network and address drivers. Unknown fields and empty bodies are accepted, since engines
 // from 20.10 to 29 differ. Invalid values of known fields are refused.
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** The engine's ids have 64 hexadecimal digits. Other lengths are accepted too. */
 const engineId = z.string().regex(/^[A-Za-z0-9_.-]{1,128}$/, 'expected an id');
