@@ -3,6 +3,7 @@
 import {
   HeartbeatLoop,
   LeaseGuard,
+  limitReports,
   Prober,
   Programmer,
   Reconciler,
@@ -324,8 +325,10 @@ export class HostAgent {
         programmed: this.#programmer.programmed.revision,
         digest: this.#programmer.programmed.digest,
         repairs: this.#programmer.repairs,
-        opinions: this.#gossip.opinions(),
-        reachability: this.#prober.report(),
+        ...limitReports(hostId, {
+          opinions: this.#gossip.opinions(),
+          reachability: this.#prober.report(),
+        }),
         ...this.#droppedTotals(),
         ...this.#programmer.listedFaults,
         ...(this.#docker === undefined ? {} : { enrolment: this.#docker.enrolmentMark }),

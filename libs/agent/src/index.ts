@@ -1,6 +1,7 @@
 // The decisions of a host's agent. Kernel, DNS resolvers and clock are ports.
 
 export { HeartbeatLoop, heartbeatMs, type HeartbeatLoopOptions } from './heartbeat-loop';
+export { limitReports, type HostReports } from './host-reports';
 export { HostLease, type Moment } from './lease';
 export { LeaseGuard, type LeaseGuardOptions } from './lease-guard';
 export type { ChangeWatch, Guard, GuardRenewal, Kernel, Names } from './ports';
@@ -13,5 +14,5 @@ export {
 } from './prober';
 export { Programmer, type ProgramReply, type ProgrammerOptions } from './programmer';
 export { Reconciler, type Look, type ReconcilerOptions } from './reconciler';
-export type { ProgramRequest } from './share-intake';
+export { PushParts, ShareIntake, type ProgramRequest } from './share-intake';
 export { statusRows } from './status-rows';

@@ -38,8 +38,6 @@ const pairsPerRound = 256;
  * gets the probe's address within a few.
  */
 const quietTries = 5;
-/** The maximum in a heartbeat. */
-const maxReported = 1_024;
 
 interface Try {
   readonly large: number;
@@ -150,7 +148,7 @@ export class Prober {
         });
       }
     }
-    return [...worst.values()].slice(0, maxReported);
+    return [...worst.values()];
   }
 
   /** All paths in all networks, also those without a result. */

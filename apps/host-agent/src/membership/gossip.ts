@@ -25,9 +25,6 @@ export interface GossipOptions {
 
 type MemberStatus = ReplyOf<typeof agentStatusContract>['members'][number];
 
-/** Limited by the size of a heartbeat. */
-const maxOpinions = 1_024;
-
 export class Gossip {
   readonly #options: GossipOptions;
   #swim: SwimUdp | null = null;
@@ -80,7 +77,6 @@ export class Gossip {
   opinions(): Opinion[] {
     return this.members()
       .filter(({ name }) => name !== this.#options.hostId)
-      .slice(0, maxOpinions)
       .map(({ name: host, state, incarnation, reach }) => ({
         host,
         state,
