@@ -74,6 +74,17 @@ describe('registration', () => {
   });
 });
 
+describe('many silent hosts', () => {
+  it('are committed as down in transactions that an external etcd takes', async () => {
+    const ids = Array.from({ length: 254 }, (_, index) => `h${index + 1}`);
+    await Promise.all(ids.map((id) => world.host(id)));
+    const silent = ids.slice(0, 127);
+    const counts: number[] = [];
+    for (let beat = 0; beat < 5; beat += 1) counts.push((await pass(500, silent)).length);
+    expect(counts).toEqual([0, 0, 100, 27, 0]);
+  });
+});
+
 describe('liveness', () => {
   beforeEach(async () => {
     for (const id of ['h1', 'h2', 'h3']) await world.host(id);

@@ -21,6 +21,8 @@ export interface LivenessOptions {
 const intervalMs = 200;
 /** A longer pause between two checks means that this process itself was paused. */
 const stallMs = 1_000;
+/** Fits into one transaction of an external etcd. Further hosts follow with the next checks. */
+const maxDownAtOnce = 100;
 
 export class LivenessLoop {
   readonly #options: LivenessOptions;
@@ -71,10 +73,11 @@ export class LivenessLoop {
     if (cut.braked.length > 0)
       logger.warn({ hosts: cut.braked }, 'too many hosts went down at once: these stay up for now');
     if (cut.down.length === 0) return [];
-    if (!(await registry.takeDown(cut.down))) return [];
-    this.#cutsAt.push(...cut.down.map(() => now));
-    for (const { host, reason } of cut.down) logger.warn({ host, reason }, 'host down');
-    return cut.down.map(({ host }) => host);
+    const down = cut.down.slice(0, maxDownAtOnce);
+    if (!(await registry.takeDown(down))) return [];
+    this.#cutsAt.push(...down.map(() => now));
+    for (const { host, reason } of down) logger.warn({ host, reason }, 'host down');
+    return down.map(({ host }) => host);
   }
 
   #holdDown(): void {
