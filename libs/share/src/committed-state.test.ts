@@ -228,7 +228,7 @@ describe('random histories', () => {
           for (const change of step) records.set(`${change.kind}/${change.id}`, change);
           const touched = state.apply(step);
           const scratch = new CommittedState();
-          scratch.apply(records.values());
+          scratch.load(records.values());
           for (const hostId of all) {
             const share = state.shareOf(hostId);
             const mine = touched.get(hostId);
@@ -238,6 +238,7 @@ describe('random histories', () => {
             expect(sorted(share)).toBe(sorted(scratch.shareOf(hostId)));
             expect(sorted(held.get(hostId)!)).toBe(sorted(share));
             expect(state.digestOf(hostId)).toBe(digestOf(share));
+            expect(scratch.digestOf(hostId)).toBe(digestOf(share));
           }
         }
       }),

@@ -41,11 +41,11 @@ export class CommittedState<
   }
 
   networks(): Network[] {
-    return [...this.#networks.values()].flatMap(({ record }) => record ?? []);
+    return recordsOf(this.#networks.values());
   }
 
   hosts(): Host[] {
-    return [...this.#hosts.values()].flatMap(({ record }) => record ?? []);
+    return recordsOf(this.#hosts.values());
   }
 
   endpoints(): IterableIterator<Endpoint> {
@@ -73,6 +73,16 @@ export class CommittedState<
   /** Applies the changes in order and returns the affected items by host. Other hosts need no update. */
   apply(changes: Iterable<StateChange<Network, Host, Endpoint>>): ReadonlyMap<string, Touched> {
     const touched = new TouchedByHost();
+    this.#apply(changes, touched);
+    return touched.byHost;
+  }
+
+  /** Like `apply` without its result, which for a whole state is as large as the shares of all hosts together. */
+  load(changes: Iterable<StateChange<Network, Host, Endpoint>>): void {
+    this.#apply(changes);
+  }
+
+  #apply(changes: Iterable<StateChange<Network, Host, Endpoint>>, touched?: TouchedByHost): void {
     for (const change of changes) {
       switch (change.kind) {
         case 'network':
@@ -86,7 +96,6 @@ export class CommittedState<
           break;
       }
     }
-    return touched.byHost;
   }
 
   shareOf(hostId: string): Share {
@@ -131,15 +140,11 @@ export class CommittedState<
     return delta;
   }
 
-  /** Same result as `digestOf(shareOf(hostId))`, without reading the endpoints. */
+  /** Same result as `digestOf(shareOf(hostId))`, without reading its endpoints and hosts. */
   digestOf(hostId: string): string {
     const own = this.#hosts.get(hostId);
     if (own === undefined) return hashToHex({ high: 0, low: 0 });
-    let sum: Hash = own.sandboxesHash;
-    for (const id of this.#visibleHosts(hostId)) {
-      const other = this.#hosts.get(id);
-      if (other !== undefined) sum = addHash(sum, other.hash);
-    }
+    let sum: Hash = addHash(addHash(own.hash, own.metHash), own.sandboxesHash);
     for (const networkId of own.networks) {
       const network = this.#networkState(networkId);
       sum = addHash(addHash(sum, network.networkHash), network.endpointsHash);
@@ -147,26 +152,32 @@ export class CommittedState<
     return hashToHex(sum);
   }
 
-  #putNetwork(id: string, record: Network | undefined, touched: TouchedByHost): void {
+  #putNetwork(id: string, record: Network | undefined, touched?: TouchedByHost): void {
     const network = this.#networkState(id);
     network.record = record;
     this.#refreshNetwork(id, touched);
     if (network.isEmpty) this.#networks.delete(id);
   }
 
-  #putHost(id: string, record: Host | undefined, touched: TouchedByHost): void {
+  #putHost(id: string, record: Host | undefined, touched?: TouchedByHost): void {
     const host = this.#hostState(id);
     const before = host.record && sharedHost(host.record);
+    const hashBefore = host.hash;
     host.record = record;
     if (canonicalJson(before) !== canonicalJson(record && sharedHost(record))) {
-      touched.touch(id, 'hosts', id);
-      for (const other of host.met.keys()) touched.touch(other, 'hosts', id);
+      touched?.touch(id, 'hosts', id);
+      touched?.touchOnAll(host.met.keys(), 'hosts', id);
+      const difference = subtractHash(host.hash, hashBefore);
+      for (const otherId of host.met.keys()) {
+        const other = this.#hostState(otherId);
+        other.metHash = addHash(other.metHash, difference);
+      }
     }
     for (const networkId of host.networks) this.#refreshNetwork(networkId, touched);
     if (host.isEmpty) this.#hosts.delete(id);
   }
 
-  #putEndpoint(id: string, record: Endpoint | undefined, touched: TouchedByHost): void {
+  #putEndpoint(id: string, record: Endpoint | undefined, touched?: TouchedByHost): void {
     const before = this.#endpoints.get(id);
     const stays = record?.host === before?.host && record?.networkId === before?.networkId;
     if (before !== undefined && record !== undefined && stays) {
@@ -177,7 +188,7 @@ export class CommittedState<
     if (record !== undefined) this.#addEndpoint(record, touched);
   }
 
-  #replaceEndpoint(before: Endpoint, after: Endpoint, touched: TouchedByHost): void {
+  #replaceEndpoint(before: Endpoint, after: Endpoint, touched?: TouchedByHost): void {
     const network = this.#networkState(after.networkId);
     network.add(after);
     network.remove(before);
@@ -186,24 +197,24 @@ export class CommittedState<
     const host = this.#hostState(after.host);
     const without = subtractHash(host.sandboxesHash, sandboxHash(before));
     host.sandboxesHash = addHash(without, sandboxHash(after));
-    for (const hostId of network.participants.keys()) touched.touch(hostId, 'endpoints', after.id);
+    touched?.touchOnAll(network.participants.keys(), 'endpoints', after.id);
   }
 
-  #addEndpoint(endpoint: Endpoint, touched: TouchedByHost): void {
+  #addEndpoint(endpoint: Endpoint, touched?: TouchedByHost): void {
     const { id, networkId, host: hostId } = endpoint;
     const network = this.#networkState(networkId);
     const host = this.#hostState(hostId);
     this.#endpoints.set(id, endpoint);
     host.sandboxesHash = addHash(host.sandboxesHash, sandboxHash(endpoint));
     if (network.add(endpoint)) this.#join(hostId, networkId, touched);
-    for (const other of network.participants.keys()) touched.touch(other, 'endpoints', id);
+    touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
   }
 
-  #removeEndpoint(endpoint: Endpoint, touched: TouchedByHost): void {
+  #removeEndpoint(endpoint: Endpoint, touched?: TouchedByHost): void {
     const { id, networkId, host: hostId } = endpoint;
     const network = this.#networkState(networkId);
     const host = this.#hostState(hostId);
-    for (const other of network.participants.keys()) touched.touch(other, 'endpoints', id);
+    touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
     this.#endpoints.delete(id);
     host.sandboxesHash = subtractHash(host.sandboxesHash, sandboxHash(endpoint));
     if (network.remove(endpoint)) this.#leave(hostId, networkId, touched);
@@ -211,41 +222,39 @@ export class CommittedState<
     if (host.isEmpty) this.#hosts.delete(hostId);
   }
 
-  #join(hostId: string, networkId: string, touched: TouchedByHost): void {
+  #join(hostId: string, networkId: string, touched?: TouchedByHost): void {
     const host = this.#hostState(hostId);
     const network = this.#networkState(networkId);
     host.networks.add(networkId);
-    touched.touch(hostId, 'networks', networkId);
-    for (const endpointId of network.endpoints.keys()) {
-      touched.touch(hostId, 'endpoints', endpointId);
-    }
+    touched?.touch(hostId, 'networks', networkId);
+    touched?.touchAll(hostId, 'endpoints', network.endpoints.keys());
     for (const other of network.participants.keys()) {
       if (other === hostId) continue;
-      if (host.meet(other)) touched.touch(hostId, 'hosts', other);
-      if (this.#hostState(other).meet(hostId)) touched.touch(other, 'hosts', hostId);
+      const peer = this.#hostState(other);
+      if (host.meet(other, peer.hash)) touched?.touch(hostId, 'hosts', other);
+      if (peer.meet(hostId, host.hash)) touched?.touch(other, 'hosts', hostId);
     }
     this.#refreshNetwork(networkId, touched);
   }
 
-  #leave(hostId: string, networkId: string, touched: TouchedByHost): void {
+  #leave(hostId: string, networkId: string, touched?: TouchedByHost): void {
     const host = this.#hostState(hostId);
     const network = this.#networkState(networkId);
     host.networks.delete(networkId);
-    touched.touch(hostId, 'networks', networkId);
-    for (const endpointId of network.endpoints.keys()) {
-      touched.touch(hostId, 'endpoints', endpointId);
-    }
+    touched?.touch(hostId, 'networks', networkId);
+    touched?.touchAll(hostId, 'endpoints', network.endpoints.keys());
     for (const other of network.participants.keys()) {
-      if (host.part(other)) touched.touch(hostId, 'hosts', other);
-      if (this.#hostState(other).part(hostId)) touched.touch(other, 'hosts', hostId);
+      const peer = this.#hostState(other);
+      if (host.part(other, peer.hash)) touched?.touch(hostId, 'hosts', other);
+      if (peer.part(hostId, host.hash)) touched?.touch(other, 'hosts', hostId);
     }
     this.#refreshNetwork(networkId, touched);
   }
 
-  #refreshNetwork(networkId: string, touched: TouchedByHost): void {
+  #refreshNetwork(networkId: string, touched?: TouchedByHost): void {
     const network = this.#networkState(networkId);
     if (!network.refresh((hostId) => this.host(hostId))) return;
-    for (const hostId of network.participants.keys()) touched.touch(hostId, 'networks', networkId);
+    touched?.touchOnAll(network.participants.keys(), 'networks', networkId);
   }
 
   #visibleHosts(hostId: string): string[] {
@@ -263,4 +272,10 @@ export class CommittedState<
     if (host === undefined) this.#hosts.set(id, (host = new HostState()));
     return host;
   }
+}
+
+function recordsOf<Fact>(states: Iterable<{ readonly record: Fact | undefined }>): Fact[] {
+  const records: Fact[] = [];
+  for (const { record } of states) if (record !== undefined) records.push(record);
+  return records;
 }

@@ -1,6 +1,6 @@
 // One host in the committed state: its record, its networks, and the hosts that share a network with it.
 
-import { hashHost, zeroHash, type Hash } from './digest';
+import { addHash, hashHost, subtractHash, zeroHash, type Hash } from './digest';
 import type { HostFact } from './facts';
 import { sharedHost } from './items';
 
@@ -11,6 +11,8 @@ export class HostState<Host extends HostFact> {
   /** For each other host, the number of networks that both are on. Invariant: no count is zero. */
   readonly met = new Map<string, number>();
   hash: Hash = zeroHash;
+  /** Sum of the hashes of the hosts in `met`. */
+  metHash: Hash = zeroHash;
   /** Sum of the hashes of this host's sandboxes. */
   sandboxesHash: Hash = zeroHash;
 
@@ -24,17 +26,19 @@ export class HostState<Host extends HostFact> {
   }
 
   /** Returns true if the hosts had no network in common before. */
-  meet(other: string): boolean {
+  meet(other: string, hash: Hash): boolean {
     const count = this.met.get(other) ?? 0;
     this.met.set(other, count + 1);
+    if (count === 0) this.metHash = addHash(this.metHash, hash);
     return count === 0;
   }
 
   /** Returns true if the hosts have no network in common any more. */
-  part(other: string): boolean {
+  part(other: string, hash: Hash): boolean {
     const count = this.met.get(other) ?? 0;
     if (count > 1) this.met.set(other, count - 1);
     else this.met.delete(other);
+    if (count === 1) this.metHash = subtractHash(this.metHash, hash);
     return count <= 1;
   }
 

@@ -30,4 +30,12 @@ export class TouchedByHost {
     if (touched === undefined) this.byHost.set(hostId, (touched = nothingTouched()));
     touched[kind].add(id);
   }
+
+  touchOnAll(hostIds: Iterable<string>, kind: keyof Touched, id: string): void {
+    for (const hostId of hostIds) this.touch(hostId, kind, id);
+  }
+
+  touchAll(hostId: string, kind: keyof Touched, ids: Iterable<string>): void {
+    for (const id of ids) this.touch(hostId, kind, id);
+  }
 }

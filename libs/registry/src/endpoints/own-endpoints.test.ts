@@ -129,6 +129,14 @@ describe('an enrolment', () => {
     await world.attach('web', 'h1');
     expect(isNew(mark)).toBe(true);
   });
+
+  it("gets another mark when the host's labels select other networks", async () => {
+    const markOf = async (host: string): Promise<string> =>
+      (await world.domain.enrolments.of(host, Deadline.after(1_000))).mark;
+    expect(await markOf('h2')).not.toBe(await markOf('h1'));
+    await world.host('h2', { labels: world.view.state.host('h1')!.labels });
+    expect(await markOf('h2')).toBe(await markOf('h1'));
+  });
 });
 
 it('lets the agent repeat an attach that failed only for now', async () => {

@@ -27,15 +27,14 @@ export interface EnrolmentsOptions {
 
 type Declaration = ParsedRequestOf<typeof declareNetworkContract>;
 
-interface Marked {
-  /** Revisions of the view and of the host's record. */
-  readonly revision: number;
-  readonly mark: string;
-}
+/** More than a cluster has hosts. Limits the memory for labels that no host has any more. */
+const maxMarks = 16_384;
 
 export class Enrolments {
   readonly #options: EnrolmentsOptions;
-  readonly #marks = new Map<string, Marked>();
+  /** By the labels of hosts, since nothing else of a host selects its networks. Each heartbeat needs its mark. */
+  readonly #marks = new Map<string, string>();
+  #marksAtChange = 0;
 
   constructor(options: EnrolmentsOptions) {
     this.#options = options;
@@ -98,12 +97,16 @@ export class Enrolments {
   }
 
   #markOf(host: HostEntry): string {
-    const { revision } = this.#options.view;
-    const known = this.#marks.get(host.id);
-    if (known?.revision === revision) return known.mark;
+    const { view } = this.#options;
+    if (this.#marksAtChange !== view.networkChanges || this.#marks.size > maxMarks)
+      this.#marks.clear();
+    this.#marksAtChange = view.networkChanges;
+    const labels = JSON.stringify(host.labels);
+    const known = this.#marks.get(labels);
+    if (known !== undefined) return known;
     const networks = this.#networksOf(host).map((each) => [each.id, each.revision]);
     const mark = hashToHex(hashText(canonicalJson(networks.sort())));
-    this.#marks.set(host.id, { revision, mark });
+    this.#marks.set(labels, mark);
     return mark;
   }
 }

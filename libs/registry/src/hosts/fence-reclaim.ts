@@ -4,7 +4,7 @@
 import { SkeinError } from '@skein/contracts';
 import type { Deadline, Logger } from '@skein/messaging';
 import { elapsed, every, type Time } from '@skein/time';
-import type { EndpointEntry, HostEntry } from '../state/entries';
+import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { DownSightings } from './down-sightings';
 import { fenceMarginMs } from './host-lease';
@@ -81,9 +81,12 @@ export class FenceReclaim {
   }
 
   async #reclaim(host: HostEntry): Promise<boolean> {
-    const { release, isActive, logger } = this.#options;
-    const isAffected = ({ networkId }: EndpointEntry): boolean => this.isFenced(networkId);
-    if (!isActive() || !release.endpointsOf(host.id).some(isAffected)) return false;
+    const { view, release, isActive, logger } = this.#options;
+    const isAffected = ({ networkId }: { networkId: string }): boolean => this.isFenced(networkId);
+    const hasFenced = [...view.state.networksOf(host.id)].some((networkId) =>
+      isAffected({ networkId }),
+    );
+    if (!isActive() || !hasFenced) return false;
     const endpoints = await release.release(host, isAffected);
     if (endpoints === null) return false;
     logger.warn({ host: host.id, endpoints }, 'detached the endpoints of a lost host');

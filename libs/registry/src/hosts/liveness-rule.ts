@@ -54,10 +54,16 @@ export interface Cut {
 
 export function decideCut(seen: Observation, limits: LivenessLimits): Cut {
   if (seen.now < seen.holdDownUntil) return { down: [], braked: [] };
-  const condemned = seen.hosts
-    .filter((host) => host.state === 'up')
-    .flatMap((host) => {
-      const reason = reasonAgainst(host, seen, limits);
+  const up = seen.hosts.filter((host) => host.state === 'up');
+  const silentMsOf = (host: ObservedHost): number => Math.floor(seen.now - host.lastHeardAt);
+  const silent = up.filter((host) => silentMsOf(host) >= limits.silenceMs);
+  if (silent.length === 0) return { down: [], braked: [] };
+  const judges = up.filter((host) => silentMsOf(host) < limits.silenceMs);
+  const needed = Math.min(limits.accusers, judges.length);
+  const condemned = reportsAbout(silent, judges)
+    .flatMap((reports) => {
+      const { host } = reports;
+      const reason = reasonAgainst(reports, silentMsOf(host), needed, limits);
       return reason === undefined ? [] : [{ host, reason }];
     })
     .sort((a, b) => a.host.lastHeardAt - b.host.lastHeardAt || (a.host.id < b.host.id ? -1 : 1));
@@ -68,28 +74,41 @@ export function decideCut(seen: Observation, limits: LivenessLimits): Cut {
   };
 }
 
+/** The hosts that report a silent host as dead, as dead or suspect, and as alive. */
+interface Reports {
+  readonly host: ObservedHost;
+  readonly dead: Set<string>;
+  readonly doubted: Set<string>;
+  readonly alive: Set<string>;
+}
+
+/** Reads each report once, however many hosts are silent. */
+function reportsAbout(silent: readonly ObservedHost[], judges: readonly ObservedHost[]): Reports[] {
+  const reports = new Map<string, Reports>();
+  for (const host of silent) {
+    reports.set(host.id, { host, dead: new Set(), doubted: new Set(), alive: new Set() });
+  }
+  for (const { id, accuses, suspects = [], vouchesFor } of judges) {
+    for (const host of accuses) reports.get(host)?.dead.add(id);
+    for (const host of [...accuses, ...suspects]) reports.get(host)?.doubted.add(id);
+    for (const host of vouchesFor) reports.get(host)?.alive.add(id);
+  }
+  return [...reports.values()];
+}
+
+/** `needed`: the number of hosts that must agree. */
 function reasonAgainst(
-  host: ObservedHost,
-  seen: Observation,
+  { dead, doubted, alive }: Reports,
+  silentMs: number,
+  needed: number,
   limits: LivenessLimits,
 ): string | undefined {
-  const silentMs = Math.floor(seen.now - host.lastHeardAt);
-  if (silentMs < limits.silenceMs) return undefined;
-  const judges = seen.hosts.filter(
-    (other) =>
-      other.id !== host.id &&
-      other.state === 'up' &&
-      seen.now - other.lastHeardAt < limits.silenceMs,
-  );
-  const accusers = judges.filter((judge) => judge.accuses.includes(host.id)).map(({ id }) => id);
-  if (judges.length > 0 && accusers.length >= Math.min(limits.accusers, judges.length)) {
-    return `no heartbeat for ${silentMs} ms, reported dead by ${accusers.sort().join(', ')}`;
+  if (dead.size > 0 && dead.size >= needed) {
+    return `no heartbeat for ${silentMs} ms, reported dead by ${[...dead].sort().join(', ')}`;
   }
-  const vouching = judges.filter((judge) => judge.vouchesFor.includes(host.id)).length;
-  const doubters = judges
-    .filter(({ accuses, suspects }) => [...accuses, ...(suspects ?? [])].includes(host.id))
-    .map(({ id }) => id);
-  const areEnough = doubters.length >= Math.min(limits.accusers, judges.length);
+  const vouching = alive.size;
+  const doubters = [...doubted];
+  const areEnough = doubters.length >= needed;
   if (silentMs >= limits.suspectSilenceMs && doubters.length > vouching && areEnough) {
     return `no heartbeat for ${silentMs} ms, suspected by ${doubters.sort().join(', ')}`;
   }

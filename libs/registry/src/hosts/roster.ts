@@ -98,10 +98,14 @@ export class Roster {
     return opinions;
   }
 
-  /** Hosts that report that their datagrams do not reach this one. */
-  udpBlockedFrom(hostId: string): string[] {
-    const blocked = [...this.#heard].filter(([, heard]) => heard.blockedTo?.includes(hostId));
-    return blocked.map(([id]) => id).sort();
+  /** For each host, the hosts that report that their datagrams do not reach it. Contains only hosts with reports. */
+  udpBlockedFrom(): ReadonlyMap<string, ReadonlySet<string>> {
+    const blocked = new Map<string, Set<string>>();
+    for (const [by, { blockedTo = [] }] of this.#heard) {
+      for (const host of blockedTo)
+        blocked.set(host, (blocked.get(host) ?? new Set<string>()).add(by));
+    }
+    return blocked;
   }
 
   forget(hostId: string): void {

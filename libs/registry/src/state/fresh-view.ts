@@ -59,6 +59,7 @@ export class FreshView {
   readonly #listeners = new Set<(change: ViewChange) => void>();
   readonly #waiting = new Set<Waiting>();
   #revision = 0;
+  #networkChanges = 0;
 
   constructor({ store, time, logger }: { store: Store; time: Time; logger: Logger }) {
     this.#store = store;
@@ -68,6 +69,11 @@ export class FreshView {
 
   get revision(): number {
     return this.#revision;
+  }
+
+  /** Increases when the record of any network is created, changed or deleted. */
+  get networkChanges(): number {
+    return this.#networkChanges;
   }
 
   /** Finds a network by id, or by name in any letter case. The same applies to hosts and endpoints. */
@@ -217,10 +223,15 @@ export class FreshView {
 
   #apply(changes: readonly EntryChange[], since: number, revision: number): void {
     this.#names.apply(changes, this.state);
-    const touched = this.state.apply(changes);
     this.#revision = revision;
-    const hosts = changes.flatMap((change) => (change.kind === 'host' ? [change.id] : []));
-    for (const listener of this.#listeners) listener({ revision, since, touched, hosts });
+    if (changes.some(({ kind }) => kind === 'network')) this.#networkChanges += 1;
+    // A replica that is starting or standing by has no feeds.
+    if (this.#listeners.size === 0) this.state.load(changes);
+    else {
+      const touched = this.state.apply(changes);
+      const hosts = changes.flatMap((change) => (change.kind === 'host' ? [change.id] : []));
+      for (const listener of this.#listeners) listener({ revision, since, touched, hosts });
+    }
     for (const waiting of this.#waiting) {
       if (waiting.revision <= revision) waiting.resolve(true);
     }

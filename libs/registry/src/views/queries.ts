@@ -45,7 +45,8 @@ export class Queries {
 
   hosts(page: PageRequest) {
     const opinions = this.#opinions();
-    const viewOf = (host: HostEntry) => this.host(host, opinions);
+    const blocked = this.#roster.udpBlockedFrom();
+    const viewOf = (host: HostEntry) => this.host(host, opinions, blocked);
     const all = this.#view.state.hosts();
     const { items: hosts, ...rest } = pageOf(all, ({ name }) => name, page, viewOf);
     return { hosts, ...rest, ...this.#at() };
@@ -65,7 +66,11 @@ export class Queries {
     return { endpoints, ...rest, ...this.#at() };
   }
 
-  host(host: HostEntry, opinions = this.#opinions()): HostView {
+  host(
+    host: HostEntry,
+    opinions = this.#opinions(),
+    blocked = this.#roster.udpBlockedFrom(),
+  ): HostView {
     const { state } = this.#view;
     const { programmed = 0, repairs = 0, dropped } = this.#roster.heard(host.id) ?? {};
     const networks = state.networksOf(host.id);
@@ -74,7 +79,7 @@ export class Queries {
     const heldBackMs = this.#options.registry.heldBackMs(host);
     const thought = opinions.get(host.id);
     const lease = this.#lease(host);
-    const udpBlockedFrom = this.#roster.udpBlockedFrom(host.id);
+    const udpBlockedFrom = [...(blocked.get(host.id) ?? [])].sort();
     const faults = this.#faultsOf(host.id).slice(0, maxListedFaults);
     return {
       ...host,
