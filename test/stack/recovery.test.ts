@@ -106,6 +106,49 @@ describe('recovery', () => {
     await detach('waits');
   }, 30_000);
 
+  it('other requests that were interrupted by a gateway crash are answered when repeated, and not executed twice', async () => {
+    const base = '/v1/networks/resumed';
+    await stack.call('POST', '/v1/networks', { name: 'resumed' });
+    const batch = (name: string) => ({ endpoints: [{ host: 'h1', name }] });
+    const requests: [path: string, body: object, status: number, undone?: string][] = [
+      ['/v1/networks', { name: 'kept' }, 201],
+      ['/v1/networks', { name: 'undone' }, 201, '/v1/networks/undone'],
+      ['/v1/networks', { name: 'web' }, 409],
+      [`${base}/subnets`, { cidr: '10.81.0.0/24' }, 201],
+      ['/v1/exclusions', { cidr: '10.82.0.0/24' }, 201],
+      [`${base}/services`, { name: 'kept' }, 201],
+      [`${base}/services`, { name: 'undone' }, 409, `${base}/services/undone`],
+      [`${base}/endpoints:batch`, batch('a'), 201],
+      [`${base}/endpoints:batch`, batch('b'), 410, `${base}/endpoints/b`],
+    ];
+    const sendAll = () =>
+      Promise.all(
+        requests.map(([path, body], at) =>
+          stack.call('POST', path, body, { 'idempotency-key': `resumed-${at}` }),
+        ),
+      );
+    const claims = async (): Promise<number> => {
+      const { body } = await stack.call('GET', '/v1/kv?prefix=/skein/idempotency/');
+      return (body.kvs as unknown[]).length;
+    };
+    const claimed = (await claims()) + requests.length;
+    await stack.cluster.control.call('signal', { process: 'ipam', signal: 'SIGSTOP' });
+    const cutOff = sendAll().catch(() => undefined);
+    while ((await claims()) < claimed) await delay(20);
+    // One more round trip, after which the gateway has passed on all requests.
+    await claims();
+    await kill('gateway');
+    await stack.cluster.control.call('signal', { process: 'ipam', signal: 'SIGCONT' });
+    expect(await cutOff).toBeUndefined();
+    await start('gateway');
+    const undone = requests.flatMap(([, , , path]) => path ?? []);
+    for (const path of undone)
+      while ((await stack.call('DELETE', path)).status !== 200) await delay(20);
+    expect(await sendAll()).toMatchObject(requests.map(([, , status]) => ({ status })));
+    for (const path of undone) expect((await stack.call('GET', path)).status).toBe(404);
+    await detach('a', 'resumed');
+  }, 60_000);
+
   it('an attach that was interrupted by a gateway crash returns its endpoint when repeated', async () => {
     const path = '/v1/networks/web/endpoints?wait=20000';
     const body = { host: 'h1', name: 'cut-off' };

@@ -16,7 +16,16 @@ export const requestKeySchema = z.strictObject({
 export type RequestKey = z.output<typeof requestKeySchema>;
 
 export const idempotencyRecordSchema = z.discriminatedUnion('state', [
-  z.object({ state: z.literal('claimed'), request: z.string(), owner: z.string(), at: z.int() }),
+  z.object({
+    state: z.literal('claimed'),
+    request: z.string(),
+    owner: z.string(),
+    at: z.int(),
+    /** Id of the request that made the claim. Absent in release 0.1, whose requests can't be resumed. */
+    requestId: z.string().optional(),
+    /** Revision of the claim. Written when a repetition resumes the request. */
+    resumedFrom: z.int().optional(),
+  }),
   z.object({
     state: z.literal('answered'),
     request: z.string(),

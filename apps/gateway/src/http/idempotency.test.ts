@@ -9,6 +9,7 @@ import {
 } from '@skein/contracts';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client';
 import { Idempotency, leaseName, type StoredAnswer } from './idempotency';
+import type { Execution } from './resume';
 
 const made: StoredAnswer = { status: 201, headers: { etag: '"7"' }, body: { id: 'n1' } };
 
@@ -78,6 +79,55 @@ describe('a request that claims its key', () => {
     now += 61_000;
     await expect(send()).rejects.toMatchObject({ code: 'unknown_outcome' });
     expect(runs).toBe(1);
+  });
+});
+
+describe('a request without an answer that can be resumed', () => {
+  const taken = new SkeinError('network_name_taken', 'taken');
+  const repeat = (answer: (execution?: Execution) => Promise<StoredAnswer>) =>
+    idempotency.once({ ...keyed(), requestId: 'later' }, answer, true);
+  /** Runs `meanwhile` as the handler of a first request that has become slow. */
+  const first = (meanwhile: (execution?: Execution) => Promise<StoredAnswer>) =>
+    idempotency.once(
+      keyed(),
+      (execution) => {
+        now += 2_000;
+        return meanwhile(execution);
+      },
+      true,
+    );
+
+  it('keeps its ids and its revision, however often it is resumed and refused', async () => {
+    await first(async (execution) => {
+      const expected = { ...execution, resumedFrom: store.revision };
+      for (let time = 0; time < 2; time += 1) {
+        const refused = repeat((resumed) => {
+          expect(resumed).toMatchObject(expected);
+          return Promise.reject(taken);
+        });
+        await expect(refused).rejects.toBe(taken);
+      }
+      return made;
+    });
+    expect(await send()).toEqual({ stored: made, replayed: true });
+  });
+
+  it.each([
+    ['is refused', () => Promise.reject(taken)],
+    ['succeeds too', () => Promise.resolve({ ...made, body: 'another' })],
+  ])('gets the answer of a faster repetition if it %s', async (_, end) => {
+    const slow = first(() => repeat(() => Promise.resolve(made)).then(end));
+    expect(await slow).toEqual({ stored: made, replayed: true });
+  });
+
+  it('is not resumed if release 0.1 has made the claim', async () => {
+    await send({ fails: new SkeinError('unknown_outcome', 'lost') }).catch(() => undefined);
+    const [{ key = '', value = '' } = {}] = await records();
+    await store.put({ key, value: value.replace(',"requestId":"r"', '') });
+    now += 61_000;
+    await expect(repeat(() => Promise.resolve(made))).rejects.toMatchObject({
+      code: 'unknown_outcome',
+    });
   });
 });
 

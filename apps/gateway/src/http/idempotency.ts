@@ -1,7 +1,7 @@
 // `Idempotency-Key`: a request is executed once for each key, and repetitions get the same answer. Where a request is one commit, the key
 // is part of it: a transaction of the store, or an attach, for which the registry commits the key. Then a crash cannot leave the outcome
 // unknown. Other requests claim the key before they run, and store the answer afterwards. A refused request had no effect, so its claim
-// is deleted. If the outcome is unknown, the claim stays, so that the request is never executed twice.
+// is deleted. If the outcome is unknown, the claim stays, and a repetition resumes the request (resume.ts).
 
 import { createHash, randomUUID } from 'node:crypto';
 import {
@@ -26,12 +26,15 @@ import {
   type TransactionReply,
 } from './keyed-transaction';
 import { renameField } from './rename-field';
+import { unknownIf, unknownOutcome, type Execution } from './resume';
 
 export const keepMs = 24 * 3_600_000;
 const hourMs = 3_600_000;
 
 /** How long a repetition waits for the first request to be answered. */
 const waitForFirstMs = 10_000;
+/** The same if the request can be resumed. That is safe while the first one still runs, but more work. */
+const resumeAfterMs = 2_000;
 const pollMs = 100;
 /** An older claim was left by a gateway that has stopped. */
 const claimLimitMs = 60_000;
@@ -70,10 +73,19 @@ interface Earlier {
   readonly kv: KeyValue;
 }
 
+type ClaimRecord = Extract<IdempotencyRecord, { state: 'claimed' }>;
+
+/** The claim of an earlier request that has no answer. */
+interface Unanswered {
+  readonly claim: ClaimRecord & { readonly requestId: string };
+  readonly kv: KeyValue;
+}
+
 /** This request has claimed the key, with this value. */
 interface Claim {
   readonly once: RequestKey;
   readonly value: string;
+  readonly execution: Execution;
 }
 
 export class Idempotency {
@@ -120,6 +132,7 @@ export class Idempotency {
       const first = await this.#unlessUsed(once, withRecord(body, once), (each) =>
         run(each).catch(renameField(/^success\.0\./, '')),
       );
+      if ('claim' in first) throw unknownOutcome();
       if (!('record' in first)) return { reply: replyWithoutRecord(first), isReplayed: false };
       const reply = await earlierReply(first.record, first.kv, body, this.#store);
       return { reply, isReplayed: true };
@@ -134,39 +147,51 @@ export class Idempotency {
     return { reply: stored.body as TransactionReply, isReplayed: replayed };
   }
 
-  /** Claims the key, executes the request and stores the answer. */
+  /** Claims the key, executes the request and stores the answer. `canResume`: `answer` can continue an unanswered request. */
   async once(
     request: KeyedRequest,
-    answer: () => Promise<StoredAnswer>,
+    answer: (execution?: Execution) => Promise<StoredAnswer>,
+    canResume = false,
   ): Promise<{ stored: StoredAnswer; replayed: boolean }> {
-    const first = await this.committing(request, (once) => this.#claim(once)).catch(
-      undefinedIfFull,
-    );
-    if (first === undefined) return { stored: await answer(), replayed: false };
-    if ('record' in first) return { stored: first.record.answer, replayed: true };
-    return { stored: await this.#execute(first, answer), replayed: false };
-  }
-
-  async #claim(once: RequestKey): Promise<Claim | Earlier> {
-    const { request } = once;
-    const record = { state: 'claimed', request, owner: randomUUID(), at: this.#now() } as const;
-    const value = JSON.stringify(record satisfies IdempotencyRecord);
-    const first = await this.#unlessUsed(once, putRecord(once, value), (each) =>
-      this.#store.txn(each),
-    );
-    return 'record' in first ? first : { once, value };
-  }
-
-  async #execute(claim: Claim, answer: () => Promise<StoredAnswer>): Promise<StoredAnswer> {
+    const claim = await this.committing(request, (once) =>
+      this.#claim(once, request.requestId, canResume),
+    ).catch(undefinedIfFull);
+    if (claim === undefined) return { stored: await answer(), replayed: false };
+    if ('record' in claim) return { stored: claim.record.answer, replayed: true };
     let made: StoredAnswer;
     try {
-      made = await answer();
+      made = await answer(claim.execution);
     } catch (thrown) {
-      if (hadNoEffect(thrown)) await this.#settle(claim, undefined);
-      throw thrown;
+      // The error of a resumed request says nothing about its earlier attempts.
+      if (!hadNoEffect(thrown) || claim.execution.resumedFrom !== undefined) throw thrown;
+      if ((await this.#settle(claim, undefined)) === undefined) throw thrown;
+      // A repetition has resumed the request meanwhile, and its result may be the reason for the refusal.
+      return this.once(request, answer, canResume);
     }
-    await this.#settle(claim, made);
-    return made;
+    const other = await this.#settle(claim, made);
+    if (other?.state === 'answered') return { stored: other.answer, replayed: true };
+    return { stored: made, replayed: false };
+  }
+
+  async #claim(once: RequestKey, requestId: string, canResume: boolean): Promise<Claim | Earlier> {
+    const { request } = once;
+    const owner = randomUUID();
+    const record: ClaimRecord = { state: 'claimed', request, owner, at: this.#now(), requestId };
+    const value = JSON.stringify(record);
+    const run: Run = (each) => this.#store.txn(each);
+    for (;;) {
+      const first = await this.#unlessUsed(once, putRecord(once, value), run, canResume);
+      if ('record' in first) return first;
+      if (!('claim' in first)) return { once, value, execution: { owner, requestId } };
+      const { claim, kv } = first;
+      // With another value, the first request can no longer delete the claim.
+      const execution = { ...claim, resumedFrom: claim.resumedFrom ?? kv.modRevision };
+      const resumed = JSON.stringify(execution);
+      const { succeeded } = await run(ifHeld(kv.key, kv.value, putRecord(once, resumed))).catch(
+        unknownIf('no_space'),
+      );
+      if (succeeded) return { once, value: resumed, execution };
+    }
   }
 
   /** Runs the operation if the key is unused. Otherwise returns the earlier answer, and waits for it if necessary. */
@@ -174,15 +199,14 @@ export class Idempotency {
     { key, request }: RequestKey,
     operation: Operation,
     run: Run,
-  ): Promise<TransactionReply | Earlier> {
-    const until = this.#now() + waitForFirstMs;
+    canResume = false,
+  ): Promise<TransactionReply | Earlier | Unanswered> {
+    const startedAt = this.#now();
     let held: string | undefined;
     for (;;) {
       const reply = await run(ifHeld(keys.idempotency(key), held, operation));
       if (reply.succeeded) return reply;
-      const [found] = reply.results;
-      const kv = found?.type === 'range' ? found.kvs[0] : undefined;
-      const record = kv && idempotencyRecordSchema.parse(JSON.parse(kv.value));
+      const { kv, record } = recordIn(reply);
       // After a refusal, the key can be used again.
       held = record && isRefusedRecord(record) ? kv?.value : undefined;
       if (kv === undefined || record === undefined || held !== undefined) continue;
@@ -196,19 +220,31 @@ export class Idempotency {
       if (record.state === 'answered') return { record, kv };
       // Not expected: only the attach route stores this state, and the fingerprint contains the route.
       if (record.state === 'attached') throw unknownOutcome();
+      const { requestId } = record;
+      const isDue = this.#now() - Math.min(record.at, startedAt) >= resumeAfterMs;
+      if (canResume && isDue && requestId !== undefined)
+        return { claim: { ...record, requestId }, kv };
       if (this.#now() - record.at > claimLimitMs) throw unknownOutcome();
-      if (this.#now() >= until) throw stillRunning();
+      if (this.#now() - startedAt >= waitForFirstMs) throw stillRunning();
       await new Promise((resolve) => setTimeout(resolve, pollMs));
     }
   }
 
-  /** Best effort: if it fails, the claim stays and a repetition gets `unknown_outcome`. */
-  async #settle({ once, value }: Claim, answer: StoredAnswer | undefined): Promise<void> {
+  /** Stores the answer or deletes the claim; if the store fails, the claim stays. Returns the record if another attempt has changed it. */
+  async #settle(
+    claim: Claim,
+    answer: StoredAnswer | undefined,
+  ): Promise<IdempotencyRecord | undefined> {
+    const { once, value, execution } = claim;
     const key = keys.idempotency(once.key);
     const record = { state: 'answered', request: once.request, answer };
     const operation: Operation =
       answer === undefined ? { type: 'delete', key } : putRecord(once, JSON.stringify(record));
-    await this.#store.txn(ifHeld(key, value, operation)).catch(() => undefined);
+    const reply = await this.#store.txn(ifHeld(key, value, operation)).catch(() => undefined);
+    const { kv, record: other } = recordIn(reply);
+    const isResumed = other?.state === 'claimed' && other.owner === execution.owner;
+    if (kv === undefined || answer === undefined || !isResumed) return other;
+    return this.#settle({ ...claim, value: kv.value }, answer);
   }
 
   /** The keys of an hour share one lease. Errors are ignored, since another gateway may have granted it; only a full store counts. */
@@ -226,6 +262,18 @@ const putRecord = ({ key, lease }: RequestKey, value: string): Operation => ({
   lease,
 });
 
+/** The record that `ifHeld` has read instead of running its operation. */
+function recordIn(reply: TransactionReply | undefined): {
+  kv?: KeyValue;
+  record?: IdempotencyRecord;
+} {
+  const found = reply?.results[0];
+  const kv = found?.type === 'range' ? found.kvs[0] : undefined;
+  return kv === undefined
+    ? {}
+    : { kv, record: idempotencyRecordSchema.parse(JSON.parse(kv.value)) };
+}
+
 /** A full store cannot take a key, but must still take deletes. It refuses any request that needs space by itself. */
 function undefinedIfFull(thrown: unknown): undefined {
   if (SkeinError.from(thrown).code !== 'no_space') throw thrown;
@@ -239,14 +287,6 @@ export function leaseName(at: number): string {
 function hadNoEffect(thrown: unknown): boolean {
   const { code } = SkeinError.from(thrown);
   return code !== 'unknown_outcome' && code !== 'internal';
-}
-
-function unknownOutcome(): SkeinError {
-  return new SkeinError(
-    'unknown_outcome',
-    'The first request with this key was never answered: check whether it took effect',
-    { field: 'Idempotency-Key' },
-  );
 }
 
 function stillRunning(): SkeinError {

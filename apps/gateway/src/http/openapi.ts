@@ -24,7 +24,11 @@ const withBody: readonly ErrorCode[] = [
   'payload_too_large',
   'unsupported_media_type',
 ];
-const onPost: readonly ErrorCode[] = ['idempotency_key_reused', 'unknown_outcome'];
+const onPost: readonly ErrorCode[] = [
+  'idempotency_key_reused',
+  'request_superseded',
+  'unknown_outcome',
+];
 
 export async function openApiDocument(routes: readonly Route[]): Promise<oas31.OpenAPIObject> {
   const { createDocument } = await import('zod-openapi');

@@ -28,6 +28,7 @@ import {
 } from './etags';
 import type { Idempotency, KeyedRequest, StoredAnswer } from './idempotency';
 import type { Transaction, TransactionReply } from './keyed-transaction';
+import { idOf, Resumption, type Execution } from './resume';
 import type { TokenCache } from './token-cache';
 import { authorize, type Authenticate, type Caller } from './tokens';
 
@@ -41,6 +42,8 @@ export interface AskOptions {
 
 export interface RouteContext {
   readonly requestId: string;
+  /** An id for an endpoint or command of the request. A resumed request gets the same one for the same index. */
+  readonly newId: (index?: number) => string;
   readonly caller: Caller;
   readonly tokens: Pick<TokenCache, 'create' | 'list' | 'revoke'>;
   ask<C extends Contract>(
@@ -124,6 +127,12 @@ export interface RouteShape<P extends z.ZodType, Q extends z.ZodType, B extends 
     request: RouteRequest<z.output<P>, z.output<Q>, z.output<B>>,
     context: RouteContext,
   ) => Promise<RouteReply>;
+  /** Called instead of `handle` if an earlier request with the idempotency key has no answer. That one may still be running. */
+  readonly resume?: (
+    earlier: Resumption,
+    request: RouteRequest<z.output<P>, z.output<Q>, z.output<B>>,
+    context: RouteContext,
+  ) => Promise<RouteReply>;
   /** Streams the answer; `handle` is then not called. Resolves when the answer has ended. */
   readonly stream?: (
     request: RouteRequest<z.output<P>, z.output<Q>, z.output<B>>,
@@ -198,16 +207,28 @@ async function serve(
   };
   refuseUnsupportedPrecondition(route, request);
   const keyed = keyedRequest(route, request);
-  const context = routeContext(parts, request, keyed);
-  const answer = async (): Promise<StoredAnswer> => {
-    const made = await route.handle(parsed, context).catch(nameHeader);
+  const answer = async (execution?: Execution): Promise<StoredAnswer> => {
+    const context = routeContext(parts, request, keyed, execution);
+    const run = (): Promise<RouteReply> => route.handle(parsed, context).catch(nameHeader);
+    const made =
+      route.resume === undefined || execution?.resumedFrom === undefined
+        ? await run()
+        : await route.resume(
+            new Resumption(run, context.ask, execution.resumedFrom),
+            parsed,
+            context,
+          );
     if (made.isReplayed === true) void reply.header('idempotency-replayed', 'true');
     return storedAnswer(route, made);
   };
   if (keyed === undefined || route.commitsKey === true) {
     return send(reply, request, { route, answer: await answer() });
   }
-  const { stored, replayed } = await parts.idempotency.once(keyed, answer);
+  const { stored, replayed } = await parts.idempotency.once(
+    keyed,
+    answer,
+    route.resume !== undefined,
+  );
   if (replayed) void reply.header('idempotency-replayed', 'true');
   return send(reply, request, { route, answer: stored });
 }
@@ -231,14 +252,17 @@ export function routeContext(
   { messenger, attaches, idempotency, tokens, meter }: Omit<RouterParts, 'authenticate'>,
   request: FastifyRequest,
   keyed?: KeyedRequest,
+  execution?: Execution,
 ): RouteContext {
   const caller = callers.get(request);
   if (caller === undefined) throw new Error('the request has no authenticated caller');
+  const requestId = execution?.requestId ?? request.id;
   const ask: RouteContext['ask'] = (contract, body, options) =>
-    messenger.request(contract, body, { requestId: request.id, forUser: true, ...options });
+    messenger.request(contract, body, { requestId, forUser: true, ...options });
   const run = (transaction: Transaction) => ask(transactionContract, transaction);
   return {
-    requestId: request.id,
+    requestId,
+    newId: (index = 0) => idOf(execution, index),
     caller,
     tokens,
     ask,

@@ -1,6 +1,7 @@
 // Schemas of path and query parameters that many routes share. They convert text to the types of the contracts.
 
 import { referenceSchema } from '@skein/contracts';
+import { cidrText, parseCidr } from '@skein/ip';
 import * as z from 'zod';
 
 export const noParams = z.strictObject({});
@@ -63,4 +64,10 @@ export function present<T extends object>(fields: T): { [K in keyof T]: Exclude<
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as {
     [K in keyof T]: Exclude<T[K], undefined>;
   };
+}
+
+/** Whether a prefix of a request, in any notation, is the stored one. */
+export function isSameCidr(stored: string | undefined, given: string): boolean {
+  const parsed = parseCidr(given);
+  return parsed.ok && cidrText(parsed.value) === stored;
 }

@@ -5,13 +5,15 @@ import {
   cidrSchema,
   excludeContract,
   includeContract,
+  keys,
   listExclusionsContract,
   pageOf,
   referenceSchema,
+  type SubnetTable,
 } from '@skein/contracts';
 import * as z from 'zod';
 import { defineRoute, type Route } from '../http/router';
-import { noParams, noQuery, pageQuery, present } from '../http/shapes';
+import { noParams, noQuery, pageQuery, present, isSameCidr } from '../http/shapes';
 
 const exclusionExample = {
   cidr: '10.9.0.0/16',
@@ -68,6 +70,7 @@ const auditAddresses = defineRoute({
   handle: async ({ body }, { ask }) => ({
     body: await ask(auditContract, present(body), { timeoutMs: 30_000 }),
   }),
+  resume: (earlier) => earlier.run(),
 });
 
 const listExclusions = defineRoute({
@@ -115,6 +118,13 @@ const exclude = defineRoute({
   },
   errors: ['subnet_malformed', 'subnet_overlap'],
   handle: async ({ body }, { ask }) => ({ body: await ask(excludeContract, body) }),
+  resume: (earlier, { body }, { requestId }) =>
+    earlier.unlessWritten<SubnetTable>({ key: keys.subnetTable }, ({ excluded }, revision) => {
+      const exclusion = excluded?.find(({ cidr }) => isSameCidr(cidr, body.cidr));
+      return exclusion?.created.request === requestId
+        ? { body: { exclusion, revision } }
+        : undefined;
+    }),
 });
 
 const include = defineRoute({

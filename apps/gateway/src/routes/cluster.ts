@@ -9,11 +9,12 @@ import {
   clusterStatusContract,
   clusterStatusSchema,
   idSchema,
-  settingsContract,
   setSettingsContract,
+  settingsContract,
   transferLeadershipContract,
 } from '@skein/contracts';
 import * as z from 'zod';
+import { unknownIf, unknownOutcome } from '../http/resume';
 import { defineRoute, type Route } from '../http/router';
 import { noParams, noQuery, present, queryInteger } from '../http/shapes';
 
@@ -138,6 +139,7 @@ const addMember = defineRoute({
     body: await ask(changeMembersContract, { action: 'add', ...present(body) }),
     location: `/v1/cluster/replicas/${body.id}`,
   }),
+  resume: (earlier) => earlier.run().catch(unknownIf('configuration_changed')),
 });
 
 const removeMember = defineRoute({
@@ -215,6 +217,9 @@ const transferLeadership = defineRoute({
   handle: async ({ body }, { ask }) => ({
     body: await ask(transferLeadershipContract, present(body)),
   }),
+  // Without a target, leadership would move a second time.
+  resume: (earlier, { body }) =>
+    body.to === undefined ? Promise.reject(unknownOutcome()) : earlier.run(),
 });
 
 const listAlarms = defineRoute({

@@ -1,17 +1,19 @@
 // Routes to attach, list and detach the endpoints of a network. `registry` does the work.
 
-import { randomBytes } from 'node:crypto';
 import {
   createEndpointsContract,
   deleteEndpointContract,
   endpointSpecSchema,
   endpointViewSchema,
   getEndpointContract,
+  getNetworkContract,
   idSchema,
+  keys,
   listEndpointsContract,
   maxBatch,
   networkFaultSchema,
   revisionSchema,
+  SkeinError,
   type EndpointSpec,
   type ErrorCode,
 } from '@skein/contracts';
@@ -78,23 +80,23 @@ const defaultWaitMs = 3_000;
 /** Added to the wait for hosts: time for the commit, and for an election if one is needed. */
 const attachMarginMs = 12_000;
 
-/** A random id that is valid in keys, subjects and names. */
-export function newId(): string {
-  return randomBytes(10).toString('hex');
-}
-
 /** The gateway chooses the ids, so that the request can be sent again if a service ends before it answers. */
-function attachRequest(network: string, endpoints: EndpointSpec[], waitMs: number) {
-  return { network, endpoints, endpointIds: endpoints.map(newId), waitMs };
+function attachRequest(
+  network: string,
+  endpoints: EndpointSpec[],
+  waitMs: number,
+  newId: RouteContext['newId'],
+) {
+  return { network, endpoints, endpointIds: endpoints.map((_, index) => newId(index)), waitMs };
 }
 
 function attachOne(
-  { attaches, withKey, requestId, meter }: RouteContext,
+  { attaches, withKey, requestId, newId, meter }: RouteContext,
   network: string,
   endpoint: EndpointSpec,
   waitMs: number,
 ) {
-  const request = attachRequest(network, [endpoint], waitMs);
+  const request = attachRequest(network, [endpoint], waitMs, newId);
   const timeoutMs = waitMs + attachMarginMs;
   const attached = withKey((once) => {
     const body = once === undefined ? request : { ...request, once };
@@ -192,8 +194,8 @@ const createEndpoints = defineRoute({
     example: { endpoints: [endpointExample], revision: 19, behind: [], faults: [] },
   },
   errors: attachErrors,
-  handle: async ({ params: { network }, query, body }, { ask }) => {
-    const request = attachRequest(network, body.endpoints, query.wait ?? defaultWaitMs);
+  handle: async ({ params: { network }, query, body }, { ask, newId }) => {
+    const request = attachRequest(network, body.endpoints, query.wait ?? defaultWaitMs, newId);
     const timeoutMs = request.waitMs + attachMarginMs;
     return {
       body: await ask(createEndpointsContract, request, { timeoutMs }).catch(
@@ -201,6 +203,19 @@ const createEndpoints = defineRoute({
       ),
       location: `/v1/networks/${encodeURIComponent(network)}/endpoints`,
     };
+  },
+  // The registry recognizes the ids, but forgets those of detached endpoints.
+  resume: async (earlier, { params: { network }, body }, { ask, newId }) => {
+    const { id } = await ask(getNetworkContract, { network });
+    const own = new Set(body.endpoints.map((_, index) => keys.endpoint(id, newId(index))));
+    for await (const { type, kv } of earlier.changes({ key: keys.endpoints(id), prefix: true })) {
+      if (type !== 'delete' || !own.has(kv.key)) continue;
+      throw new SkeinError(
+        'endpoint_gone',
+        'An endpoint was attached with this key and has been detached',
+      );
+    }
+    return earlier.run();
   },
 });
 
@@ -247,7 +262,7 @@ const deleteEndpoint = defineRoute({
     example: { revision: 21, behind: [] },
   },
   errors: ['network_not_found', 'endpoint_not_found', 'precondition_failed', 'unknown_outcome'],
-  handle: async ({ params: reference, query }, { ask, precondition }) => {
+  handle: async ({ params: reference, query }, { ask, newId, precondition }) => {
     const waitMs = query.wait ?? defaultWaitMs;
     const timeoutMs = waitMs + attachMarginMs;
     const request = { ...reference, waitMs, ...precondition, command: newId() };

@@ -4,13 +4,17 @@ import {
   drainHostContract,
   getHostContract,
   hostNetworksContract,
+  hostRecordSchema,
   hostViewSchema,
   idSchema,
+  keys,
   listHostsContract,
   readmitHostContract,
   removeHostContract,
+  type RemovedHostRecord,
 } from '@skein/contracts';
 import * as z from 'zod';
+import { undoneSince } from '../http/resume';
 import { defineRoute, type Route } from '../http/router';
 import { hostParam, noParams, noQuery, pageQuery, present, queryFlag } from '../http/shapes';
 
@@ -133,6 +137,11 @@ const readmitHost = defineRoute({
   handle: async ({ params: { host } }, { ask }) => ({
     body: await ask(readmitHostContract, { host }),
   }),
+  resume: (earlier, { params: { host } }) =>
+    earlier.unlessWritten<RemovedHostRecord>(
+      { key: keys.removedHost(host) },
+      ({ isReadmitted }, revision) => (isReadmitted === true ? { body: { revision } } : undefined),
+    ),
 });
 
 function drainRoute(verb: 'drain' | 'undrain', operation: string, summary: string) {
@@ -161,6 +170,16 @@ function drainRoute(verb: 'drain' | 'undrain', operation: string, summary: strin
     handle: async ({ params: { host } }, { ask }) => ({
       body: await ask(drainHostContract, { host, isDraining }),
     }),
+    resume: async (earlier, { params: { host } }, { ask }) => {
+      const { id } = await ask(getHostContract, { host });
+      const states: boolean[] = [];
+      for await (const { type, kv } of earlier.changes({ key: keys.host(id) })) {
+        if (type === 'put')
+          states.push(hostRecordSchema.parse(JSON.parse(kv.value)).isDraining === true);
+      }
+      if (states.includes(isDraining) && states.at(-1) !== isDraining) throw undoneSince();
+      return earlier.run();
+    },
   });
 }
 

@@ -10,6 +10,7 @@ import {
   revokeLeaseContract,
 } from '@skein/contracts';
 import * as z from 'zod';
+import { unknownIf } from '../http/resume';
 import { defineRoute, type Route } from '../http/router';
 import { noParams, noQuery, pageQuery, present, queryFlag } from '../http/shapes';
 
@@ -64,6 +65,8 @@ const grantLease = defineRoute({
     const granted = await ask(grantLeaseContract, present(body));
     return { body: granted, location: `/v1/leases/${encodeURIComponent(granted.lease)}` };
   },
+  // A lease does not record who granted it. An earlier one without a given name is known to no client, and expires empty.
+  resume: (earlier) => earlier.run().catch(unknownIf('lease_exists')),
 });
 
 const showLease = defineRoute({

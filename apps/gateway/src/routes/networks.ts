@@ -1,16 +1,18 @@
 // Routes for networks, their subnets and the holders of their addresses.
 
 import {
-  addSubnetContract,
   addressRecordSchema,
+  addSubnetContract,
   cidrSchema,
   createNetworkContract,
   deleteNetworkContract,
   getNetworkContract,
   idSchema,
+  keys,
   listNetworksContract,
   networkSpecSchema,
   networkViewSchema,
+  rangeContract,
   revisionSchema,
   subnetSpecSchema,
   usageContract,
@@ -19,8 +21,16 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { renameField } from '../http/rename-field';
-import { defineRoute, type Route, type RouteContext } from '../http/router';
-import { networkParam, noParams, noQuery, pageQuery, present, queryFlag } from '../http/shapes';
+import { defineRoute, type Route, type RouteContext, type RouteReply } from '../http/router';
+import {
+  networkParam,
+  noParams,
+  noQuery,
+  pageQuery,
+  present,
+  queryFlag,
+  isSameCidr,
+} from '../http/shapes';
 
 const networkSchema = networkViewSchema.meta({ id: 'Network' });
 const params = z.strictObject({ network: networkParam });
@@ -92,9 +102,16 @@ const createNetwork = defineRoute({
   ],
   handle: async ({ body }, { ask }) => {
     const { network, revision } = await ask(createNetworkContract, body);
-    const view = await viewSince(ask, network, revision);
-    return { body: view, location: `/v1/networks/${network.id}`, revision: view.revision };
+    return replyWith(ask, network, revision);
   },
+  resume: (earlier, { body }, { ask, requestId }) =>
+    earlier.unlessWritten<NetworkRecord>(
+      { key: keys.networks, prefix: true },
+      (network, revision) =>
+        network.name === body.name && network.created.request === requestId
+          ? replyWith(ask, network, revision)
+          : undefined,
+    ),
 });
 
 const getNetwork = defineRoute({
@@ -173,24 +190,42 @@ const addSubnet = defineRoute({
     const added = await ask(addSubnetContract, { network, subnet: body, ...precondition }).catch(
       renameField(/^subnet\./, ''),
     );
-    const view = await viewSince(ask, added.network, added.revision);
-    return { body: view, location: `/v1/networks/${added.network.id}`, revision: view.revision };
+    return replyWith(ask, added.network, added.revision);
   },
+  resume: (earlier, { params, body }, { ask, requestId }) =>
+    earlier.unlessWritten<NetworkRecord>(
+      { key: keys.networks, prefix: true },
+      async (network, revision) => {
+        const isNamed =
+          params.network === network.id || params.network.toLowerCase() === network.name;
+        if (!isNamed || !isSameCidr(network.subnets.at(-1)?.cidr, body.cidr)) return undefined;
+        // The subnet's gateway address was written with it, and names the request.
+        const span = { key: keys.addresses(network.id), prefix: true, limit: 1 };
+        const { kvs } = await ask(rangeContract, { ...span, revision, minModRevision: revision });
+        const isOwn = kvs.some(
+          ({ value }) => addressRecordSchema.parse(JSON.parse(value)).cause.request === requestId,
+        );
+        return isOwn ? replyWith(ask, network, revision) : undefined;
+      },
+    ),
 });
 
 /** The change is committed: if the registry, which adds hosts and endpoints, does not answer, the record alone is the answer. */
-async function viewSince(
+async function replyWith(
   ask: RouteContext['ask'],
   network: NetworkRecord,
   revision: number,
-): Promise<NetworkView> {
+): Promise<RouteReply> {
   const request = { network: network.id, atLeast: revision };
-  return ask(getNetworkContract, request, { timeoutMs: 2_000 }).catch(() => ({
-    ...network,
-    revision,
-    endpoints: 0,
-    hosts: [],
-  }));
+  const view: NetworkView = await ask(getNetworkContract, request, { timeoutMs: 2_000 }).catch(
+    () => ({
+      ...network,
+      revision,
+      endpoints: 0,
+      hosts: [],
+    }),
+  );
+  return { body: view, location: `/v1/networks/${network.id}`, revision: view.revision };
 }
 
 const usageSchema = z.object({

@@ -205,3 +205,11 @@ describe('bigSum', () => {
     expect(bigSum(['18446744073709551616', 254])).toBe('18446744073709551870');
   });
 });
+
+it('every POST that claims an idempotency key can be resumed', () => {
+  const claiming = routes.filter(
+    ({ method, isUnkeyed, commitsKey }) =>
+      method === 'POST' && isUnkeyed !== true && commitsKey !== true,
+  );
+  expect(claiming.filter(({ resume }) => resume === undefined)).toEqual([]);
+});

@@ -2,17 +2,20 @@
 
 import {
   declareServiceContract,
+  getNetworkContract,
   getServiceContract,
+  keys,
   listServicesContract,
   nameSchema,
   revisionSchema,
   serviceViewSchema,
+  storedServiceSchema,
   withdrawServiceContract,
 } from '@skein/contracts';
 import * as z from 'zod';
+import { undoneSince } from '../http/resume';
 import { defineRoute, type Route } from '../http/router';
 import { networkParam, noQuery, pageQuery, present } from '../http/shapes';
-import { newId } from './endpoints';
 
 const params = z.strictObject({ network: networkParam });
 const one = z.strictObject({
@@ -81,10 +84,21 @@ const declareService = defineRoute({
     example: serviceExample,
   },
   errors: ['network_not_found', 'service_exists'],
-  handle: async ({ params: { network }, body: { name, labels = {} } }, { ask }) => {
+  handle: async ({ params: { network }, body: { name, labels = {} } }, { ask, newId }) => {
     const made = await ask(declareServiceContract, { network, name, labels, command: newId() });
     const location = `/v1/networks/${made.networkId}/services/${made.name}`;
     return { body: made, location, revision: made.revision };
+  },
+  // ipam recognizes the command while the service exists.
+  resume: async (earlier, { params: { network }, body: { name } }, { ask, newId }) => {
+    const { id } = await ask(getNetworkContract, { network });
+    let isDeclared = false;
+    for await (const { type, kv } of earlier.changes({ key: keys.service(id, name) })) {
+      if (type === 'put')
+        isDeclared = storedServiceSchema.parse(JSON.parse(kv.value)).created.command === newId();
+      else if (isDeclared) throw undoneSince();
+    }
+    return earlier.run();
   },
 });
 
