@@ -1,12 +1,15 @@
 #!/bin/bash
-# The Debian package on three booted hosts, one of them with Debian 11: test/deploy/debian-hosts.sh PACKAGE FOLDER
+# The Debian package on three booted hosts, one of them with Debian 11: test/deploy/debian-hosts.sh PACKAGE FOLDER [managers|etcd]
 #
-# Makes a cluster as docs/install.md says, connects containers, upgrades every host while they talk, and purges one. CI leaves it out, as
-# it takes minutes and needs root and debootstrap. FOLDER keeps the systems that debootstrap makes. The hosts run systemd in namespaces
+# Makes a cluster as docs/install.md says, connects containers, upgrades every host and moves to the other store while they talk
+# (docs/etcd-store.md), runs the demo, and purges one host. The last argument is the first store. CI leaves it out, as it takes minutes
+# and needs root, debootstrap, openssl and an etcd that runs on Debian 12.
+# FOLDER keeps the systems that debootstrap makes. The hosts run systemd in namespaces
 # of their own, with a bridge between them and their changes in memory: all of that ends with this script.
 set -euo pipefail
 package=$(realpath "$1")
 folder=$(realpath -m "$2")
+store=${3:-managers}
 groups=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/skein-debian-hosts
 
 if [ -z "${SKEIN_HOSTS_WORLD:-}" ]; then
@@ -17,7 +20,7 @@ if [ -z "${SKEIN_HOSTS_WORLD:-}" ]; then
     debootstrap --variant=minbase --include=$common,nats-server,adduser bookworm "$folder/bookworm"
   # The kernel ends what is in a group a moment after the script.
   trap 'for _ in $(seq 50); do find "$groups" -depth -type d -exec rmdir {} \; 2>/dev/null; [ -e "$groups" ] || break; sleep 0.1; done; rmdir "$folder/world"' EXIT
-  SKEIN_HOSTS_WORLD=1 unshare --net --mount --pid --fork --kill-child --mount-proc "$0" "$package" "$folder"
+  SKEIN_HOSTS_WORLD=1 unshare --net --mount --pid --fork --kill-child --mount-proc "$0" "$package" "$folder" "$store"
   exit
 fi
 
@@ -62,10 +65,15 @@ boot() {
   on "$1" ip address add "$3/24" dev eth0
 }
 on() { nsenter -t "${process[$1]}" --all env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive "${@:2}"; }
-skein() { on h1 env "$(cat "$world/h1/root/root/authority/client.env")" skein "$@"; }
+skein() {
+  on h1 env "$(cat "$world/h1/root/root/authority/client.env")" \
+    SKEIN_STORE_CA=/root/store.pem SKEIN_STORE_CERT=/root/store.pem SKEIN_STORE_KEY=/root/store.key skein "$@"
+}
+on_all() { for host in h1 h2 h3; do on $host "$@"; done; }
 apt() { on "$1" apt-get -qq "${@:2}" >"$world/apt" 2>&1 || fail "apt-get ${*:2} on $1: $(cat "$world/apt")"; }
 step() { echo "== $*"; }
 fail() {
+  on h1 journalctl --no-pager -n 40 -u 'skein*' >&2 || true
   echo "FAILED: $*" >&2
   exit 1
 }
@@ -77,6 +85,47 @@ soon() {
 are_up() { [ "$(skein host list 2>/dev/null | grep -c ' up ')" = 3 ]; }
 is_whole() { skein cluster status 2>/dev/null | grep -q '3 of 3 voters alive'; }
 
+etcd=etcds://10.77.0.9:2371,10.77.0.9:2372,10.77.0.9:2373
+# Three members on a fourth host, which demand a client certificate. One certificate serves as CA, server and client.
+start_etcd() {
+  boot e bookworm 10.77.0.9
+  openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=store -addext subjectAltName=IP:10.77.0.9 \
+    -keyout "$world/store.key" -out "$world/store.pem" 2>/dev/null
+  cp "$(command -v etcd)" "$world"/store.* "$world/e/root/root/"
+  cp "$world"/store.* "$world/h1/root/root/"
+  local peer=http://127.0.0.1:238
+  for n in 1 2 3; do
+    on e systemd-run --quiet --unit "etcd-$n" /root/etcd --name "e$n" --data-dir "/root/e$n" \
+      --listen-peer-urls "$peer$n" --initial-advertise-peer-urls "$peer$n" --initial-cluster "e1=${peer}1,e2=${peer}2,e3=${peer}3" \
+      --listen-client-urls "https://10.77.0.9:237$n" --advertise-client-urls "https://10.77.0.9:237$n" \
+      --cert-file /root/store.pem --key-file /root/store.key --trusted-ca-file /root/store.pem --client-cert-auth
+  done
+}
+configure_etcd() {
+  for host in h1 h2 h3; do
+    install -m 0600 "$world/store.key" "$world/$host/root/etc/skein/"
+    install -m 0644 "$world/store.pem" "$world/$host/root/etc/skein/"
+    printf '%s\n' "SKEIN_STORE=$etcd" SKEIN_STORE_{CA,CERT}=/etc/skein/store.pem SKEIN_STORE_KEY=store.key \
+      >"$world/$host/root/etc/skein/store.env"
+  done
+}
+copy_keys() {
+  on h1 sh -c 'cd /root && skein authority create authority --manager h1=10.77.0.1 --manager h2=10.77.0.2 --manager h3=10.77.0.3'
+  for host in h1 h2 h3; do cp "$world"/h1/root/root/authority/$host/* "$world/$host/root/etc/skein/"; done
+}
+# works_on STORE NAME: the cluster uses this store, and attaches a new container that reaches the first one.
+works_on() {
+  soon is_whole
+  soon are_up
+  local used=managers
+  if skein cluster status --json | grep '"store": *"etcd"' >/dev/null; then used=etcd; fi
+  [ $used = "$1" ] || fail "the store is $used, not $1"
+  [ "$1" = managers ] || ! on h1 systemctl -q is-active skein@consensus || fail "a manager runs beside etcd"
+  on h2 ip netns add "$2"
+  skein attach web --host h2 --netns "/run/netns/$2" --name "$2" | grep addresses
+  soon on h2 ip netns exec "$2" ping -q -c 1 10.0.0.2 >/dev/null
+}
+
 step "boot and install"
 boot h1 bookworm 10.77.0.1
 boot h2 bullseye 10.77.0.2
@@ -86,12 +135,11 @@ for host in h1 h2 h3; do
   on $host pgrep -f /usr/lib/skein && fail "something started before it was configured on $host"
 done
 
-step "create the cluster"
-on h1 sh -c 'cd /root && skein authority create authority --manager h1=10.77.0.1 --manager h2=10.77.0.2 --manager h3=10.77.0.3'
-for host in h1 h2 h3; do
-  cp "$world"/h1/root/root/authority/$host/* "$world/$host/root/etc/skein/"
-  on $host systemctl start skein.target
-done
+step "create the cluster on $store"
+start_etcd
+copy_keys
+[ "$store" = managers ] || configure_etcd
+on_all systemctl start skein.target
 soon are_up
 
 step "connect containers"
@@ -105,14 +153,40 @@ on h2 ip netns exec b ping -q -c 3 10.0.0.4
 
 step "upgrade each host while they talk"
 on h1 ip netns exec a ping -q -i 0.1 10.0.0.3 >"$world/ping" &
+copy_keys >/dev/null
 for host in h1 h2 h3; do
   apt $host install --reinstall /root/skein.deb
   soon is_whole
 done
-soon are_up
+works_on "$store" upgraded
+
+step "move to the other store while they talk"
+if [ "$store" = managers ]; then
+  skein store copy --from managers --to "$etcd" --yes
+  configure_etcd
+  on_all systemctl restart skein.target
+  works_on etcd moved
+else
+  on_all systemctl stop skein@ipam skein@registry skein@gateway
+  skein store copy --from "$etcd" --to managers --yes
+  for host in h1 h2 h3; do
+    cp "$world"/h1/root/*.skein-backup "$world/$host/root/root/backup"
+    on $host skein cluster restore /root/backup --data-dir /var/lib/skein-consensus --replica-id $host --members h1,h2,h3 --epoch 9 --yes
+  done
+  on_all rm /etc/skein/store.env
+  on_all systemctl restart skein.target
+  works_on managers moved
+fi
 on h1 pkill -INT ping
 wait %% || true
 grep ' 0% packet loss' "$world/ping" || fail "packets were lost: $(cat "$world/ping")"
+
+step "run the demo on a host without a cluster"
+for host in h1 h2; do on $host systemctl stop skein.target; done
+on e systemctl stop 'etcd-*'
+apt e install /root/skein.deb
+time on e skein demo --once >"$world/demo" 2>&1 || fail "the demo: $(cat "$world/demo")"
+tail -n 5 "$world/demo"
 
 step "purge"
 apt h3 purge skein

@@ -29,7 +29,7 @@ const oldestSystemd = 245;
 /** Directives by the release of systemd that introduced them, according to its manual pages. 0: before those mention releases. */
 const directives: Readonly<Record<number, string>> = {
   0: `CapabilityBoundingSet ConditionPathExists Environment EnvironmentFile ExecStart ExecStartPre NotifyAccess PrivateTmp Restart RestartSec Type UMask
-    User`,
+    User WorkingDirectory`,
   187: 'KillMode KillSignal NoNewPrivileges PartOf SyslogIdentifier SystemCallFilter',
   188: 'TimeoutStopSec',
   201: 'After Before Description Documentation WantedBy Wants',
@@ -119,7 +119,7 @@ describe('the units', () => {
     [
       'registry',
       ['skein@.service', 'skein@registry.service.d/keys.conf'],
-      ['hosts.nk', 'registry.creds'],
+      ['hosts.nk', 'registry.creds', 'store.key'],
     ],
     [
       'nats',
@@ -133,6 +133,7 @@ describe('the units', () => {
     const lines = unitFiles.map((file) => readFileSync(join(units, file), 'utf8')).join('\n');
     const commands = [...lines.matchAll(/^ExecStartPre=\+sh -c '(.*)'$/gm)].map(([, line = '']) =>
       line
+        .replaceAll('$$', '$')
         .replaceAll('%i', service)
         .replaceAll('/etc/skein', etc)
         .replaceAll(`/run/skein-${service}`, run),
@@ -141,7 +142,12 @@ describe('the units', () => {
       for (const path of [etc, run]) mkdirSync(path);
       chownSync(run, user, -1);
       for (const file of files) writeFileSync(join(etc, file), `the key in ${file}`);
-      for (const line of commands) expect(spawnSync('sh', ['-c', line]).status).toBe(0);
+      const env = {
+        PATH: process.env['PATH'],
+        SKEIN_STORE_KEY: 'store.key',
+        SKEIN_STORE_CA: '/elsewhere/ca.pem',
+      };
+      for (const line of commands) expect(spawnSync('sh', ['-c', line], { env }).status).toBe(0);
       expect(readdirSync(run).sort()).toEqual(files);
       for (const file of files) {
         const { uid, mode } = statSync(join(run, file));

@@ -72,7 +72,7 @@ class Move {
     }
     const pausedMs = Math.round(performance.now() - pausedAt);
     const done = { ...plan, ...countsOf(last), copied: true, pausedMs };
-    const next = `The managers refuse changes now. Set SKEIN_STORE=${address} for ipam, registry and gateway, and restart them. Then stop the managers.
+    const next = `The managers refuse changes now. Set SKEIN_STORE=${address} for ipam, registry and gateway (with systemd: in /etc/skein/store.env), and restart them. Then stop the managers.
 To continue with the managers instead: skein cluster quota none`;
     out.show(done, () => copiedText(done, local === undefined ? next : undefined));
   }

@@ -101,4 +101,4 @@ const nextText = (
   file: string,
 ): string => `written to ${file}. Copy it to each manager, and run there as root with its id:
   skein cluster restore ${file} --data-dir /var/lib/skein-consensus --replica-id m1 --members m1,m2,m3
-Start the managers. Remove SKEIN_STORE, and start ipam, registry and gateway.`;
+Remove SKEIN_STORE (with systemd: delete /etc/skein/store.env). Start the managers, then ipam, registry and gateway.`;
