@@ -7,6 +7,7 @@ import {
   deleteEndpointContract,
   detachOwnContract,
   SkeinError,
+  withRetry,
 } from '@skein/contracts';
 import type { Conversations } from '@skein/messaging';
 import { elapsed } from '@skein/time';
@@ -57,6 +58,8 @@ const waitMs = 3_000;
 const lateMs = 15_000;
 /** Like the gateway, waits while no replica serves. */
 const asking = { retryUnavailable: true };
+/** How long the gateway repeats a request that a replaced registry has refused. */
+const electionMs = 1_500;
 
 export class Workloads {
   readonly containers: Container[] = [];
@@ -115,8 +118,18 @@ export class Workloads {
   /** Attaches and detaches one container, to test whether the system serves. Throws the error of a refused attach after cleaning up. */
   async attachOne(host: Host, network: string): Promise<readonly string[]> {
     const container = this.make(host, network);
+    const {
+      place: { time },
+      random,
+    } = this.options;
+    const untilMs = time.monotonicMs() + electionMs;
     try {
-      const { behind } = await this.ask([container]);
+      const { behind } = await withRetry(() => this.ask([container]), {
+        mayRepeat: ({ code }) => code === 'not_leader',
+        pause: (ms) => elapsed(time, ms),
+        remainingMs: () => untilMs - time.monotonicMs(),
+        random: () => random.next(),
+      });
       await this.end(container);
       return behind;
     } catch (thrown) {
