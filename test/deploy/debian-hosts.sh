@@ -79,7 +79,8 @@ fail() {
 }
 # Waits a minute for COMMAND.
 soon() {
-  for _ in $(seq 60); do if "$@"; then return; fi; sleep 1; done
+  local end=$((SECONDS + 60))
+  while ((SECONDS < end)); do if "$@"; then return; fi; sleep 1; done
   fail "still not so after a minute: $*"
 }
 are_up() { [ "$(skein host list 2>/dev/null | grep -c ' up ')" = 3 ]; }

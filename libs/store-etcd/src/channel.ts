@@ -1,5 +1,7 @@
 // Calls to one member of etcd: the port through which this library reaches it. gRPC fills it, and in simulations a model of etcd.
 
+import { isIP } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
 import {
   Client,
   credentials as channelCredentials,
@@ -67,11 +69,19 @@ const channelOptions = {
 
 /** Returns a function that opens the channel to the member with that address. */
 export function grpcChannels(tls: EtcdTls | undefined): (address: string) => Channel {
-  const secrets =
-    tls === undefined
-      ? channelCredentials.createInsecure()
-      : channelCredentials.createSsl(tls.ca ?? null, tls.key ?? null, tls.cert ?? null);
-  return (address) => new GrpcChannel(new Client(address, secrets, channelOptions));
+  return (address) => new GrpcChannel(clientOf(address, tls));
+}
+
+function clientOf(address: string, tls: EtcdTls | undefined): Client {
+  if (tls === undefined)
+    return new Client(address, channelCredentials.createInsecure(), channelOptions);
+  const host = address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
+  const secrets = channelCredentials.createSsl(tls.ca ?? null, tls.key ?? null, tls.cert ?? null, {
+    checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
+  });
+  // gRPC always sends a server name, and Node 26 refuses an IP address as one. The certificate must still name the address.
+  const name = isIP(host) === 0 ? {} : { 'grpc.ssl_target_name_override': 'etcd.invalid' };
+  return new Client(address, secrets, { ...channelOptions, ...name });
 }
 
 class GrpcChannel implements Channel {

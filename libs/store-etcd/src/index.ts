@@ -15,3 +15,4 @@ export { markerRoot } from './markers';
 export { maxEtcdOperations } from './request-limits';
 export { contentOf, differences, storeWith, type StoreContent } from './copy/content';
 export { EtcdCopy, type EtcdContent, type OnProgress } from './copy/etcd-copy';
+export { grpcChannels } from './channel';
