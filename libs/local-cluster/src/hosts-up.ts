@@ -4,11 +4,14 @@ import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { HostView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
+
+type ListedHost = Pick<HostView, 'name' | 'state' | 'reason' | 'heldBackMs'>;
 
 const timeoutMs = 20_000;
 
-/** Resolves when `count` hosts are up. Otherwise throws `unavailable` with the number of those that are. */
+/** Resolves when `count` hosts are up. Otherwise throws `unavailable` with the reason for each of the others. */
 export async function hostsUp(
   url: string,
   token: string,
@@ -17,22 +20,40 @@ export async function hostsUp(
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const up = await countUp(url, token);
+    const hosts = await listHosts(url, token);
+    const up = typeof hosts === 'string' ? 0 : hosts.filter(({ state }) => state === 'up').length;
     if (up === count) return;
     if (performance.now() > deadline) {
-      throw new SkeinError('unavailable', `${up} of ${count} hosts came up in ${timeoutMs} ms`);
+      const why = typeof hosts === 'string' ? hosts : whyNotUp(hosts, count);
+      throw new SkeinError(
+        'unavailable',
+        `${up} of ${count} hosts came up in ${timeoutMs} ms: ${why}`,
+      );
     }
     signal?.throwIfAborted();
     await delay(50);
   }
 }
 
-async function countUp(url: string, token: string): Promise<number> {
+/** The hosts, or why they can't be listed. */
+async function listHosts(url: string, token: string): Promise<ListedHost[] | string> {
   // Not `fetch`: loading it would take CPU time from the services that are starting.
   const request = get(`${url}/v1/hosts?limit=1000`, {
     headers: { authorization: `Bearer ${token}` },
   });
   const [response] = (await once(request, 'response')) as [IncomingMessage];
-  const { hosts = [] } = (await json(response)) as { hosts?: { state: string }[] };
-  return hosts.filter((host) => host.state === 'up').length;
+  const body = (await json(response)) as { hosts?: ListedHost[]; detail?: string };
+  return body.hosts ?? `the gateway answered ${response.statusCode}: ${body.detail}`;
+}
+
+function whyNotUp(hosts: readonly ListedHost[], count: number): string {
+  const reasons = hosts
+    .filter(({ state }) => state !== 'up')
+    .map(({ name, reason = 'reason unknown', heldBackMs }) =>
+      heldBackMs === undefined
+        ? `${name} is down (${reason})`
+        : `${name} is flapping and stays down for ${Math.ceil(heldBackMs / 1_000)} s more`,
+    );
+  if (hosts.length < count) reasons.push(`${count - hosts.length} did not register`);
+  return reasons.join('; ');
 }
