@@ -8,11 +8,12 @@ import type { FreshView, ViewChange } from '../state/fresh-view';
 import type { NetworkEntry } from '../state/entries';
 import type { Program } from './agent-programs';
 import { HostFeed } from './host-feed';
+import { PushPacer } from './push-pacer';
 
 export interface FeedsOptions {
   readonly view: FreshView;
   readonly program: Program;
-  readonly time: Pick<Time, 'after' | 'monotonicMs'>;
+  readonly time: Pick<Time, 'after' | 'soon' | 'monotonicMs'>;
   readonly logger: Logger;
 }
 
@@ -28,10 +29,12 @@ interface Settled {
 export class Feeds {
   readonly #options: FeedsOptions;
   readonly #feeds = new Map<string, HostFeed>();
+  readonly #pacer: PushPacer;
   #unsubscribe: (() => void) | undefined;
 
   constructor(options: FeedsOptions) {
     this.#options = options;
+    this.#pacer = new PushPacer(options.time);
   }
 
   start(): void {
@@ -104,7 +107,8 @@ export class Feeds {
     const isUp = this.#isUp(hostId);
     const feed = this.#feeds.get(hostId);
     if (isUp && feed === undefined) {
-      this.#feeds.set(hostId, new HostFeed({ hostId, view, program, time, logger }));
+      const pacer = this.#pacer;
+      this.#feeds.set(hostId, new HostFeed({ hostId, view, program, pacer, time, logger }));
     } else if (!isUp && feed !== undefined) {
       this.#feeds.delete(hostId);
       feed.stop();

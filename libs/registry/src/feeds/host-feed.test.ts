@@ -14,6 +14,7 @@ import type { EndpointEntry, EntryChange, HostEntry, NetworkEntry } from '../sta
 import { endpointRecord, hostRecord, networkRecord, settled } from '../testing/records';
 import type { ProgramReply, ProgramRequest } from './agent-programs';
 import { HostFeed } from './host-feed';
+import { PushPacer } from './push-pacer';
 
 class Stage {
   readonly state = new CommittedState<NetworkEntry, HostEntry, EndpointEntry>();
@@ -40,6 +41,7 @@ class Stage {
         },
       },
       program: (_hostId, request) => this.#program(request),
+      pacer: new PushPacer({ soon: queueMicrotask }),
       time: {
         after: (ms, action) => {
           const timer = { ms, action };

@@ -7,11 +7,13 @@ import { isUntouched, mergeTouched, nothingTouched, type Touched } from '@skein/
 import type { Time } from '@skein/time';
 import type { FreshView } from '../state/fresh-view';
 import type { Program, ProgramReply, ProgramRequest } from './agent-programs';
+import type { PushPacer } from './push-pacer';
 
 export interface FeedOptions {
   readonly hostId: string;
   readonly view: Pick<FreshView, 'revision' | 'state'>;
   readonly program: Program;
+  readonly pacer: PushPacer;
   readonly time: Pick<Time, 'after'>;
   readonly logger: Logger;
 }
@@ -57,6 +59,7 @@ const disagreementsNeeded = 2;
 export class HostFeed {
   readonly #options: FeedOptions;
   readonly #waiting = new Set<Waiting>();
+  readonly #pushAgain = (): void => this.#push();
   /** The state that the agent acknowledged last. Null: it needs a snapshot. */
   #base: Programmed | null = null;
   #pending: Touched = nothingTouched();
@@ -193,7 +196,9 @@ export class HostFeed {
       this.#cancelRetry = this.#options.time.after(firstHeartbeatMs, () => this.begin());
       return;
     }
+    if (!this.#options.pacer.admits(this.#pushAgain)) return;
     const request = this.#request();
+    this.#options.pacer.count(request);
     this.#sent = {
       request,
       touched: this.#pending,

@@ -1,0 +1,47 @@
+// Spreads the requests of all feeds over several turns of the event loop. A batch of attaches in a network of a thousand hosts takes
+// seconds to send, and meanwhile the registry must answer heartbeats and renew its own lease.
+
+import type { Time } from '@skein/time';
+import type { ProgramRequest } from './agent-programs';
+
+/** Hosts, networks and endpoints that are sent before other work gets a turn: 10 to 20 ms. */
+const itemsPerTurn = 5_000;
+/** A request without items costs as much as this many. */
+const itemsPerRequest = 25;
+
+export class PushPacer {
+  readonly #time: Pick<Time, 'soon'>;
+  readonly #waiting = new Set<() => void>();
+  #items = 0;
+
+  constructor(time: Pick<Time, 'soon'>) {
+    this.#time = time;
+  }
+
+  /** Whether a request may be sent now. If not, `retry` is called once in a later turn, in the order of arrival. */
+  admits(retry: () => void): boolean {
+    if (this.#items < itemsPerTurn) return true;
+    this.#waiting.add(retry);
+    return false;
+  }
+
+  /** To be called with each request that was admitted. */
+  count(request: ProgramRequest): void {
+    const lists =
+      request.kind === 'snapshot' ? [request.share] : [request.delta.put, request.delta.removed];
+    this.#items += itemsPerRequest;
+    for (const { hosts, networks, endpoints } of lists) {
+      this.#items += hosts.length + networks.length + endpoints.length;
+    }
+    if (this.#items >= itemsPerTurn) this.#time.soon(() => this.#nextTurn());
+  }
+
+  #nextTurn(): void {
+    this.#items = 0;
+    for (const retry of this.#waiting) {
+      if (this.#items >= itemsPerTurn) return;
+      this.#waiting.delete(retry);
+      retry();
+    }
+  }
+}
