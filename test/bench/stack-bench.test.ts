@@ -84,6 +84,18 @@ describe('skein bench', () => {
   );
 
   it(
+    'hosts: simulated hosts join, and their shares stay correct through restarts of the services',
+    async () => {
+      const { stdout } = await skein('bench', 'hosts', '--quick', '--hosts', '10', '--json');
+      const figures = { 'longest pause of the managers, CPU ms': expect.any(Number) };
+      expect(JSON.parse(stdout)).toMatchObject({
+        rows: [{ hosts: 10, endpoints: 500, figures, faults: [] }],
+      });
+    },
+    timeoutMs,
+  );
+
+  it(
     'reports an unknown measurement',
     async () => {
       const { code, stderr } = await skein('bench', 'addresses', '--quick', '--only', 'gets');

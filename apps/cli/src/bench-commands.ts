@@ -18,6 +18,7 @@ export function registerBenchCommands(program: Command): void {
         'addresses',
         'resync',
         'scale',
+        'hosts',
         'membership',
         'dataplane',
         'docker',
@@ -51,6 +52,7 @@ export function registerBenchCommands(program: Command): void {
         "all, docker, dataplane: Debian's packages of it, unpacked; the machine's own Docker",
       ).choices(engineReleases),
     )
+    .option('--hosts <n,…>', 'hosts: numbers of simulated hosts; 100,1000')
     .option('--endpoints <n,…>', 'scale: sizes of the network; 1000,10000,50000')
     .option(
       '--keys <n>',

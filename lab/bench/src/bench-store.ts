@@ -19,15 +19,12 @@ import type { BenchPlan, Group } from './plan';
 import { SkeinPeer } from './skein-peer';
 import type { Spread } from './spread';
 import { measureWatches, watcherCounts, watchMeasures } from './watch-figure';
+import type { WorldSettings } from './world';
 
-export interface BenchSettings {
-  readonly home: string;
-  readonly dataDir: string;
-  readonly natsServer: string;
+export interface StoreTask {
   /** Path of the etcd program; null: measure only Skein. */
   readonly etcd: string | null;
   readonly plan: BenchPlan;
-  readonly profileDir?: string | undefined;
 }
 
 export interface StoreRow extends FigureRow {
@@ -54,7 +51,7 @@ export class StoreBench {
   private running: Peer[] = [];
 
   constructor(
-    private readonly settings: BenchSettings,
+    private readonly settings: WorldSettings & StoreTask,
     private readonly progress: (text: string) => void,
   ) {}
 

@@ -1,6 +1,6 @@
 // Benchmarks of the store and of whole clusters, in private namespaces.
 
-export type { BenchReport, BenchSettings } from './bench-store';
+export type { BenchReport } from './bench-store';
 export type { FigureRow } from './figure';
 export type { Spread } from './spread';
 export { groups, planOf, type BenchPlan, type Group } from './plan';
@@ -39,3 +39,4 @@ export type { LimitRow } from './limit-rows';
 export { benchAll, type AllReport } from './all/bench-all';
 export { goalGroups, type GoalRow } from './all/goals';
 export { benchFootprint, type FootprintReport } from './footprint/bench-footprint';
+export { hostCountsOf, type HostsReport } from './hosts/bench-hosts';

@@ -1,15 +1,18 @@
-// The first process in the private namespaces of a store benchmark: enables loopback, runs the measurements and sends the report to its
+// The first process in the private namespaces of a benchmark: enables loopback, runs the measurements and sends the report to its
 // parent. If the parent ends, this process stops everything and deletes the data.
 
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { SkeinError } from '@skein/contracts';
-import { StoreBench, type BenchSettings } from './bench-store';
-import type { WorldMessage } from './world';
+import { StoreBench } from './bench-store';
+import { HostsBench } from './hosts/bench-hosts';
+import type { BenchSettings, WorldMessage } from './world';
 
 export async function runWorld(ip: string, settings: BenchSettings): Promise<void> {
   execFileSync(ip, ['link', 'set', 'lo', 'up']);
-  const bench = new StoreBench(settings, (text) => void send({ type: 'progress', text }));
+  const progress = (text: string): void => void send({ type: 'progress', text });
+  const bench =
+    'sizes' in settings ? new HostsBench(settings, progress) : new StoreBench(settings, progress);
   process.on('disconnect', () => {
     void bench
       .stop()

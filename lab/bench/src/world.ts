@@ -1,4 +1,4 @@
-// Runs a store benchmark in private process, mount and network namespaces, in which the clusters listen on loopback. The namespaces end
+// Runs a benchmark in private process, mount and network namespaces, in which the clusters listen on loopback. The namespaces end
 // with this process.
 
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -6,34 +6,44 @@ import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import { findProgram, unshareFlags } from '@skein/local-cluster';
-import type { BenchReport, BenchSettings } from './bench-store';
-import type { BenchPlan } from './plan';
+import type { BenchReport, StoreTask } from './bench-store';
+import type { HostsReport, HostsTask } from './hosts/bench-hosts';
 
 export interface WorldOptions {
   readonly home: string;
   readonly path: string;
-  readonly etcd: string | null;
-  readonly plan: BenchPlan;
   readonly profileDir?: string | undefined;
   readonly progress: (text: string) => void;
 }
 
+export interface WorldSettings {
+  readonly home: string;
+  readonly dataDir: string;
+  readonly natsServer: string;
+  readonly profileDir?: string | undefined;
+}
+
+export type BenchSettings = WorldSettings & (StoreTask | HostsTask);
+type Report = BenchReport | HostsReport;
+
 export type WorldMessage =
   | { readonly type: 'progress'; readonly text: string }
-  | { readonly type: 'report'; readonly report: BenchReport }
+  | { readonly type: 'report'; readonly report: Report }
   | { readonly type: 'failed'; readonly error: unknown };
 
 /** The hidden command of the CLI that runs in the namespaces. */
 export const worldCommand = 'bench-world';
 
-export async function runInWorld(options: WorldOptions): Promise<BenchReport> {
-  const { home, path, etcd, plan, profileDir } = options;
+export function runInWorld(options: WorldOptions & StoreTask): Promise<BenchReport>;
+export function runInWorld(options: WorldOptions & HostsTask): Promise<HostsReport>;
+export async function runInWorld(options: WorldOptions & (StoreTask | HostsTask)): Promise<Report> {
+  const { home, path, progress, ...task } = options;
   const folder = join(home, '.skein', 'bench');
   sweep(folder);
   const dataDir = join(folder, String(process.pid));
   mkdirSync(dataDir, { recursive: true });
   const natsServer = findProgram('nats-server', home, path);
-  const settings: BenchSettings = { home, dataDir, natsServer, etcd, plan, profileDir };
+  const settings: BenchSettings = { ...task, home, dataDir, natsServer };
   const child = start(settings, options);
   const end = (): void => void child.kill('SIGKILL');
   const called = { signal: undefined as NodeJS.Signals | undefined };
@@ -44,7 +54,7 @@ export async function runInWorld(options: WorldOptions): Promise<BenchReport> {
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
   for (const signal of signals) process.on(signal, onSignal);
   try {
-    return await reportOf(child, options.progress);
+    return await reportOf(child, progress);
   } catch (thrown) {
     if (called.signal === undefined) throw thrown;
     throw new SkeinError('unavailable', `interrupted by ${called.signal}`);
@@ -69,9 +79,9 @@ function start(settings: BenchSettings, { home, path, profileDir }: WorldOptions
   });
 }
 
-function reportOf(child: ChildProcess, progress: (text: string) => void): Promise<BenchReport> {
+function reportOf(child: ChildProcess, progress: (text: string) => void): Promise<Report> {
   return new Promise((resolve, reject) => {
-    let report: BenchReport | undefined;
+    let report: Report | undefined;
     child.on('message', (message: WorldMessage) => {
       if (message.type === 'progress') progress(message.text);
       if (message.type === 'report') report = message.report;

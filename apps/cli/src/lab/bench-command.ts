@@ -41,6 +41,8 @@ export async function bench(
       return (await import('./bench-dataplane')).benchDataplaneCommand(settings);
     case 'scale':
       return (await import('./bench-scale')).benchScaleCommand(settings);
+    case 'hosts':
+      return (await import('./bench-hosts')).benchHostsCommand(settings);
     case 'kills':
       return (await import('./bench-kills')).benchKillsCommand(settings);
     default:
