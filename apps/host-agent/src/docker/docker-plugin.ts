@@ -23,6 +23,7 @@ import {
   type AttachOrder,
   type Call,
   type Declaration,
+  type Hold,
   type KnownNetwork,
 } from './plugin-core';
 import { PluginStateFile } from './plugin-state-file';
@@ -73,6 +74,8 @@ const retryMs = 200;
 const registryTimeoutMs = 7_500;
 /** How long the registry waits until the hosts of the network have programmed the endpoint. */
 const programWaitMs = 3_000;
+/** How long the registry may take to free the addresses of a detached endpoint. */
+const leavingMs = 15_000;
 /** How many times a call is passed to the plugin core. */
 const maxRounds = 6;
 
@@ -84,8 +87,8 @@ export class DockerPlugin {
   readonly #reached: Promise<ReachedCluster>;
   #resolveReached: (cluster: ReachedCluster) => void = () => undefined;
   #cluster: ReachedCluster | undefined;
-  /** Endpoints, with their networks, that the engine released before the cluster was reached. */
-  readonly #releasedEarly = new Map<string, string>();
+  /** Endpoints that were just detached. Their addresses are free only when this host has removed the interface. */
+  readonly #leaving = new Set<Hold>();
   /** Attaches in progress, by the endpoint's id. */
   readonly #attaching = new Map<string, Promise<unknown>>();
   /** Committed attaches that hosts are still programming, by the endpoint's id. */
@@ -129,7 +132,7 @@ export class DockerPlugin {
     });
     this.#cluster = { ...side, enrolment, engine: this.#linkTo(side, enrolment) };
     // First, because the waiting calls may request the same addresses.
-    await Promise.all([...this.#releasedEarly].map(([id, network]) => this.#detach(id, network)));
+    await Promise.all(this.#plugin.postponed().map(({ id, network }) => this.#detach(id, network)));
     this.#resolveReached(this.#cluster);
     this.#cluster.engine?.start();
   }
@@ -283,6 +286,7 @@ export class DockerPlugin {
       await this.#settling.get(instead)?.catch(() => undefined);
       await this.#askCluster(deadline, () => this.#askDetach(instead, network, programWaitMs));
     }
+    if (addresses !== undefined) await this.#waitUntilFree(network, addresses, deadline);
     const more = {
       ...(mac === undefined ? {} : { mac }),
       ...(addresses === undefined ? {} : { addresses: [...addresses] }),
@@ -300,6 +304,20 @@ export class DockerPlugin {
       return { ...first, isPlugged: false };
     } finally {
       this.#awaited.delete(id);
+    }
+  }
+
+  /** A container with a fixed address requests it again at once when it restarts. Repeating a detach only waits for the release. */
+  async #waitUntilFree(
+    network: string,
+    wanted: readonly string[],
+    deadline: Deadline,
+  ): Promise<void> {
+    for (const hold of this.#leaving) {
+      const isWanted = hold.addresses.some((text) => wanted.includes(text.split('/')[0] ?? ''));
+      if (hold.network !== network || !isWanted) continue;
+      await this.#askCluster(deadline, () => this.#askDetach(hold.id, network, programWaitMs));
+      this.#leaving.delete(hold);
     }
   }
 
@@ -359,9 +377,13 @@ export class DockerPlugin {
 
   /** Never fails for the engine: an endpoint that cannot be released now is found later by the search for orphans. */
   async #detach(id: string, network: string): Promise<void> {
+    const hold = this.#plugin.pluginState.holds.get(id);
+    if (hold !== undefined) {
+      this.#leaving.add(hold);
+      setTimeout(() => this.#leaving.delete(hold), leavingMs).unref();
+    }
     if (this.#cluster === undefined) {
-      this.#releasedEarly.set(id, network);
-      this.#plugin.detached(id);
+      this.#plugin.postpone(id);
       return;
     }
     try {

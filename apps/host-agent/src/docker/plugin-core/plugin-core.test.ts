@@ -100,6 +100,14 @@ describe('a pool', () => {
 });
 
 describe('an address', () => {
+  it('that a reboot has freed goes to the next container, although the engine never released it', () => {
+    call('IpamDriver.RequestAddress', addressRequest(pool, mac, '10.1.0.7'));
+    createEndpoint('before', '10.1.0.7/24');
+    registry.endpoints.clear();
+    call('IpamDriver.RequestAddress', addressRequest(pool, macOf(2), '10.1.0.7'));
+    expect(createEndpoint('after', '10.1.0.7/24', macOf(2))).toEqual({ Interface: {} });
+  });
+
   it('that is reserved or a gateway is the same each time, and belongs to no endpoint', () => {
     const gateway = { PoolID: pool, Options: { RequestAddressType: 'com.docker.network.gateway' } };
     for (let time = 0; time < 2; time += 1) {

@@ -4,7 +4,7 @@
 import type { Action, AttachOrder, Attached } from './actions';
 import { addressReply, releaseAddress, requestAddress, requestPool } from './address-calls';
 import type { CallContext, Circumstances } from './call-context';
-import { PluginState } from './plugin-state';
+import { PluginState, type Hold } from './plugin-state';
 import { createEndpoint, deleteEndpoint, join, leave } from './endpoint-calls';
 import { fixedReply } from './fixed-replies';
 import { createNetwork } from './network-calls';
@@ -59,6 +59,11 @@ export class PluginCore {
   /** To be called when the endpoint of an order is attached. Returns the reply to the call. */
   attached(order: AttachOrder, { addresses, mac, isPlugged }: Attached, find: FindNetwork): Action {
     const { id, network, then } = order;
+    // The registry assigns only free addresses. So an earlier holder is gone without a call of the engine, as in a reboot.
+    for (const text of addresses) {
+      const earlier = this.#pluginState.byAddress(network, text.split('/')[0] ?? '');
+      if (earlier !== undefined) this.#pluginState.holds.delete(earlier.id);
+    }
     const isClaimed = then.reply === 'endpoint';
     this.#pluginState.put({
       id,
@@ -96,5 +101,17 @@ export class PluginCore {
   /** To be called when the endpoint is detached at the registry. */
   detached(id: string): void {
     this.#pluginState.holds.delete(id);
+  }
+
+  /** Records that the endpoint must be detached when the cluster is reached, perhaps by a later run of the agent. No call finds it any more. */
+  postpone(id: string): void {
+    const hold = this.pluginState.holds.get(id);
+    if (hold !== undefined)
+      this.pluginState.put({ ...hold, mac: '', addresses: [], isReleased: true });
+  }
+
+  postponed(): Hold[] {
+    const holds = [...this.pluginState.holds.values()];
+    return holds.filter(({ isReleased, addresses }) => isReleased && addresses.length === 0);
   }
 }
