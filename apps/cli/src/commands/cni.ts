@@ -33,7 +33,11 @@ export function installCni(options: CniOptions): void {
   const template = readFileSync(join(home, 'deploy/cni/skein'), 'utf8');
   const script = { mode: 0o755, text: template.replace('/var/lib/skein-agent/cni', calls) };
   const plugins = [
-    { type: 'skein', network, capabilities: { ips: true, mac: true, aliases: true } },
+    {
+      type: 'skein',
+      network,
+      capabilities: { ips: true, mac: true, aliases: true, portMappings: true },
+    },
   ];
   const files = [
     { ...script, path: join(binDir, 'skein') },

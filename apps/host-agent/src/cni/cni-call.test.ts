@@ -27,7 +27,7 @@ describe('readCall', () => {
     const runtimeConfig = { ips: ['10.1.0.7/24', 'fd00::7'], aliases: ['a'] };
     const containerd = { ...web, name: 'pods', network: 'web', runtimeConfig };
     expect(readCall(textOf(containerd))).toMatchObject({
-      ...{ configName: 'pods', network: 'web', name: undefined },
+      ...{ configName: 'pods', network: 'web', name: 'c1' },
       ...{ addresses: ['10.1.0.7', 'fd00::7'], aliases: ['a'] },
     });
   });
@@ -55,6 +55,29 @@ it('takes null in GC for an empty list, as programs in Go write it', () => {
   const environment = ['GC', '', '', '', ''];
   expect(readCall(textOf(gc, environment)).valid).toEqual([]);
   expect(readCall(textOf(web, environment)).valid).toBeUndefined();
+});
+
+it('names a container of ctr after its id', () => {
+  const environment = ['ADD', 'default-cache', '/proc/7/ns/net', 'eth0', ''];
+  expect(readCall(textOf(web, environment)).name).toBe('cache');
+});
+
+it.each([
+  { hostPort: 8080, containerPort: 80 },
+  { HostPort: 8080, ContainerPort: 80, Protocol: 'tcp', HostIP: '' },
+])('reads the port %j', (port) => {
+  const { ports } = readCall(textOf({ ...web, runtimeConfig: { portMappings: [port] } }));
+  expect(ports).toEqual([{ hostPort: 8080, containerPort: 80, protocol: 'tcp' }]);
+});
+
+it('keeps a configured interface in GC, and collects no others of the chain', () => {
+  const config = { ...web, interface: 'eth1' };
+  const { configName, containerId: containerID, ifname } = readCall(textOf(config));
+  const listed = { ...config, 'cni.dev/valid-attachments': [{ containerID, ifname: 'eth0' }] };
+  const gc = readCall(textOf(listed, ['GC', '', '', '', '']));
+  expect(ifname).toBe('eth1');
+  expect(gc).toMatchObject({ configName, valid: [{ containerID, ifname }] });
+  expect(configName).not.toBe(readCall(textOf(web)).configName);
 });
 
 describe('resultOf', () => {

@@ -28,6 +28,22 @@ export class CniError extends Error {
 const versions = ['0.3.1', '0.4.0', '1.0.0', '1.1.0'] as const;
 const commands = ['ADD', 'DEL', 'CHECK', 'GC', 'STATUS'] as const;
 
+const interfaceName = /^(?!\.{1,2}$)[^\s/:]{1,15}$/;
+
+const portSchema = z.object({
+  hostPort: z.int(),
+  containerPort: z.int(),
+  protocol: z.string().default('tcp'),
+});
+/** containerd begins the names of the fields with capitals. Plugins in Go do not notice that. */
+const capitalPortSchema = z
+  .object({ HostPort: z.int(), ContainerPort: z.int(), Protocol: z.string() })
+  .transform(({ HostPort, ContainerPort, Protocol }) => ({
+    hostPort: HostPort,
+    containerPort: ContainerPort,
+    protocol: Protocol,
+  }));
+
 const attachments = z
   .array(z.object({ containerID: z.string(), ifname: z.string() }))
   // So programs in Go write an empty list.
@@ -39,10 +55,13 @@ const configSchema = z.object({
   name: z.string().regex(/^[A-Za-z0-9][\w.-]*$/, 'letters, digits, _ . - are allowed'),
   /** Name or id of the Skein network. Default: the name of the configuration. */
   network: z.string().min(1).optional(),
+  /** Name of the interface, if another plugin of the chain creates the one that the runtime asks for. */
+  interface: z.string().regex(interfaceName, 'not a valid name of an interface').optional(),
   runtimeConfig: z
     .object({
       ips: z.array(z.string()).optional(),
       mac: z.string().optional(),
+      portMappings: z.array(z.union([portSchema, capitalPortSchema])).nullish(),
       // Podman passes a list for each network.
       aliases: z.union([z.array(z.string()), z.record(z.string(), z.array(z.string()))]).optional(),
     })
@@ -78,9 +97,7 @@ export function readCall(text: string): CniCall {
   if (known === undefined) throw badEnvironment('CNI_COMMAND');
   if (['ADD', 'DEL', 'CHECK'].includes(known)) {
     if (!/^[A-Za-z0-9][\w.-]*$/.test(containerId)) throw badEnvironment('CNI_CONTAINERID');
-    if (!/^[^\s/:]{1,15}$/.test(ifname) || /^\.{1,2}$/.test(ifname)) {
-      throw badEnvironment('CNI_IFNAME');
-    }
+    if (!interfaceName.test(ifname)) throw badEnvironment('CNI_IFNAME');
     if (known !== 'DEL' && !netns.startsWith('/')) throw badEnvironment('CNI_NETNS');
   }
   const given = new Map(
@@ -90,6 +107,7 @@ export function readCall(text: string): CniCall {
     }),
   );
   const { aliases = [] } = runtimeConfig;
+  const valid = config['cni.dev/valid-attachments'] ?? config['cni.dev/attachments'];
   const fixed = runtimeConfig.ips ?? given.get('IP')?.split(',') ?? [];
   return {
     command: known,
@@ -97,15 +115,18 @@ export function readCall(text: string): CniCall {
     runtime: 'cni',
     containerId,
     netns,
-    ifname,
-    configName: name,
+    ifname: config.interface ?? ifname,
+    // The runtime's list for GC is the same for all plugins of a chain, so each must have its own endpoints.
+    configName: config.interface === undefined ? name : `${name}/${config.interface}`,
     network: config.network ?? name,
-    name: given.get('K8S_POD_NAME'),
+    // `ctr` passes no name, but its id is the containerd namespace and the name.
+    name: given.get('K8S_POD_NAME') ?? containerId.replace(/^default-/, ''),
     aliases: Array.isArray(aliases) ? aliases : (aliases[name] ?? []),
     addresses: fixed.filter((each) => each !== '').map((each) => each.replace(/\/\d+$/, '')),
     mac: runtimeConfig.mac ?? given.get('MAC'),
+    ports: runtimeConfig.portMappings ?? [],
     previous,
-    valid: config['cni.dev/valid-attachments'] ?? config['cni.dev/attachments'],
+    valid: valid?.map((each) => ({ ...each, ifname: config.interface ?? each.ifname })),
   };
 }
 

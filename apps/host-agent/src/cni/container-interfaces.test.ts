@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { attachOwnContract, SkeinError, type Share } from '@skein/contracts';
+import { attachOwnContract, describeOwnContract, SkeinError, type Share } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
 import type { ClusterSide } from '../docker/docker-plugin';
@@ -8,7 +8,7 @@ import { ContainerInterfaces, type InterfaceSpec } from './container-interfaces'
 const spec: InterfaceSpec = {
   ...{ runtime: 'cni', configName: 'web', containerId: 'c1' },
   ...{ ifname: 'eth0', netns: '/run/netns/a' },
-  ...{ network: 'web', name: 'db', aliases: [], addresses: [], mac: undefined },
+  ...{ network: 'web', name: 'db', aliases: [], addresses: [], mac: undefined, ports: [] },
 };
 
 interface Request {
@@ -20,15 +20,24 @@ interface Request {
 
 let endpoints: { id: string; networkId: string; host: string; sandbox: { netns: string } }[];
 let attaches: Request[];
+let described: Request[];
+/** Hosts that are behind, one for each of the next attaches. */
+let behind: string[];
 let beforeAttach: (request: Request) => Promise<void>;
 let interfaces: ContainerInterfaces;
 
 beforeEach(() => {
   endpoints = [];
   attaches = [];
+  described = [];
+  behind = [];
   beforeAttach = async () => undefined;
   const request = async (contract: unknown, body: Request) => {
     const { endpointId: id, sandbox } = body;
+    if (contract === describeOwnContract) {
+      described.push(body);
+      return { taken: [] };
+    }
     if (contract !== attachOwnContract) {
       endpoints = endpoints.filter((each) => each.id !== id);
       return {};
@@ -37,7 +46,7 @@ beforeEach(() => {
     await beforeAttach(body);
     endpoints.push({ id, networkId: 'n1', host: 'h1', sandbox });
     const endpoint = { id, networkId: 'n1', addresses: ['10.0.0.2/24'], mac: '' };
-    return { endpoint, faults: [], behind: [] };
+    return { endpoint, faults: [], behind: behind.splice(0, 1) };
   };
   const side = {
     messenger: { request },
@@ -78,18 +87,32 @@ it('detaches what an earlier run of the agent attached for a caller that has end
   expect(endpoints).toEqual([]);
 });
 
-it('attaches without names if one is taken, under another id, and leaves out those that cannot be resolved', async () => {
+it('asks for the free names if one is taken, under another id, and leaves out those that cannot be resolved', async () => {
   beforeAttach = async ({ name }) => {
-    if (name !== undefined) throw new SkeinError('endpoint_name_taken', 'taken');
+    if (name === 'db') throw new SkeinError('endpoint_name_taken', 'taken');
   };
   const aliases = ['a b', 'DB', 'store'];
   await interfaces.attach({ ...spec, aliases }, '1', wanted);
   expect(attaches).toMatchObject([{ name: 'db', aliases: ['store'] }, {}]);
-  expect(attaches[1]?.name).toBeUndefined();
+  expect(attaches[1]?.name).toMatch(/^ep-/);
   expect(attaches[1]?.endpointId).not.toBe(attaches[0]?.endpointId);
+  expect(described).toMatchObject([{ name: 'db', aliases: ['store'] }]);
   // Repeated after a restart of the agent.
   await interfaces.attach({ ...spec, aliases }, '1', wanted);
   expect(attaches[2]?.endpointId).toBe(attaches[1]?.endpointId);
+});
+
+it('gives containers without a name different ones', async () => {
+  for (const containerId of ['c1', 'c2']) {
+    await interfaces.attach({ ...spec, containerId, name: undefined }, '1', wanted);
+  }
+  expect(attaches[0]?.name).not.toBe(attaches[1]?.name);
+});
+
+it('waits longer for a busy host', async () => {
+  behind = ['h1'];
+  expect(await interfaces.attach(spec, '1', wanted)).toMatchObject({ addresses: ['10.0.0.2/24'] });
+  expect(attaches).toEqual([attaches[0], attaches[0]]);
 });
 
 it('says that the managers must be upgraded if the registry knows only Docker', async () => {

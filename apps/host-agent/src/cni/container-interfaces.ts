@@ -2,9 +2,11 @@
 // endpoint's id says which container it belongs to, so the host's share is all the state that is needed.
 
 import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import {
   asksForRetry,
   attachOwnContract,
+  describeOwnContract,
   detachOwnContract,
   newEndpointNameSchema,
   SkeinError,
@@ -18,6 +20,7 @@ import type { Logger } from '@skein/messaging';
 import { resolverOf } from '@skein/names';
 import { elapsed, every, type Time } from '@skein/time';
 import type { ClusterSide } from '../docker/docker-plugin';
+import { portLabels, type PublishedPort } from '../published-ports';
 
 /** An interface of a container, as its runtime names it. */
 export interface InterfaceKey {
@@ -37,6 +40,7 @@ export interface InterfaceSpec extends InterfaceKey {
   readonly aliases: readonly string[];
   readonly addresses: readonly string[];
   readonly mac: string | undefined;
+  readonly ports: readonly PublishedPort[];
 }
 
 export interface AttachedInterface {
@@ -65,7 +69,7 @@ const registryTimeoutMs = 8_000;
 const programWaitMs = 5_000;
 /** Some runtimes never detach containers that have died. Their endpoints are detached after this time. */
 const leftoverMs = 60_000;
-const sweepMs = 10_000;
+const sweepMs = 2_000;
 const maxAliases = 16;
 
 export class ContainerInterfaces {
@@ -178,11 +182,12 @@ export class ContainerInterfaces {
       ...{ host: this.#options.hostId, network, waitMs: programWaitMs },
       container: { runtime, id: containerId },
       sandbox: { netns, interface: ifname },
+      labels: portLabels(spec.ports),
       ...(addresses.length === 0 ? {} : { addresses: [...addresses] }),
       ...(mac === undefined ? {} : { mac: mac.toLowerCase() }),
     };
     const ask = (more: { endpointId: string; name?: string; aliases?: string[] }) =>
-      this.#ask({ ...request, ...more }, isWanted);
+      this.#ask({ ...request, name: defaultName(more.endpointId), ...more }, isWanted);
     try {
       const isUnnamed = known.some(({ id }) => id === ids.unnamed);
       const reply = await (isUnnamed
@@ -193,15 +198,32 @@ export class ContainerInterfaces {
           }));
       const [fault] = reply.faults;
       if (fault !== undefined) throw SkeinError.fromBody(fault);
-      if (reply.behind.includes(request.host)) {
-        throw new SkeinError('unavailable', 'The host has not created the interface in time');
-      }
+      if (reply.behind.includes(request.host)) throw notCreated();
+      if (reply.endpoint.id === ids.unnamed) await this.#addFreeNames(spec, ids.unnamed, isWanted);
       return this.#describe(reply.endpoint);
     } catch (thrown) {
       await detachOwn().catch(() => undefined);
       if (!isWanted()) return undefined;
       throw forRuntime(thrown);
     }
+  }
+
+  /** Gives the endpoint those of its names that no other endpoint has. */
+  async #addFreeNames(
+    spec: InterfaceSpec,
+    endpointId: string,
+    isWanted: () => boolean,
+  ): Promise<void> {
+    const { hostId: host, logger } = this.#options;
+    const request = { host, network: spec.network, endpointId, ...usableNames(spec) };
+    const { taken } = await this.#retried(
+      ({ messenger }) => messenger.request(describeOwnContract, request),
+      this.#withinLimit(isWanted),
+    );
+    logger.warn(
+      { container: spec.containerId, taken },
+      'names of a container are used by other endpoints',
+    );
   }
 
   #describe({
@@ -223,10 +245,14 @@ export class ContainerInterfaces {
     isWanted: () => boolean,
   ): Promise<ReplyOf<typeof attachOwnContract>> {
     const options = { timeoutMs: registryTimeoutMs };
-    return this.#retried(
-      ({ messenger }) => messenger.request(attachOwnContract, request, options),
-      this.#withinLimit(isWanted),
-    );
+    return this.#retried(async ({ messenger }) => {
+      const reply = await messenger.request(attachOwnContract, request, options);
+      const { behind, faults, hostFaults = [] } = reply;
+      // A busy host only needs more time. Repeating the attach waits for it again.
+      if (behind.includes(request.host) && faults.length + hostFaults.length === 0)
+        throw notCreated();
+      return reply;
+    }, this.#withinLimit(isWanted));
   }
 
   async #detach(
@@ -247,14 +273,16 @@ export class ContainerInterfaces {
     if (cluster === undefined) return;
     const lost = new Set(this.#options.withoutSandbox());
     for (const id of this.#leftovers.keys()) if (!lost.has(id)) this.#leftovers.delete(id);
+    if (lost.size === 0) return;
     const now = this.#options.time.monotonicMs();
-    for (const { id, networkId } of this.#own(cluster, idStart)) {
+    for (const { id, networkId, sandbox } of this.#own(cluster, idStart)) {
       if (!lost.has(id)) continue;
       const since = this.#leftovers.get(id) ?? now;
       this.#leftovers.set(id, since);
-      if (now - since < leftoverMs) continue;
+      if (now - since < leftoverMs && !isOfEndedProcess(sandbox?.netns ?? '')) continue;
       this.#options.logger.info({ endpoint: id }, 'detaching an endpoint whose container is gone');
-      await this.#detach(id, networkId).catch(() => undefined);
+      // The next sweep tries again.
+      await this.#detach(id, networkId, () => false).catch(() => undefined);
     }
   }
 
@@ -292,6 +320,21 @@ export class ContainerInterfaces {
       }
     }
   }
+}
+
+/** The registry's default is made from the start of the id, which is the same for all containers of a configuration. */
+function defaultName(endpointId: string): string {
+  return `ep-${digest(endpointId, 12)}`;
+}
+
+function notCreated(): SkeinError {
+  return new SkeinError('unavailable', 'The host has not created the interface in time');
+}
+
+/** `ctr` names a namespace by its process. It never returns, and a new process with the same id must not get the interface. */
+function isOfEndedProcess(netns: string): boolean {
+  const [folder] = /^\/proc\/\d+\//.exec(netns) ?? [];
+  return folder !== undefined && !existsSync(folder);
 }
 
 /** Runtimes allow names that cannot be resolved. */

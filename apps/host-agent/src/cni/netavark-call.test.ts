@@ -15,7 +15,8 @@ it('keeps the network that Podman creates, but lets Skein choose addresses', () 
 
 it('reads the container, and reports its interface', () => {
   const container = {
-    ...{ container_id: 'c1', container_name: 'db', port_mappings: null, network },
+    ...{ container_id: 'c1', container_name: 'db', network },
+    port_mappings: [{ host_port: 8080, container_port: 80, protocol: 'tcp', range: 2 }],
     network_options: {
       ...{ aliases: ['db', 'store'], interface_name: 'eth0' },
       ...{ static_ips: ['10.1.0.9'], static_mac: null, options: null },
@@ -27,6 +28,10 @@ it('reads the container, and reports its interface', () => {
     ...{ ifname: 'eth0', netns: '/run/netns/a' },
     ...{ network: 'pods', name: 'db', aliases: ['store'], addresses: ['10.1.0.9'] },
     mac: undefined,
+    ports: [
+      { hostPort: 8080, containerPort: 80, protocol: 'tcp' },
+      { hostPort: 8081, containerPort: 81, protocol: 'tcp' },
+    ],
   });
   const mac = '02:42:0a:01:00:09';
   const attached = { addresses: ['10.1.0.9/24'], gateways: ['10.1.0.1'], mac, mtu: 1_450 };

@@ -3,6 +3,7 @@
 
 import { SkeinError } from '@skein/contracts';
 import * as z from 'zod';
+import type { PublishedPort } from '../published-ports';
 import type { AttachedInterface, InterfaceSpec } from './container-interfaces';
 
 const networkSchema = z.looseObject({
@@ -11,9 +12,19 @@ const networkSchema = z.looseObject({
   ipam_options: z.record(z.string(), z.string()).nullish(),
 });
 
+const portsSchema = z.object({
+  host_port: z.int(),
+  container_port: z.int(),
+  /** One or several, with commas. */
+  protocol: z.string(),
+  /** The number of consecutive ports. */
+  range: z.int().max(65_535).default(1),
+});
+
 const containerSchema = z.looseObject({
   container_id: z.string(),
   container_name: z.string(),
+  port_mappings: z.array(portsSchema).nullish(),
   network: networkSchema,
   network_options: z.looseObject({
     aliases: z.array(z.string()).nullish(),
@@ -30,7 +41,10 @@ export function createdNetwork(text: string): object {
 }
 
 export function readContainer(text: string, netns: string): InterfaceSpec {
-  const { container_id, container_name, network, network_options } = parsed(containerSchema, text);
+  const { container_id, container_name, port_mappings, network, network_options } = parsed(
+    containerSchema,
+    text,
+  );
   return {
     runtime: 'podman',
     configName: network.name,
@@ -42,7 +56,18 @@ export function readContainer(text: string, netns: string): InterfaceSpec {
     aliases: (network_options.aliases ?? []).filter((alias) => alias !== container_name),
     addresses: network_options.static_ips ?? [],
     mac: network_options.static_mac ?? undefined,
+    ports: (port_mappings ?? []).flatMap(portsOf),
   };
+}
+
+function portsOf(ports: z.output<typeof portsSchema>): PublishedPort[] {
+  return ports.protocol.split(',').flatMap((protocol) =>
+    Array.from({ length: ports.range }, (_, at) => ({
+      hostPort: ports.host_port + at,
+      containerPort: ports.container_port + at,
+      protocol,
+    })),
+  );
 }
 
 export function statusOf({ ifname }: InterfaceSpec, attached: AttachedInterface): object {

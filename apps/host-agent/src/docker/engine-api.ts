@@ -4,6 +4,7 @@
 import { SkeinError, swarmDriver } from '@skein/contracts';
 import { Pool, type Dispatcher } from 'undici';
 import * as z from 'zod';
+import type { PublishedPort } from '../published-ports';
 import type { EngineNetwork, NetworkObject, SwarmObject } from './plugin-core';
 
 const textMap = z
@@ -93,6 +94,21 @@ const containerSummarySchema = z.object({
 });
 export type ContainerSummary = z.output<typeof containerSummarySchema>;
 
+/** The host's ports by those of the container, such as `80/tcp`. */
+const portsSchema = z
+  .record(z.string(), z.array(z.object({ HostPort: z.string() })).nullable())
+  .nullish()
+  .transform((given): PublishedPort[] =>
+    Object.entries(given ?? {}).flatMap(([inside, bindings]) => {
+      const [port, protocol = 'tcp'] = inside.split('/');
+      return (bindings ?? []).map(({ HostPort }) => ({
+        hostPort: Number(HostPort),
+        containerPort: Number(port),
+        protocol,
+      }));
+    }),
+  );
+
 const containerSchema = z.object({
   Id: z.string(),
   Name: z.string(),
@@ -100,9 +116,15 @@ const containerSchema = z.object({
   Config: z.object({ Labels: textMap }),
   /** The container's resolv.conf, as a path on the host. */
   ResolvConfPath: z.string().default(''),
-  NetworkSettings: z.object({ SandboxKey: z.string().default(''), Networks: attachmentsSchema }),
+  NetworkSettings: z.object({
+    SandboxKey: z.string().default(''),
+    Networks: attachmentsSchema,
+    Ports: portsSchema,
+  }),
 });
 export type Container = z.output<typeof containerSchema>;
+
+const pluginSchema = z.object({ Enabled: z.boolean() });
 
 const eventSchema = z.object({
   Type: z.string(),
@@ -149,12 +171,25 @@ export class EngineApi {
     return found === null ? null : containerSchema.parse(found);
   }
 
-  async createNetwork(object: NetworkObject | SwarmObject): Promise<void> {
+  async createNetwork(
+    object: NetworkObject | Pick<SwarmObject, 'Name' | 'Driver' | 'Scope'>,
+  ): Promise<void> {
     await this.#call('POST', '/networks/create', { body: object });
   }
 
   async removeNetwork(id: string): Promise<void> {
     await this.#call('DELETE', `/networks/${encodeURIComponent(id)}`, { or404: true });
+  }
+
+  /** False if it is not installed. */
+  async isPluginDisabled(name: string): Promise<boolean> {
+    const found = await this.#call('GET', `/plugins/${name}/json`, { or404: true });
+    return found !== null && !pluginSchema.parse(found).Enabled;
+  }
+
+  /** Without a timeout for its calls: the agent limits their time. */
+  async enablePlugin(name: string): Promise<void> {
+    await this.#call('POST', `/plugins/${name}/enable?timeout=0`);
   }
 
   /** Ends when the engine stops or `signal` aborts. Skips events that cannot be parsed. */

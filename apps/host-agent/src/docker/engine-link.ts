@@ -5,6 +5,7 @@ import { readFileSync, readlinkSync, statfsSync, writeFileSync } from 'node:fs';
 import { describeOwnContract, swarmDriver, type Share } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
+import { portLabels } from '../published-ports';
 import {
   EngineApi,
   type Container,
@@ -25,6 +26,7 @@ import {
   type PluginState,
   type Hold,
 } from './plugin-core';
+import { restoreSwarmPlugin } from './swarm-plugin';
 
 export interface EngineLinkOptions {
   readonly hostId: string;
@@ -73,6 +75,8 @@ export class EngineLink {
   #describing: NodeJS.Timeout | undefined;
   /** Whether containers that have only internal networks need a name server in addition to the engine's. */
   #needsNameserver = false;
+  /** Checked once after each start of the agent or the engine. If the plugin is disabled later, an operator has done that. */
+  #isSwarmPluginChecked = false;
   #comparing: Promise<void> | undefined;
   #isDue = false;
   #timer: NodeJS.Timeout | undefined;
@@ -118,6 +122,7 @@ export class EngineLink {
     while (!signal.aborted) {
       try {
         const events = this.#api.events(signal);
+        this.#isSwarmPluginChecked = false;
         this.compare();
         for await (const event of events) await this.#handle(event);
       } catch (thrown) {
@@ -174,6 +179,7 @@ export class EngineLink {
 
   async #compareOnce(): Promise<void> {
     const { pluginState, enrolment, save } = this.#options;
+    if (!this.#isSwarmPluginChecked) await this.#checkSwarmPlugin();
     const engine = await this.#api.info();
     this.#needsNameserver = needsSecondNameserver(engine.version);
     const before = new Set(pluginState.bindings.keys());
@@ -197,6 +203,15 @@ export class EngineLink {
       if (attachments.some(({ EndpointID }) => this.#holdOf(EndpointID) !== undefined)) {
         await this.#describe(id);
       }
+    }
+  }
+
+  async #checkSwarmPlugin(): Promise<void> {
+    try {
+      await restoreSwarmPlugin(this.#api, this.#options.logger);
+      this.#isSwarmPluginChecked = true;
+    } catch (thrown) {
+      this.#fault('plugin for Swarm mode', thrown);
     }
   }
 
@@ -296,6 +311,7 @@ export class EngineLink {
     const netns = sandboxPath(container);
     const asked = {
       ...{ host, network: hold.network, endpointId: hold.id, ...names },
+      labels: { ...names.labels, ...portLabels(container.NetworkSettings.Ports) },
       container: { runtime: 'docker' as const, id },
       ...(netns === null ? {} : { sandbox: { netns } }),
     };

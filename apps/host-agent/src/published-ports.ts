@@ -1,0 +1,23 @@
+// The ports that a container asks its runtime to publish, as a label of its endpoints. Skein publishes none itself.
+
+export interface PublishedPort {
+  readonly hostPort: number;
+  readonly containerPort: number;
+  readonly protocol: string;
+}
+
+const portsLabel = 'skein.ports';
+/** A label has up to 1,024 characters, and a port takes up to 17. */
+const maxPorts = 60;
+
+/** For example `53:53/udp,8080:80/tcp`. A list that is too long ends with `...`. No label if there are no ports. */
+export function portLabels(ports: readonly PublishedPort[]): Record<string, string> {
+  const texts = ports
+    .toSorted((one, other) => one.hostPort - other.hostPort)
+    .map(({ hostPort, containerPort, protocol }) => `${hostPort}:${containerPort}/${protocol}`);
+  // Runtimes list a port once for each address of the host.
+  const unique = [...new Set(texts)];
+  if (unique.length === 0) return {};
+  const shown = unique.length > maxPorts ? [...unique.slice(0, maxPorts), '...'] : unique;
+  return { [portsLabel]: shown.join(',').toLowerCase() };
+}
