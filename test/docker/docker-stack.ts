@@ -13,6 +13,7 @@ import {
   importImage,
   makeRootFolder,
 } from '@skein/docker-engines';
+import type { StartOptions } from '@skein/local-cluster';
 import { Stack } from '../support/stack';
 
 export const hostIds = ['h1', 'h2', 'h3'] as const;
@@ -20,6 +21,7 @@ export type HostId = (typeof hostIds)[number];
 
 export interface EndpointAnswer {
   readonly id: string;
+  readonly name: string;
   readonly host: string;
   readonly addresses: readonly string[];
   readonly state: string;
@@ -35,8 +37,11 @@ export class DockerStack {
   ) {}
 
   /** `path`: a PATH with other releases of the Docker programs than the machine's own. */
-  static async start(path = process.env['PATH'] ?? ''): Promise<DockerStack> {
-    const stack = await Stack.start({ engines: true, path });
+  static async start(
+    path = process.env['PATH'] ?? '',
+    options: Partial<StartOptions> = {},
+  ): Promise<DockerStack> {
+    const stack = await Stack.start({ engines: true, path, ...options });
     const { dataDir } = stack.cluster.record;
     const client = (host: HostId) => new DockerClient(enginePaths(dataDir, host).socket, path);
     const engines = { h1: client('h1'), h2: client('h2'), h3: client('h3') };
@@ -61,11 +66,11 @@ export class DockerStack {
       ...more,
     });
     if (made.status !== 201) throw new Error(`${name}: ${JSON.stringify(made.body)}`);
-    if (made.body.attachable === true) await this.#hasObjects(name);
+    if (made.body.attachable === true) await this.hasObjects(name);
     return made.body;
   }
 
-  async #hasObjects(name: string): Promise<void> {
+  async hasObjects(name: string): Promise<void> {
     const missing = await until(60_000, async () => {
       const looks = hostIds.map((host) => this.engines[host].try('network', 'inspect', name));
       return (await Promise.all(looks)).flatMap(({ code, stderr }) => (code === 0 ? [] : [stderr]));

@@ -179,7 +179,11 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       expect(second.code).not.toBe(0);
       expect(second.stderr).toContain('address_taken');
       const sameMac = await docker.tryRun('h1', 'same-mac', ...on(...wished.slice(2)));
-      expect(sameMac.code).not.toBe(0);
+      expect(sameMac.stderr).toContain('mac_taken');
+      const sameHost = await docker.tryRun('h3', 'same-host', ...on(...wished.slice(2)));
+      expect(sameHost.stderr).toContain('mac_taken');
+      await docker.engines.h3.run('rm', '-f', 'same-host');
+      expect(await docker.unreached('h1', 'one', '10.80.0.77')).toEqual([]);
       await docker.engines.h1.try('rm', '-f', 'second', 'same-mac');
       await docker.engines.h3.run('rm', '-f', 'wished');
       expect(await gone('10.80.0.77')).toEqual([]);
@@ -301,9 +305,29 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       await docker.network('closed', '10.82.0.0/24', { attachable: false });
       const made = await docker.object('h1', 'closed', '10.82.0.0/24');
       const ran = await docker.tryRun('h1', 'outside', '--network', 'closed');
+      expect(made.stderr).toContain('network_not_found');
       expect([made.code, ran.code]).not.toContain(0);
       expect(await docker.addresses('closed')).toEqual([]);
       await docker.engines.h1.try('rm', '-f', 'outside');
+    },
+    timeoutMs,
+  );
+
+  it(
+    'a network that is declared in one engine is available in all',
+    async () => {
+      const { h1, h2, h3 } = docker.engines;
+      const create = ['network', 'create', '-d', 'skein', '-o', 'skein.network=declared'];
+      await h2.run(...create, '--subnet', '10.79.0.0/24', 'declared');
+      await docker.hasObjects('declared');
+      await docker.run('h1', 'd1', '--network', 'declared');
+      await docker.run('h3', 'd3', '--network', 'declared');
+      expect(await docker.unreached('h1', 'd1', 'd3')).toEqual([]);
+      const refused = await h3.try(...create, '--subnet', '10.78.0.0/24', 'differs');
+      expect(refused.stderr).toContain('network_differs');
+      await h1.run('rm', '-f', 'd1');
+      await h3.run('rm', '-f', 'd3');
+      expect(await until(15_000, () => docker.addresses('declared'))).toEqual([]);
     },
     timeoutMs,
   );
@@ -406,7 +430,14 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
         return names.filter((name) => name.startsWith('sk-'));
       };
       expect(await until(30_000, prefixed)).toEqual([]);
-      expect((await docker.stack.call('DELETE', '/v1/networks/web')).status).toBeLessThan(300);
+      expect((await docker.stack.call('DELETE', '/v1/networks/web')).status).toBe(200);
+      const kept = await until(15_000, async () => {
+        const lists = Object.values(docker.engines).map((engine) =>
+          engine.run('network', 'ls', '--format', '{{.Name}}'),
+        );
+        return (await Promise.all(lists)).filter((list) => list.split('\n').includes('web'));
+      });
+      expect(kept).toEqual([]);
     },
     3 * timeoutMs,
   );

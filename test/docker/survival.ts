@@ -2,9 +2,11 @@
 // with both address families. The tests build on each other.
 
 import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
 import { engineCommand, enginePaths, lackingForEngines } from '@skein/docker-engines';
+import { eventually } from '../support/eventually';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
 import { chosenEngine, type TestedEngine } from './tested-engine';
@@ -196,5 +198,33 @@ function survival({ path, major }: TestedEngine, isSecond: boolean): void {
         expect((await docker.engines.h1.try(...full)).code).toBe(0);
       },
       2 * timeoutMs,
+    );
+
+  if (!isSecond)
+    it(
+      'when a machine boots before the managers: containers with a restart policy get their address later',
+      async () => {
+        const always = ['--restart', 'always', '--ip', '10.84.0.33'];
+        await docker.run('h3', 'kept', '--network', 'web', ...always);
+        await control().call('kill', { process: 'engine-h3' });
+        await control().call('rebootHost', { host: 'h3' });
+        await control().call('kill', { process: 'nats' });
+        const starts = ['agent-h3', 'engine-h3'].map((process) =>
+          control().call('start', { process }),
+        );
+        // The agent saves an endpoint without addresses when it requests one.
+        const saved = join(docker.stack.cluster.record.dataDir, 'hosts', 'h3', 'docker-door.json');
+        await eventually(
+          () => /"addresses":\[\][^}]*"isReleased":false/.test(readFileSync(saved, 'utf8')),
+          60_000,
+        );
+        await control().call('start', { process: 'nats' });
+        await Promise.all(starts);
+        expect(await docker.unreached('h1', 'one', '10.84.0.33')).toEqual([]);
+        expect(await docker.engines.h3.run('inspect', '-f', '{{.State.Running}}', 'kept')).toBe(
+          'true',
+        );
+      },
+      timeoutMs,
     );
 }

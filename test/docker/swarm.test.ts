@@ -1,39 +1,32 @@
 // Docker engines in Swarm mode: the tasks of a service are on the same network as other containers and network namespaces.
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
-import { imageName, lackingForEngines, Podman, type PodmanAnswer } from '@skein/docker-engines';
-import { identityDir } from '@skein/local-cluster';
+import { enginePaths, imageName, lackingForCni } from '@skein/docker-engines';
 import { resolverAddress } from '@skein/names';
-import { callCni } from '../support/cni-plugin';
-import { skein } from '../support/skein-command';
+import { eventually } from '../support/eventually';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, hostIds, type HostId } from './docker-stack';
+import { openRuntimes, output, type HostRuntimes } from './runtimes';
+import {
+  hostAddresses,
+  joinSwarm,
+  networkForServices,
+  startSwarm,
+  swarmCommand,
+} from './swarm-stack';
 import { chosenEngine } from './tested-engine';
 
 const { path, lacking } = chosenEngine();
-const addressOf: Readonly<Record<HostId, string>> = {
-  h1: '192.0.2.1',
-  h2: '192.0.2.2',
-  h3: '192.0.2.3',
-};
 
-describeWherePossible(lacking ?? lackingForEngines(path), 'services of Docker Swarm', () => {
+describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm', () => {
   let docker: DockerStack;
-  let podman: Podman | undefined;
+  let onH3: HostRuntimes;
   let folder: string;
 
-  const joinSwarm = async (host: HostId) => {
-    const token = await docker.engines.h1.run('swarm', 'join-token', '-q', 'worker');
-    const self = ['--advertise-addr', addressOf[host]];
-    const manager = `${addressOf.h1}:2377`;
-    await docker.engines[host].run('swarm', 'join', '--token', token, ...self, manager);
-  };
-  const onSwarm = (command: string, host: HostId) =>
-    skein('docker', command, '--docker-socket', docker.engines[host].socket, '--json');
   const tasks = async () => {
     const endpoints = await docker.endpoints('web');
     return endpoints.filter(({ service }) => service === 'api');
@@ -46,88 +39,64 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'services of Docker Sw
     });
 
   beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'skein-runtimes-'));
     docker = await DockerStack.start(path);
-    const enabled = await Promise.all(hostIds.map((host) => onSwarm('enable-swarm', host)));
-    expect(enabled.filter(({ code }) => code !== 0)).toEqual([]);
-    // A VXLAN port of its own, since Skein uses Docker's.
-    const ports = ['--data-path-port', '4790', '--dispatcher-heartbeat', '1s'];
-    const { h1 } = docker.engines;
-    await h1.run('swarm', 'init', '--advertise-addr', addressOf.h1, ...ports);
-    await Promise.all((['h2', 'h3'] as const).map(joinSwarm));
-    await docker.network('web', '10.84.0.0/24');
-    const lost = await until(15_000, async () => {
-      const found = await h1.try('network', 'inspect', 'web_swarm');
-      return found.code === 0 ? [] : [found.stderr];
-    });
-    expect(lost).toEqual([]);
-    folder = mkdtempSync(join(tmpdir(), 'skein-podman-'));
-    if (Podman.lacking() === null) {
-      const { control, record } = docker.stack.cluster;
-      podman = new Podman(folder, path, (argv) => control.call('run', { netns: 'host-h3', argv }));
-      const calls = ['--calls', join(identityDir(record.dataDir, 'h3'), 'cni')];
-      await skein('cni', 'install', '--network', 'web', ...podman.installOptions, ...calls);
-    }
+    [onH3] = await Promise.all([
+      openRuntimes(docker, 'h3', { folder, path, networks: ['web'] }),
+      startSwarm(docker, '--dispatcher-heartbeat', '1s'),
+    ]);
+    await networkForServices(docker, 'web', '10.84.0.0/24');
   }, 180_000);
 
   afterAll(async () => {
-    await podman?.removeAll();
     await docker?.stop();
     rmSync(folder, { recursive: true, force: true });
   }, 60_000);
 
   it('reach containers of all runtimes and network namespaces by name, and are found by the name of the service', async () => {
     const service = ['--name', 'api', '--replicas', '3', '--network', 'web_swarm', '--init'];
-    const quick = ['--detach', '--no-resolve-image', '--stop-grace-period', '1s'];
+    const quick = [
+      '--detach',
+      '--no-resolve-image',
+      '--stop-grace-period',
+      '1s',
+      '--restart-delay',
+      '0s',
+    ];
     const port = ['--publish', 'mode=host,target=80,published=8089'];
     const server = [imageName, 'httpd', '-f', '-p', '80', '-h', '/etc'];
     await docker.engines.h1.run('service', 'create', ...service, ...quick, ...port, ...server);
     await docker.run('h2', 'plain', '--network', 'web');
     const { control } = docker.stack.cluster;
     const { netns } = await control.call('addContainer', { name: 'bare' });
-    const bare = { host: 'h3', name: 'bare', sandbox: { netns } };
+    const bare = { host: 'h1', name: 'bare', sandbox: { netns } };
     expect((await docker.stack.call('POST', '/v1/networks/web/endpoints', bare)).status).toBe(201);
-    const pod = await control.call('addContainer', { name: 'pod' });
-    const call = { command: 'ADD', container: 'pod', netns: pod.netns, host: 'h1' };
-    const ofPod = { config: { name: 'web' }, env: { CNI_ARGS: 'K8S_POD_NAME=pod' } };
-    expect(await callCni(docker.stack.cluster, { ...call, ...ofPod })).toMatchObject({ code: 0 });
+    await control.call('setNameserver', { container: 'bare', address: resolverAddress });
+    await onH3.podman.start({ name: 'db', network: 'web' });
+    await onH3.containerd.start({ name: 'cache', network: 'web' });
     expect(await runsOn(...hostIds)).toEqual([]);
-    const task = await docker.engines.h1.run('ps', '-q', '--filter', 'name=api');
-    const inNamespace = (container: string) => (name: string) => {
-      const address = `$(busybox nslookup ${name} ${resolverAddress} | sed -n 's/^Address: //p' | head -n 1)`;
-      const argv = ['sh', '-c', `ping -c 1 -W 1 ${address}`];
-      return control.call('run', { container, argv });
+    const members: Record<string, (...argv: string[]) => Promise<string>> = {
+      plain: (...argv) => docker.engines.h2.run('exec', 'plain', ...argv),
+      bare: (...argv) => output(control.call('run', { container: 'bare', argv })),
+      db: (...argv) => onH3.podman.exec('db', ...argv),
+      cache: (...argv) => onH3.containerd.exec('cache', ...argv),
     };
-    const inDocker = (host: HostId, container: string) => (name: string) =>
-      docker.engines[host].try('exec', container, 'ping', '-c', '1', '-W', '1', name);
-    const members: Record<string, (name: string) => Promise<PodmanAnswer>> = {
-      api: inDocker('h1', task),
-      plain: inDocker('h2', 'plain'),
-      bare: inNamespace('bare'),
-      pod: inNamespace('pod'),
-    };
-    const ofPodman = podman;
-    if (ofPodman !== undefined) {
-      const { code, stderr } = await ofPodman.start('podman', '--network', 'web');
-      expect([code, stderr]).toEqual([0, expect.any(String)]);
-      members['podman'] = (name) =>
-        ofPodman.run('exec', 'podman', 'ping', '-c', '1', '-W', '1', name);
+    for (const { host, name } of await tasks()) {
+      members[name] = (...argv) => docker.engines[host as HostId].run('exec', name, ...argv);
     }
-    const pairs = Object.keys(members).flatMap((from) =>
-      Object.keys(members).map((to) => ({ from, to })),
-    );
+    const pingAll = 'for to; do ping -c 1 -W 1 "$to" >/dev/null || echo "$0 to $to"; done';
     const unreached = await until(30_000, async () => {
-      const answers = pairs.map(async ({ from, to }) => {
-        const { code, stdout = '', stderr = '' } = (await members[from]?.(to)) ?? { code: null };
-        return code === 0 ? [] : [`${from} to ${to}: ${stdout}${stderr}`];
-      });
-      return (await Promise.all(answers)).flat();
+      const answers = Object.entries(members).map(([from, run]) =>
+        run('sh', '-c', pingAll, from, 'api', ...Object.keys(members)),
+      );
+      return (await Promise.all(answers)).filter((lost) => lost !== '');
     });
     expect(unreached).toEqual([]);
     const { stdout } = await docker.engines.h2.try('exec', 'plain', 'nslookup', 'api');
     for (const { addresses } of await tasks()) {
       expect(stdout).toContain(`Address: ${addresses[0]?.split('/')[0]}\n`);
     }
-    const published = `http://${addressOf.h2}:8089/hostname`;
+    const published = `http://${hostAddresses.h2}:8089/hostname`;
     const fetch = ['busybox', 'wget', '-q', '-O', '-', published];
     const fetched = await control.call('run', { netns: 'host-h1', argv: fetch });
     expect(fetched).toMatchObject({ code: 0 });
@@ -135,36 +104,77 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'services of Docker Sw
 
   it('move to other engines when theirs dies or leaves the swarm, and their addresses become free', async () => {
     const { control } = docker.stack.cluster;
-    const lost = (await tasks()).find(({ host }) => host === 'h3');
-    await control.call('kill', { process: 'engine-h3' });
-    await control.call('start', { process: 'engine-h3' });
-    const left = await until(30_000, async () =>
-      (await docker.endpoints('web')).map(({ id }) => id).filter((id) => id === lost?.id),
-    );
-    expect(left).toEqual([]);
+    // The published port allows one task on each host. So h2 gets the task of h3 only because it has left and joined again.
     await docker.engines.h2.run('swarm', 'leave');
-    expect(
-      await until(30_000, async () =>
-        (await tasks()).map(({ host }) => host).filter((host) => host === 'h2'),
-      ),
-    ).toEqual([]);
-    await joinSwarm('h2');
-  }, 60_000);
+    expect(await runsOn('h1', 'h3')).toEqual([]);
+    const down = await until(30_000, async () => {
+      const states = await docker.engines.h1.run(
+        'service',
+        'ps',
+        '--format',
+        '{{.CurrentState}}',
+        'api',
+      );
+      return states.includes('Pending') ? [] : [states];
+    });
+    expect(down).toEqual([]);
+    await docker.engines.h1.run('service', 'scale', '--detach', 'api=2');
+    await control.call('kill', { process: 'engine-h3' });
+    await joinSwarm(docker, 'h2');
+    // The container on h3 still runs, and keeps its address until its engine returns.
+    expect(await runsOn(...hostIds)).toEqual([]);
+    await control.call('start', { process: 'engine-h3' });
+    expect(await runsOn('h1', 'h2')).toEqual([]);
+  }, 120_000);
+
+  it('start again on a manager whose engine has started before the agent', async () => {
+    const { control, record } = docker.stack.cluster;
+    const { h1 } = docker.engines;
+    const create = ['service', 'create', '--detach', '--no-resolve-image', '--init'];
+    const pinned = ['--name=pinned', '--constraint=node.role==manager', '--network=web_swarm'];
+    await h1.run(...create, ...pinned, imageName, 'sleep', '1000');
+    await eventually(
+      async () => (await docker.endpoints('web')).some(({ service }) => service === 'pinned'),
+      30_000,
+    );
+    await control.call('stop', { process: 'engine-h1' });
+    await control.call('kill', { process: 'agent-h1' });
+    // As after a reboot.
+    rmSync(join(enginePaths(record.dataDir, 'h1').plugins, 'skein.sock'));
+    const starting = control.call('start', { process: 'engine-h1' });
+    const log = join(record.dataDir, 'logs', 'engine-h1.log');
+    await eventually(() => readFileSync(log, 'utf8').includes('failed to enable plugin'), 60_000);
+    await control.call('start', { process: 'agent-h1' });
+    await starting;
+    const unreached = await until(60_000, async () => {
+      const task = await h1.run('ps', '-q', '--filter', 'name=pinned');
+      await h1.run('exec', task, 'ping', '-c', '1', '-W', '1', 'plain');
+      return [];
+    });
+    expect(unreached).toEqual([]);
+  }, 180_000);
 
   it('lose the networks when the plugin is removed', async () => {
-    const refused = await onSwarm('disable-swarm', 'h1');
+    const refused = await swarmCommand(docker, 'disable-swarm', 'h1');
     expect([refused.code, refused.stderr]).toEqual([4, expect.stringContaining('network_in_use')]);
-    await docker.engines.h1.run('service', 'rm', 'api');
+    await docker.engines.h1.run('service', 'rm', 'api', 'pinned');
     // The engine needs some seconds to stop the containers.
     const left = await until(30_000, async () => {
-      const disabled = await Promise.all(hostIds.map((host) => onSwarm('disable-swarm', host)));
+      const disabled = await Promise.all(
+        hostIds.map((host) => swarmCommand(docker, 'disable-swarm', host)),
+      );
       return disabled.flatMap(({ code, stderr }) => (code === 0 ? [] : [stderr]));
     });
     expect(left).toEqual([]);
     expect(await tasks()).toEqual([]);
     const names = await until(15_000, async () => {
-      const listed = await docker.engines.h1.run('network', 'ls', '--format', '{{.Name}}');
-      return listed.split('\n').filter((name) => name.startsWith('web_'));
+      const listed = async (host: HostId): Promise<string[]> =>
+        (await docker.engines[host].run('network', 'ls', '--format', '{{.Name}}')).split('\n');
+      // An engine that has restarted with tasks may refuse for good to remove their template. That of h2 has not restarted.
+      return [
+        ...(await listed('h1')).filter((name) => name === 'web_swarm'),
+        ...(await listed('h2')).filter((name) => name.startsWith('web_')),
+      ];
     });
     expect(names).toEqual([]);
   }, 60_000);

@@ -39,13 +39,13 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'docs/cni.md': {
     'skein network create': 'test/docs/documents.test.ts',
-    'skein cni install': 'test/stack/podman.test.ts',
+    'skein cni install': 'test/docker/runtimes.test.ts',
   },
   'docs/compose.md': { '': 'test/deploy/compose.test.ts' },
   'docs/docker.md': {
     'skein network create': 'test/docs/documents.test.ts',
     'docker run': 'test/docker/docker.test.ts',
-    'docker network create': 'test/docker/plugin.test.ts',
+    'docker network create': 'test/docker/docker.test.ts',
     'skein docker enable-swarm': 'test/docker/swarm.test.ts',
     'docker service create': 'test/docker/swarm.test.ts',
   },

@@ -7,12 +7,13 @@ const { default: Sequencer } = createRequire(import.meta.url)('@jest/test-sequen
 /** Files in test/, the longest first. All others follow in Jest's own order. */
 const longest = [
   'docker/docker',
+  'docker/runtimes',
   'docs/journeys',
   'stack/operators',
   'docker/docker-28',
   'bench/docker-bench',
   'docs/documents',
-  'docker/restarts',
+  'docker/swarm',
   'docker/names',
   'gateway/operator-commands',
 ].map((name) => `/test/${name}.test.ts`);

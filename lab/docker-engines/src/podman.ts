@@ -1,31 +1,19 @@
 // Podman with its CNI backend, with storage and settings of its own in one folder. Its containers share a root folder with programs.
 
-import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { cniPlugins, type CniHost, type ProgramAnswer } from './cni-host';
 import { makeRootFolder } from './image';
-
-export interface PodmanAnswer {
-  /** Null if a signal ended the command. */
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
 
 export class Podman {
   /** Where `skein cni install` puts the plugin and the configuration. */
   readonly installOptions: readonly string[];
 
-  constructor(
-    private readonly folder: string,
-    path: string,
-    /** Runs a program on the container host. */
-    private readonly runOnHost: (argv: string[]) => Promise<PodmanAnswer>,
-  ) {
-    const files = (name: string): string => join(folder, name);
+  constructor(private readonly host: CniHost) {
+    const files = (name: string): string => join(host.folder, name);
     for (const each of ['rootfs', 'plugins', 'networks']) mkdirSync(files(each));
-    makeRootFolder(files('rootfs'), path);
-    cpSync('/usr/lib/cni', files('plugins'), { recursive: true });
+    makeRootFolder(files('rootfs'), host.path);
+    cpSync(cniPlugins, files('plugins'), { recursive: true });
     const settings = [
       '[network]',
       'network_backend="cni"',
@@ -35,26 +23,19 @@ export class Podman {
       'cgroup_manager="cgroupfs"',
       'events_logger="file"',
       'runtime="runc"',
+      // By default, all Podmans of a machine share their locks and temporary files.
+      'lock_type="file"',
+      `tmp_dir="${files('tmp')}"`,
     ];
     writeFileSync(files('containers.conf'), `${settings.join('\n')}\n`);
     this.installOptions = ['--bin-dir', files('plugins'), '--conf-dir', files('networks')];
   }
 
-  /** Null if Podman can run here, otherwise what is missing. */
-  static lacking(): string | null {
-    try {
-      execFileSync('sh', ['-c', 'command -v podman runc && ls /usr/lib/cni'], { stdio: 'ignore' });
-      return null;
-    } catch {
-      return 'podman, runc and containernetworking-plugins are not installed';
-    }
-  }
-
-  run(...args: readonly string[]): Promise<PodmanAnswer> {
-    const { folder } = this;
+  run(...args: readonly string[]): Promise<ProgramAnswer> {
+    const { folder } = this.host;
     const storage = ['--storage-driver', 'vfs', '--root', join(folder, 'storage')];
     const program = ['podman', ...storage, '--runroot', join(folder, 'run')];
-    return this.runOnHost([
+    return this.host.run([
       'env',
       `CONTAINERS_CONF=${join(folder, 'containers.conf')}`,
       ...program,
@@ -62,15 +43,38 @@ export class Podman {
     ]);
   }
 
-  /** Starts an idle container in the background. */
-  start(name: string, ...options: readonly string[]): Promise<PodmanAnswer> {
-    const rootfs = join(this.folder, 'rootfs');
+  /** Starts a container in the background, by default an idle one. */
+  start(
+    name: string,
+    options: readonly string[],
+    command: readonly string[] = ['sleep', '1000'],
+  ): Promise<ProgramAnswer> {
+    const { folder, cgroupParent } = this.host;
+    const own = ['--name', name, '--cgroup-parent', cgroupParent, ...options];
+    return this.run('run', '--detach', ...own, '--rootfs', join(folder, 'rootfs'), ...command);
+  }
+
+  /** The container that holds a pod's namespaces needs an image, which is made from the root folder. */
+  async createPod(name: string, options: readonly string[]): Promise<ProgramAnswer> {
+    const { folder, cgroupParent } = this.host;
+    const archive = join(folder, 'rootfs.tar');
+    await this.host.run(['tar', '-C', join(folder, 'rootfs'), '-cf', archive, '.']);
+    const imported = await this.run('import', archive, 'localhost/infra');
+    if (imported.code !== 0) return imported;
+    const infra = ['--infra-image', 'localhost/infra', '--infra-command', '/bin/sleep 1000'];
     return this.run(
-      ...['run', '--detach', '--name', name, ...options, '--rootfs', rootfs, 'sleep', '1000'],
+      'pod',
+      'create',
+      '--name',
+      name,
+      '--cgroup-parent',
+      cgroupParent,
+      ...infra,
+      ...options,
     );
   }
 
-  removeAll(): Promise<PodmanAnswer> {
+  removeAll(): Promise<ProgramAnswer> {
     return this.run('rm', '--force', '--all', '--time', '0');
   }
 }

@@ -35,6 +35,7 @@ export { findProgram, type Program, searchPath } from './programs';
 export { isAlive, listRuns, type RunRecord, runsDir } from './run-record';
 export {
   agentNetnsPrefix,
+  cgroupParentOf,
   engineProcess,
   identityDir,
   netnsOfHost,

@@ -5,10 +5,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
-import { imageName, Podman } from '@skein/docker-engines';
-import { findProgram, identityDir } from '@skein/local-cluster';
+import {
+  Containerd,
+  imageName,
+  lackingForCni,
+  Podman,
+  type CniHost,
+  type ProgramAnswer,
+} from '@skein/docker-engines';
+import { cgroupParentOf, findProgram, identityDir } from '@skein/local-cluster';
+import { resolverAddress } from '@skein/names';
 import { EngineStack } from '../docker/engine-stack';
-import { skeinOverlay } from '../docker/overlay';
+import { localBridge, skeinOverlay } from '../docker/overlay';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import { describeMachine, type Machine } from '../machine';
 import { ofPairs } from '../ratio';
@@ -33,7 +41,7 @@ export interface RuntimesReport {
 
 interface Runtime {
   readonly name: string;
-  /** The runtime's network for containers that ask for none. */
+  /** The runtime's own bridge. */
   readonly ownNetwork: string;
   start(name: string, network: string): Promise<void>;
   remove(name: string): Promise<void>;
@@ -53,13 +61,19 @@ export function benchRuntimes(options: RuntimesOptions): Promise<RuntimesReport>
     let podman: Podman | undefined;
     try {
       const { network } = await skeinOverlay(stack);
-      const runtimes: Runtime[] = [dockerRuntime(stack)];
+      const runtimes = await dockerRuntimes(stack);
       const lacking: Record<string, string> = {};
-      const lacksPodman = Podman.lacking();
-      if (lacksPodman !== null) lacking['Podman'] = lacksPodman;
+      const lacksCni = lackingForCni(path);
+      if (lacksCni !== null) Object.assign(lacking, { Podman: lacksCni, containerd: lacksCni });
       else {
-        podman = openPodman(stack, folder, { home, path, network });
-        runtimes.push(podmanRuntime(podman));
+        const host = await cniHost(stack, folder, path);
+        podman = new Podman(host);
+        const containerd = new Containerd(host, resolverAddress);
+        for (const { installOptions } of [podman, containerd]) {
+          installPlugin(stack, options, ['--network', network, ...installOptions]);
+        }
+        await done(containerd.startDaemon());
+        runtimes.push(podmanRuntime(podman), containerdRuntime(containerd));
       }
       const rows: FigureRow[] = [];
       for (const runtime of runtimes) {
@@ -104,10 +118,14 @@ async function measured(
   return rowsOf(head, measures, samples, ofPairs);
 }
 
-function dockerRuntime({ engines }: EngineStack): Runtime {
-  const docker = engines.h1;
+/**
+ * On every network but its default bridge, Docker starts a resolver for the container. So a bridge of `docker network create`, which has
+ * names like a Skein network, is compared too.
+ */
+async function dockerRuntimes(stack: EngineStack): Promise<Runtime[]> {
+  const docker = stack.engines.h1;
   const command = ['--init', imageName, 'sleep', '86400'];
-  return {
+  const runtime: Runtime = {
     name: 'Docker',
     ownNetwork: 'bridge',
     start: async (name, network) => {
@@ -117,33 +135,58 @@ function dockerRuntime({ engines }: EngineStack): Runtime {
       await docker.run('rm', '-f', name);
     },
   };
+  const { network: ownNetwork } = await localBridge(stack);
+  return [runtime, { ...runtime, name: 'Docker (user-defined bridge)', ownNetwork }];
 }
 
 function podmanRuntime(podman: Podman): Runtime {
-  const done = async (running: ReturnType<Podman['run']>): Promise<void> => {
-    const { code, stderr } = await running;
-    if (code !== 0) throw new SkeinError('internal', `podman ended with ${code}: ${stderr}`);
-  };
   return {
     name: 'Podman',
     ownNetwork: 'podman',
-    start: (name, network) => done(podman.start(name, '--network', network)),
+    start: (name, network) => done(podman.start(name, ['--network', network])),
     remove: (name) => done(podman.run('rm', '--force', '--time', '0', name)),
   };
 }
 
-function openPodman(
+/** containerd has no network of its own, so the standard bridge plugin is compared. */
+function containerdRuntime(containerd: Containerd): Runtime {
+  const ipam = { type: 'host-local', subnet: '10.254.0.0/16', routes: [{ dst: '0.0.0.0/0' }] };
+  const bridge = { type: 'bridge', bridge: 'cni0', isGateway: true, ipMasq: true, ipam };
+  const ownNetwork = 'containerd-net';
+  return {
+    name: 'containerd',
+    ownNetwork,
+    start: (name, network) => {
+      containerd.configure(network, [
+        network === ownNetwork ? bridge : containerd.installed(network),
+      ]);
+      return done(containerd.start(name));
+    },
+    remove: (name) => done(containerd.remove(name)),
+  };
+}
+
+async function done(running: Promise<ProgramAnswer>): Promise<void> {
+  const { code, stderr } = await running;
+  if (code !== 0) throw new SkeinError('internal', `The runtime ended with ${code}: ${stderr}`);
+}
+
+async function cniHost({ stack }: EngineStack, folder: string, path: string): Promise<CniHost> {
+  const cluster = (await stack.ask('GET', '/v1/cluster')) as { clusterId: string };
+  return {
+    folder,
+    path,
+    cgroupParent: cgroupParentOf(cluster),
+    run: (argv) => stack.cluster.control.call('run', { netns: 'host-h1', argv }),
+  };
+}
+
+function installPlugin(
   { stack }: EngineStack,
-  folder: string,
-  { home, path, network }: Record<'home' | 'path' | 'network', string>,
-): Podman {
-  const { control, record } = stack.cluster;
-  const podman = new Podman(folder, path, (argv) =>
-    control.call('run', { netns: 'host-h1', argv }),
-  );
-  const calls = join(identityDir(record.dataDir, 'h1'), 'cni');
-  const install = ['cni', 'install', '--network', network, '--calls', calls];
-  const command = [join(home, 'dist/cli.js'), ...install, ...podman.installOptions];
+  { home, path }: RuntimesOptions,
+  options: readonly string[],
+): void {
+  const calls = join(identityDir(stack.cluster.record.dataDir, 'h1'), 'cni');
+  const command = [join(home, 'dist/cli.js'), 'cni', 'install', '--calls', calls, ...options];
   execFileSync(process.execPath, command, { env: { PATH: path, SKEIN_HOME: home } });
-  return podman;
 }

@@ -1,0 +1,147 @@
+// Holds the calls of runtimes at a known point, so that a test can kill a process exactly there.
+
+import { once } from 'node:events';
+import { readdirSync, renameSync } from 'node:fs';
+import { createConnection, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { identityDir } from '@skein/local-cluster';
+import { eventually } from '../support/eventually';
+import type { Stack } from '../support/stack';
+
+const limitMs = 60_000;
+
+/** Starts the calls of `count` containers. */
+export interface Calls<T> {
+  readonly count: number;
+  readonly start: () => Promise<T>;
+}
+
+export class InterruptedCalls {
+  readonly #folder: string;
+
+  constructor(
+    private readonly stack: Stack,
+    private readonly host: string,
+  ) {
+    this.#folder = identityDir(stack.cluster.record.dataDir, host);
+  }
+
+  /** Kills the agent when it has asked the registry for all containers, and nothing is committed yet. */
+  async killBeforeCommit<T>(
+    verb: 'attach-own' | 'detach-own',
+    { count, start }: Calls<T>,
+  ): Promise<T> {
+    const { nats, cluster } = this.stack;
+    const asked = new Set<string>();
+    const requests = nats.subscribe(`skein.v1.registry.${this.host}.${verb}`, {
+      callback: (_error, message) =>
+        void asked.add(message.json<{ endpointId: string }>().endpointId),
+    });
+    await nats.flush();
+    await cluster.control.call('signal', { process: 'ipam', signal: 'SIGSTOP' });
+    const done = start();
+    try {
+      await eventually(() => asked.size >= count, limitMs);
+      await this.#agent('kill');
+    } finally {
+      requests.unsubscribe();
+      await cluster.control.call('signal', { process: 'ipam', signal: 'SIGCONT' });
+    }
+    await this.#agent('start');
+    return done;
+  }
+
+  /** Kills the agent when the calls of the plugin's script have taken effect. It has not found the pipes for their answers. */
+  async killBeforeScriptAnswers<T>(
+    { count, start }: Calls<T>,
+    hasEffect: () => Promise<boolean>,
+  ): Promise<T> {
+    const folder = join(this.#folder, 'cni');
+    const calls = (): string[] => readdirSync(folder).filter((file) => file.endsWith('.call'));
+    await this.#agent('kill');
+    const done = start();
+    await eventually(() => calls().length >= count, limitMs);
+    const pipes = calls().map((file) => join(folder, file.replace(/call$/, 'answer')));
+    for (const pipe of pipes) renameSync(pipe, `${pipe}.hidden`);
+    await this.#agent('start');
+    await eventually(hasEffect, limitMs);
+    await this.#agent('kill');
+    for (const pipe of pipes) renameSync(`${pipe}.hidden`, pipe);
+    await this.#agent('start');
+    return done;
+  }
+
+  /** For each of Docker's methods in turn, drops the agent's answers and then kills it. `meanwhile` runs before the calls are repeated. */
+  async killBeforeEngineAnswers<T>(
+    methods: readonly string[],
+    { count, start }: Calls<T>,
+    meanwhile?: () => Promise<unknown>,
+  ): Promise<T> {
+    const socket = join(this.#folder, 'plugin.sock');
+    let done: Promise<T> | undefined;
+    let previous: AnswerTap | undefined;
+    // Ends the connections that the relay already has.
+    await this.#restartAgent();
+    for (const method of methods) {
+      const tap = await tapAnswers(socket, method);
+      previous?.close();
+      previous = tap;
+      done ??= start();
+      await eventually(() => tap.dropped() >= count, limitMs);
+      await Promise.all([this.#restartAgent(), meanwhile?.()]);
+    }
+    previous?.close();
+    return done ?? start();
+  }
+
+  async #restartAgent(): Promise<void> {
+    await this.#agent('kill');
+    await this.#agent('start');
+  }
+
+  #agent(method: 'kill' | 'start'): Promise<unknown> {
+    return this.stack.cluster.control.call(method, { process: `agent-${this.host}` });
+  }
+}
+
+interface AnswerTap {
+  dropped(): number;
+  /** Only now does the relay notice that the agent has ended. */
+  close(): void;
+}
+
+/** Takes the place of the agent's socket until the agent restarts, and passes on everything but the answers to one method. */
+async function tapAnswers(socket: string, method: string): Promise<AnswerTap> {
+  const connections: Socket[] = [];
+  const unanswered = new Set<Socket>();
+  const server = createServer((relay) => {
+    const agent = createConnection(`${socket}.a`);
+    connections.push(relay, agent);
+    for (const each of [relay, agent]) each.on('error', () => undefined);
+    let call = '';
+    relay.on('data', (chunk: Buffer) => {
+      call += String(chunk);
+      agent.write(chunk);
+    });
+    agent.on('data', (chunk: Buffer) => {
+      // Swarm also requests the gateway's address, for the first task on a host.
+      if (call.startsWith(`POST /${method} `) && !call.includes('com.docker.network.gateway')) {
+        unanswered.add(relay);
+        return;
+      }
+      call = '';
+      relay.write(chunk);
+    });
+  });
+  // A server deletes the path that it was given when it closes. By then, `socket` belongs to the next agent.
+  await once(server.listen(`${socket}.t`), 'listening');
+  renameSync(socket, `${socket}.a`);
+  renameSync(`${socket}.t`, socket);
+  return {
+    dropped: () => unanswered.size,
+    close: () => {
+      server.close();
+      for (const each of connections) each.destroy();
+    },
+  };
+}

@@ -1,0 +1,366 @@
+// The cases that hold for every container runtime. All runtimes go through a case at the same time on h2, so that they share its kills and
+// restarts. Their peer is on h1. Leftovers wait for their release on h3 meanwhile.
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { until } from '@skein/chaos';
+import { lackingForCni } from '@skein/docker-engines';
+import { describeWherePossible } from '../support/where-possible';
+import { DockerStack, type EndpointAnswer } from './docker-stack';
+import { InterruptedCalls, type Calls } from './interrupted-calls';
+import {
+  engineRuntimes,
+  openRuntimes,
+  output,
+  runtimeNames,
+  scriptRuntimes,
+  type ContainerSpec,
+  type HostRuntimes,
+  type RuntimeName,
+} from './runtimes';
+import { hostAddresses, networkForServices, startSwarm } from './swarm-stack';
+import { chosenEngine } from './tested-engine';
+
+const { path, lacking } = chosenEngine();
+const timeoutMs = 180_000;
+const peerAddress = '10.84.0.250';
+/** Swarm has no option for the address of a task. */
+const withAddress = runtimeNames.filter((runtime) => runtime !== 'swarm');
+
+let docker: DockerStack;
+let runtimes: HostRuntimes;
+let interrupted: InterruptedCalls;
+
+/** The calls return the errors, each with its runtime. */
+function forEach(
+  some: readonly RuntimeName[],
+  step: (runtime: RuntimeName) => Promise<unknown> | undefined,
+): Calls<string[]> {
+  const start = async (): Promise<string[]> => {
+    const outcomes = await Promise.allSettled(some.map(async (runtime) => step(runtime)));
+    return outcomes.flatMap((outcome, at) =>
+      outcome.status === 'rejected' ? `${some[at]}: ${String(outcome.reason)}` : [],
+    );
+  };
+  return { count: some.length, start };
+}
+
+/** The containers of a case are called `CASE-RUNTIME`. */
+function starts(
+  prefix: string,
+  some: readonly RuntimeName[] = runtimeNames,
+  more: (runtime: RuntimeName) => Partial<ContainerSpec> = () => ({}),
+): Calls<string[]> {
+  return forEach(some, (runtime) =>
+    runtimes[runtime].start({ name: `${prefix}-${runtime}`, network: 'web', ...more(runtime) }),
+  );
+}
+
+function removals(prefix: string, some: readonly RuntimeName[] = runtimeNames): Calls<string[]> {
+  return forEach(some, (runtime) => runtimes[runtime].remove(`${prefix}-${runtime}`));
+}
+
+function fixed(runtime: RuntimeName): { address: string; mac: string; port: number } {
+  const at = runtimeNames.indexOf(runtime);
+  // Far apart, since the next free address follows the last assigned one.
+  return { address: `10.84.0.${40 * (at + 1)}`, mac: `02:00:00:00:84:0${at}`, port: 8080 + at };
+}
+
+/** Repeats a step until it succeeds. */
+async function soon(step: () => Promise<unknown>, limitMs = 30_000): Promise<void> {
+  expect(await until(limitMs, () => step().then(() => []))).toEqual([]);
+}
+
+const ping = (name: string): string[] => ['ping', '-c', '1', '-W', '1', name];
+const fromPeer = (name: string): Promise<string> =>
+  docker.engines.h1.run('exec', 'peer', ...ping(name));
+
+/** Includes addresses that are allocated without an endpoint. */
+async function usedAddresses(network: string): Promise<number> {
+  return (await docker.stack.call('GET', `/v1/networks/${network}/addresses`)).body.used;
+}
+
+/** These containers and the peer reach each other by name, and nothing else has an address. */
+async function expectAttached(
+  prefix: string,
+  some: readonly RuntimeName[] = runtimeNames,
+): Promise<void> {
+  const pings = forEach(some, async (runtime) => {
+    await soon(() => fromPeer(`${prefix}-${runtime}`));
+    await soon(() => runtimes[runtime].exec(`${prefix}-${runtime}`, ...ping('peer')));
+  });
+  expect(await pings.start()).toEqual([]);
+  expect(await usedAddresses('web')).toBe(1 + some.length);
+}
+
+/** Waits less than the agent does before it releases leftovers, which would hide a lost call. */
+function expectReleased(): Promise<void> {
+  return soon(async () => {
+    for (const network of ['web', 'side']) {
+      expect((await docker.endpoints(network)).map(({ name }) => name)).toEqual(['peer']);
+      expect(await usedAddresses(network)).toBe(1);
+    }
+  }, 25_000);
+}
+
+/** Kills an engine before it learns the addresses of its containers. The containers of other runtimes die unreported. */
+async function makeLeftovers(onH3: HostRuntimes): Promise<void> {
+  const { control } = docker.stack.cluster;
+  const start = (runtime: RuntimeName): Promise<unknown> =>
+    onH3[runtime].start({ name: `lost-${runtime}`, network: 'lost' });
+  expect(await forEach(scriptRuntimes, start).start()).toEqual([]);
+  const failing = forEach(engineRuntimes, start);
+  await new InterruptedCalls(docker.stack, 'h3').killBeforeEngineAnswers(
+    ['IpamDriver.RequestAddress'],
+    { ...failing, start: async () => void failing.start() },
+    () => control.call('kill', { process: 'engine-h3' }),
+  );
+  expect(await usedAddresses('lost')).toBe(runtimeNames.length);
+  const crashes = forEach(scriptRuntimes, (runtime) => onH3[runtime].crash?.(`lost-${runtime}`));
+  expect(await crashes.start()).toEqual([]);
+  await onH3.swarm.remove('lost-swarm');
+  await control.call('start', { process: 'engine-h3' });
+}
+
+describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runtime', () => {
+  let folder: string;
+  let onH3: HostRuntimes;
+
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'skein-runtimes-'));
+    // With quick failure detection, a host whose agent is killed this often would be kept down for flapping.
+    docker = await DockerStack.start(path, { gossipPreset: 'wan' });
+    interrupted = new InterruptedCalls(docker.stack, 'h2');
+    [runtimes, onH3] = await Promise.all([
+      openRuntimes(docker, 'h2', { folder, path, networks: ['web', 'side'] }),
+      openRuntimes(docker, 'h3', { folder, path, networks: ['lost'] }),
+      startSwarm(docker),
+    ]);
+    await Promise.all(
+      ['web', 'side', 'lost'].map((name, at) =>
+        networkForServices(docker, name, `10.84.${at}.0/24`),
+      ),
+    );
+    await docker.run('h1', 'peer', '--network', 'web', '--ip', peerAddress);
+    await docker.engines.h1.run('network', 'connect', 'side', 'peer');
+  }, 2 * timeoutMs);
+
+  afterAll(async () => {
+    await docker?.stop();
+    rmSync(folder, { recursive: true, force: true });
+  }, timeoutMs);
+
+  it('hold addresses when they or their engine die', () => makeLeftovers(onH3), timeoutMs);
+
+  describe('with all options', () => {
+    const endpointOf = async (
+      runtime: RuntimeName,
+      network = 'web',
+    ): Promise<EndpointAnswer | undefined> =>
+      (await docker.endpoints(network)).find(({ name }) => name.startsWith(`full-${runtime}`));
+
+    beforeAll(async () => {
+      const options = (runtime: RuntimeName): Partial<ContainerSpec> => ({
+        ...fixed(runtime),
+        alias: `alias-${runtime}`,
+        secondNetwork: 'side',
+      });
+      expect(await starts('full', runtimeNames, options).start()).toEqual([]);
+      await expectAttached('full');
+    }, timeoutMs);
+
+    it.each(runtimeNames)(
+      '%s: is found by its alias, and on its second network',
+      async (runtime) => {
+        await soon(() => fromPeer(`alias-${runtime}`));
+        await soon(async () =>
+          expect(await fromPeer(`full-${runtime}.side`)).toContain('from 10.84.1.'),
+        );
+        expect(await runtimes[runtime].exec(`full-${runtime}`, ...ping('peer.side'))).toContain(
+          'from 10.84.1.',
+        );
+      },
+      timeoutMs,
+    );
+
+    it.each(withAddress)('%s: has the requested address and MAC', async (runtime) => {
+      const { address, mac } = fixed(runtime);
+      const shown = await runtimes[runtime].exec(`full-${runtime}`, 'ip', 'addr');
+      expect(shown).toMatch(new RegExp(`${mac} .*\\s+inet ${address}/24`));
+      expect(await endpointOf(runtime)).toMatchObject({ addresses: [`${address}/24`], mac });
+    });
+
+    it.each([
+      ['docker', 'docker'],
+      ['swarm', 'docker'],
+      ['podman', 'cni'],
+      ['containerd', 'cni'],
+      ['netavark', 'podman'],
+    ] as const)('%s: has an endpoint with the runtime %s and its ports', async (runtime, shown) => {
+      expect(await endpointOf(runtime)).toMatchObject({
+        container: { runtime: shown },
+        labels: { 'skein.ports': `${fixed(runtime).port}:80/tcp` },
+      });
+    });
+
+    it.each(['docker', 'swarm', 'podman', 'containerd'] as const)(
+      '%s: answers on its published port',
+      async (runtime) => {
+        const url = `http://${hostAddresses.h2}:${fixed(runtime).port}/resolv.conf`;
+        const argv = ['busybox', 'wget', '-q', '-O', '-', url];
+        const fetched = docker.stack.cluster.control.call('run', { netns: 'host-h2', argv });
+        expect(await output(fetched)).toContain('nameserver');
+      },
+    );
+
+    it('containerd: has the settings of other plugins in the chain', async () => {
+      const file = '/proc/sys/net/core/somaxconn';
+      expect(await runtimes.containerd.exec('full-containerd', 'cat', file)).toBe('777\n');
+    });
+
+    it(
+      'release their addresses when they are removed',
+      async () => {
+        expect(await removals('full').start()).toEqual([]);
+        await expectReleased();
+      },
+      timeoutMs,
+    );
+  });
+
+  it(
+    'do not start with the address of another container',
+    async () => {
+      const errors = await starts('taken', withAddress, () => ({ address: peerAddress })).start();
+      expect(errors).toEqual(withAddress.map(() => expect.stringContaining('address_taken')));
+      await expectReleased();
+    },
+    timeoutMs,
+  );
+
+  it(
+    'start and stop if the agent is killed before the commit',
+    async () => {
+      expect(await interrupted.killBeforeCommit('attach-own', starts('early'))).toEqual([]);
+      await expectAttached('early');
+      expect(await interrupted.killBeforeCommit('detach-own', removals('early'))).toEqual([]);
+      await expectReleased();
+    },
+    timeoutMs,
+  );
+
+  it(
+    'start and stop if the agent is killed before its answer to each call of Docker',
+    async () => {
+      const life = forEach(engineRuntimes, async (runtime) => {
+        await runtimes[runtime].start({ name: `late-${runtime}`, network: 'web' });
+        await soon(() => fromPeer(`late-${runtime}`));
+        await runtimes[runtime].remove(`late-${runtime}`);
+      });
+      const methods = [
+        'IpamDriver.RequestAddress',
+        'NetworkDriver.CreateEndpoint',
+        'NetworkDriver.Join',
+        'NetworkDriver.Leave',
+        'NetworkDriver.DeleteEndpoint',
+        'IpamDriver.ReleaseAddress',
+      ];
+      expect(await interrupted.killBeforeEngineAnswers(methods, life)).toEqual([]);
+      await expectReleased();
+    },
+    timeoutMs,
+  );
+
+  it(
+    'start and stop if the agent is killed before its answer to each call of the script',
+    async () => {
+      const started = await interrupted.killBeforeScriptAnswers(
+        starts('late', scriptRuntimes),
+        async () => {
+          const pings = forEach(scriptRuntimes, (runtime) => fromPeer(`late-${runtime}`));
+          return (await usedAddresses('web')) > pings.count && (await pings.start()).length === 0;
+        },
+      );
+      expect(started).toEqual([]);
+      await expectAttached('late', scriptRuntimes);
+      // `ctr` 1.6 makes no call for this.
+      await runtimes.containerd.remove('late-containerd');
+      const removed = await interrupted.killBeforeScriptAnswers(
+        removals('late', ['podman', 'netavark']),
+        async () =>
+          (await docker.endpoints('web')).every(({ name }) => !/podman|netavark/.test(name)),
+      );
+      expect(removed).toEqual([]);
+      await expectReleased();
+    },
+    timeoutMs,
+  );
+
+  it(
+    'podman: share one endpoint in a pod',
+    async () => {
+      const podman = runtimes.podmanClient;
+      await output(podman.createPod('pod', ['--network', 'web']));
+      for (const name of ['first', 'second']) {
+        await output(podman.start(name, ['--pod', 'pod']));
+        await runtimes.podman.exec(name, ...ping('peer'));
+      }
+      await fromPeer('pod');
+      expect(await usedAddresses('web')).toBe(2);
+      await output(podman.run('pod', 'rm', '--force', '--time', '0', 'pod'));
+      await expectReleased();
+    },
+    timeoutMs,
+  );
+
+  it(
+    'keep their names if another container has their alias',
+    async () => {
+      const options = (runtime: RuntimeName): Partial<ContainerSpec> => ({
+        alias: 'shared',
+        address: fixed(runtime).address,
+      });
+      expect(await starts('old', runtimeNames, options).start()).toEqual([]);
+      await expectAttached('old');
+    },
+    timeoutMs,
+  );
+
+  it(
+    'lose their addresses when the host reboots, and new containers get them',
+    async () => {
+      const { control } = docker.stack.cluster;
+      await control.call('kill', { process: 'engine-h2' });
+      await control.call('rebootHost', { host: 'h2' });
+      const crashes = forEach(scriptRuntimes, (runtime) =>
+        runtimes[runtime].crash?.(`old-${runtime}`),
+      );
+      expect(await crashes.start()).toEqual([]);
+      for (const process of ['agent-h2', 'engine-h2']) await control.call('start', { process });
+      await expectReleased();
+      const again = starts('new', runtimeNames, (runtime) => ({ address: fixed(runtime).address }));
+      expect(await again.start()).toEqual([]);
+      // Docker chooses new MAC addresses. A peer that keeps running would use the previous ones until its neighbor entries expire.
+      await docker.engines.h1.run('restart', 'peer');
+      await expectAttached('new');
+      expect(await removals('new').start()).toEqual([]);
+      await expectReleased();
+    },
+    timeoutMs,
+  );
+
+  it(
+    'leave no address behind, even if their runtime never reports their end',
+    async () => {
+      await soon(async () => {
+        expect(await docker.endpoints('lost')).toEqual([]);
+        expect(await usedAddresses('lost')).toBe(0);
+      }, 90_000);
+      const { body } = await docker.stack.call('POST', '/v1/addresses:audit', { graceMs: 0 });
+      expect(body).toMatchObject({ ok: true, findings: [], silent: [] });
+    },
+    timeoutMs,
+  );
+});
