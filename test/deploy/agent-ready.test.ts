@@ -1,7 +1,7 @@
 // The agent started by systemd on a machine that boots before its managers: it opens its engine's socket, notifies systemd, and waits for
 // the cluster.
 
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
@@ -37,7 +37,10 @@ describeWherePossible(lacking, 'the agent', () => {
       started.push(systemd);
       const heard = createInterface({ input: systemd.stdout })[Symbol.asyncIterator]();
       expect((await heard.next()).value).toBe('listening');
-      const agent = spawn(process.execPath, [join(home, 'dist/host-agent.js')], {
+      // As installed: in a clone it would also find packages that are missing from its bundle.
+      const installed = join(folder, 'skein');
+      execFileSync(process.execPath, [join(home, 'tools/release.mjs'), installed]);
+      const agent = spawn(process.execPath, [join(installed, 'dist/host-agent.js')], {
         env: {
           PATH: process.env['PATH'],
           NOTIFY_SOCKET: notify,
