@@ -17,8 +17,8 @@ const seconds = Number(process.env['SKEIN_ENDURANCE_S'] ?? 0);
 const leastWrittenBytes = 40 * mebi;
 const valueBytes = 8_000;
 const writers = 16;
-/** Room for current values, snapshots and the remaining log, and for the write-ahead log, which is copied back at 8 MiB. */
-const boundBytes = { database: 16 * mebi, wal: 24 * mebi } as const;
+/** Room for current values, snapshots and the remaining log, and for the write-ahead log, which is copied back at 1 MiB. */
+const boundBytes = { database: 16 * mebi, wal: 8 * mebi } as const;
 
 let cluster: ConsensusCluster;
 let workload: Workload | undefined;

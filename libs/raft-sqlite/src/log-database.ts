@@ -20,8 +20,11 @@ import {
 } from './snapshot-table';
 import { hardStateColumns, stateWriter, type StateRow } from './state-row';
 
-/** Approximate size of the write-ahead log before it is copied into the database file. */
-export const checkpointBytes = 8 * 1024 * 1024;
+/**
+ * Approximate size of the write-ahead log before it is copied into the database file. All managers reach it at the same entry, and
+ * writes wait meanwhile: with 8 MiB, the slowest percent of writes under load took three times as long.
+ */
+export const checkpointBytes = 1024 * 1024;
 const frameBytes = 4_120;
 /** A snapshot that a peer has read this recently is kept, even if there is a newer one. */
 const readHoldMs = 30_000;

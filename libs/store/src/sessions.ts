@@ -144,6 +144,8 @@ function weigh(part: unknown): number {
   if (typeof part === 'string') return part.length;
   if (typeof part !== 'object' || part === null) return 8;
   let sum = 0;
-  for (const value of Object.values(part)) sum += weigh(value);
+  // Runs twice for each transaction on each replica, so it creates no lists.
+  if (Array.isArray(part)) for (const value of part) sum += weigh(value);
+  else for (const name in part) sum += weigh((part as Record<string, unknown>)[name]);
   return sum;
 }
