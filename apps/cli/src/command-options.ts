@@ -39,12 +39,13 @@ export function listCommand(
 ): void {
   command.option('-w, --watch', 'print the list again whenever it changes');
   const watching = async (): Promise<Handler> => {
-    const [handler, { watchList }] = await Promise.all([load(), import('./watch-list')]);
+    const handler = await load();
     return async (session: Session, ...given: unknown[]) => {
       const { watch, ...options } = given.at(-1) as Options;
       const look = (shown: Session): Promise<void> =>
         (handler as (...all: unknown[]) => Promise<void>)(shown, ...given.slice(0, -1), options);
-      await (watch === true ? watchList(session, look) : look(session));
+      if (watch !== true) return look(session);
+      await (await import('./watch-list')).watchList(session, look);
     };
   };
   withSession(command, watching, examples);

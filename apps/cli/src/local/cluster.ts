@@ -5,7 +5,6 @@ import { rmSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { commandName } from '@skein/installation';
-import Table from 'cli-table3';
 import {
   isAlive,
   listRuns,
@@ -18,6 +17,7 @@ import {
   type TracingSettings,
 } from '@skein/local-cluster';
 import { createProgress, type Progress } from '../demo/progress';
+import { table } from '../output/table';
 import { counted } from '../output/units';
 import { nextCommands } from './next-commands';
 import { pageLink } from './page-link';
@@ -190,21 +190,15 @@ export async function status(options: { home: string; json: boolean }): Promise<
     );
   for (const run of runs) {
     process.stdout.write(`${run.name}  ${run.url}  data ${run.dataDir}\n`);
-    const table = new Table({
-      head: ['PROCESS', 'STATE', 'PID', 'RESTARTS', 'MEMORY'],
-      style: { head: [], border: [] },
-    });
-    for (const one of run.processes) {
-      const memory = `${Math.round(one.residentKib / 1024)} MiB`;
-      table.push([
-        one.name,
-        one.running ? 'running' : 'stopped',
-        one.pid ?? '–',
-        one.restarts,
-        memory,
-      ]);
-    }
-    process.stdout.write(`${table.toString()}\n`);
+    const head = ['process', 'state', 'pid', 'restarts', 'memory'];
+    const rows = run.processes.map((one) => [
+      one.name,
+      one.running ? 'running' : 'stopped',
+      one.pid,
+      one.restarts,
+      `${Math.round(one.residentKib / 1024)} MiB`,
+    ]);
+    process.stdout.write(`${table(head, rows, process.stdout.columns)}\n`);
     if (run.containers.length > 0)
       process.stdout.write(`containers: ${run.containers.join(', ')}\n`);
   }

@@ -36,6 +36,27 @@ describe('table', () => {
     ]);
   });
 
+  it('aligns wide characters and cells of several lines', () => {
+    const rows = [
+      ['東京都', 1],
+      ['a\nb', 2],
+    ];
+    expect(plain(table(['name', 'n'], rows, undefined))).toBe('NAME    N\n東京都  1\na       2\nb');
+  });
+
+  it.each([
+    ['\x1b[31mabcdefgh\x1b[39m', '\x1b[31mabcde\x1b[39m…'],
+    ['東京都千代田区', '東京…'],
+    ['😀😀😀😀', '😀😀…'],
+  ])('truncates %j between characters, and ends its color', (cell, shown) => {
+    expect(table(['a'], [[cell]], 8).split('\n')[1]).toBe(shown);
+  });
+
+  it('prints 150,000 rows', () => {
+    const rows = Array.from({ length: 150_000 }, (_, at) => [at]);
+    expect(table(['n'], rows, 80).endsWith('\n149998\n149999')).toBe(true);
+  });
+
   it('truncates lines to the width of the terminal', () => {
     const shown = plain(table(['name', 'value'], [['k', 'x'.repeat(200)]], 40)).split('\n');
     expect(Math.max(...shown.map((line) => line.length))).toBeLessThanOrEqual(40);

@@ -1,27 +1,10 @@
 // Tables without borders, not wider than the terminal. Columns that are too wide are truncated with `…`.
 
-import CliTable from 'cli-table3';
 import pc from 'picocolors';
+import { truncate, widthOf } from './text-width';
 
 const gap = 2;
 const minColumn = 6;
-const noLines = {
-  top: '',
-  'top-mid': '',
-  'top-left': '',
-  'top-right': '',
-  bottom: '',
-  'bottom-mid': '',
-  'bottom-left': '',
-  'bottom-right': '',
-  left: '',
-  'left-mid': '',
-  mid: '',
-  'mid-mid': '',
-  right: '',
-  'right-mid': '',
-  middle: '',
-};
 
 export type Cell = string | number | boolean | null | undefined;
 
@@ -31,29 +14,28 @@ export function table(
   rows: readonly (readonly Cell[])[],
   columns: number | undefined,
 ): string {
-  const text = rows.map((row) => row.map(cellText));
-  const natural = head.map((title, index) =>
-    Math.max(title.length, ...text.map((row) => visible(row[index] ?? '').length)),
+  const titles = head.map((title) => pc.bold(title.toUpperCase()));
+  const lines = [titles, ...rows.flatMap(linesOf)];
+  const natural = head.map((_, index) =>
+    lines.reduce((widest, line) => Math.max(widest, widthOf(line[index] ?? '')), 0),
   );
   const widths = fitWidths(
     natural,
     columns === undefined ? undefined : columns - gap * head.length,
   );
-  const made = new CliTable({
-    chars: noLines,
-    style: { head: [], border: [], 'padding-left': 0, 'padding-right': gap },
-    colWidths: widths.map((width) => width + gap),
-    wordWrap: false,
-  });
-  made.push(
-    head.map((title) => pc.bold(title.toUpperCase())),
-    ...text,
-  );
-  return made
-    .toString()
-    .split('\n')
-    .map((line) => line.trimEnd())
-    .join('\n');
+  const fitted = (text: string, index: number): string => {
+    const width = widths[index] ?? widthOf(text);
+    const shown = truncate(text, width);
+    return shown + ' '.repeat(Math.max(0, width - widthOf(shown)) + gap);
+  };
+  return lines.map((line) => line.map(fitted).join('').trimEnd()).join('\n');
+}
+
+/** A row takes as many lines as its highest cell. */
+function linesOf(row: readonly Cell[]): string[][] {
+  const cells = row.map((cell) => cellText(cell).split('\n'));
+  const length = Math.max(...cells.map((lines) => lines.length));
+  return Array.from({ length }, (_, at) => cells.map((lines) => lines[at] ?? ''));
 }
 
 /** Narrows the widest columns first, but not below a readable width. */
@@ -86,8 +68,4 @@ function cellText(cell: Cell): string {
   if (cell === null || cell === undefined || cell === '') return '-';
   if (typeof cell === 'boolean') return cell ? 'yes' : 'no';
   return String(cell);
-}
-
-function visible(text: string): string {
-  return text.replace(/\x1b\[[0-9;]*m/g, '');
 }

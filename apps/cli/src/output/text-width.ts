@@ -1,0 +1,25 @@
+// The width of text in a terminal, where colors take no column and many characters take two.
+
+import stringWidth from 'string-width';
+
+const color = /\x1b\[[0-9;]*m/g;
+const colorOrCharacter = new RegExp(`${color.source}|.`, 'gsu');
+
+export function widthOf(text: string): number {
+  const visible = text.replace(color, '');
+  // The package compiles a large pattern for emoji at its first call, which most commands can do without.
+  return /^[ -~]*$/.test(visible) ? visible.length : stringWidth(visible);
+}
+
+/** Text that is wider than `width` ends with `…`. Its colors still end. */
+export function truncate(text: string, width: number): string {
+  if (widthOf(text) <= width) return text;
+  let room = width - 1;
+  const parts = text.matchAll(colorOrCharacter);
+  for (const { 0: part, index } of parts) {
+    room -= widthOf(part);
+    if (room < 0)
+      return `${text.slice(0, index)}${text.slice(index).match(color)?.join('') ?? ''}…`;
+  }
+  return text;
+}
