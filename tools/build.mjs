@@ -1,6 +1,7 @@
 // Bundles each app, and each program that is no app of its own, into dist/ with the packages it uses: a service then starts
 // in a third of the time, and nine of them hold less memory.
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import { bundlePrograms } from './build/bundle-programs.mjs';
 
@@ -38,7 +39,9 @@ function leaveOutLab(chunks) {
   };
   for (const { isEntry, fileName } of chunks) if (isEntry) release(fileName);
   const left = [...loadedBy.keys()].filter((file) => !released.has(file));
-  writeFileSync(`${fresh}/.npmignore`, ['*.map', ...left.map((file) => `/${file}`), ''].join('\n'));
+  // npm disregards such a file beside a package.json. So `files` of our own package.json names what is left out of dist/ itself.
+  const lines = ['*.map', ...left.map((file) => basename(file)), ''];
+  writeFileSync(`${fresh}/chunks/.npmignore`, lines.join('\n'));
 }
 
 /** The highest quality, 11, takes ten times as long and saves less than a tenth of the bytes. */

@@ -2,7 +2,7 @@
 // packages that stay packages, the files that they load; nothing that builds, tests or measures. The image and a host's installation
 // are made of it.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { root } from './setup/process.mjs';
 
 const [target] = process.argv.slice(2);
@@ -16,7 +16,7 @@ if (existsSync(out)) {
   process.exit(2);
 }
 
-/** Packages outside of the bundles (tools/build.mjs) with what they ask for, and what of each is needed at run time. */
+/** Packages outside of the bundles (tools/build/bundle-programs.mjs) with what they ask for, and what of each is needed at run time. */
 const packages = {
   '@photostructure/sqlite': new RegExp(`^(dist/[^/]*\\.[cm]js$|prebuilds/linux-${process.arch}/)`),
   'node-gyp-build': /^(index|node-gyp-build)\.js$/,
@@ -39,9 +39,10 @@ const copy = (place, wanted = () => true) => {
 
 // The same files as in the npm package.
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-const left = new Set(readFileSync(join(root, 'dist/.npmignore'), 'utf8').split('\n'));
-const isLeft = (file) => file === '.npmignore' || left.has(`/${file}`) || file.endsWith('.map');
-for (const place of [...manifest.files, 'LICENSE']) copy(place, (file) => !isLeft(file));
+const left = new Set(readFileSync(join(root, 'dist/chunks/.npmignore'), 'utf8').trim().split('\n'));
+const isLeft = (name) => name === '.npmignore' || left.has(name) || name.endsWith('.map');
+const places = manifest.files.filter((place) => !place.startsWith('!'));
+for (const place of [...places, 'LICENSE']) copy(place, (file) => !isLeft(basename(file)));
 for (const [name, files] of Object.entries(packages)) {
   copy(join('node_modules', name, 'package.json'));
   // A folder on the way to a wanted file passes by its beginning.
