@@ -2,7 +2,8 @@
 
 import { afterAll, describe, expect, it } from '@jest/globals';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -30,6 +31,20 @@ describe('the installed package', () => {
     },
   );
 
+  it('loads no package that only a clone has', () => {
+    const dist = join(installed, 'dist');
+    const files = readdirSync(dist, { recursive: true, encoding: 'utf8' }).filter(isScript);
+    const names = files.flatMap(
+      (file) => readFileSync(join(dist, file), 'utf8').match(requiredPackage) ?? [],
+    );
+    const foundIn = (place: string): string[] =>
+      [...new Set(names)].filter(
+        (name) => !isBuiltin(name) && existsSync(join(place, 'node_modules', name)),
+      );
+    expect(foundIn(installed)).toContain('koffi');
+    expect(foundIn(installed)).toEqual(foundIn(home));
+  });
+
   it('contains fewer files than the clone’s build', () => {
     const chunks = (place: string) => readdirSync(join(place, 'dist/chunks')).filter(isScript);
     expect(chunks(installed).length).toBeLessThan(chunks(home).length);
@@ -37,3 +52,4 @@ describe('the installed package', () => {
 });
 
 const isScript = (name: string): boolean => name.endsWith('.js');
+const requiredPackage = /(?<=\brequire\(["`])(@[\w-]+\/)?[\w-]+(?=["`/])/g;

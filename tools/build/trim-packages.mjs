@@ -1,18 +1,29 @@
 // Keeps unused parts of packages out of the bundles. Each process would parse them at its start, and hold their text in memory.
 import { join } from 'node:path';
 
-/** Imports that never run, and stay as they are written. */
+/** Nest uses these only if they are installed. They are not, so their imports stay as they are written. */
 export const unusedPackages = [
-  // Nest uses these only if they are installed.
   /^@nestjs\/(microservices|websockets|platform-express)/,
   /^(@fastify\/(multipart|static|view)|class-(validator|transformer))$/,
-  // Fastify loads these for JSON schemas and for requests without a socket. The gateway has neither.
-  /^(@fastify\/(ajv|fast-json-stringify)-compiler|light-my-request)$/,
 ];
 
 /** Files that are needed only if one of their exports is used, although their package does not say so. */
 export const withoutSideEffects =
   /\/@nestjs\/\w+\/(repl|discovery|pipes|serializer|module-utils)\//;
+
+const noJsonSchemas = `module.exports = () => () => {
+  throw new Error('routes are validated with Zod and must not have a JSON schema');
+};`;
+/** Other code for files of packages. They must not just be left out: a clone would find them in node_modules, and a release would not. */
+const replacements = [
+  [/\/@fastify\/(ajv|fast-json-stringify)-compiler\/index\.js$/, noJsonSchemas],
+  [
+    /\/light-my-request\/index\.js$/,
+    "throw new Error('inject() of Fastify is not in the bundle');",
+  ],
+  // Zod has messages in forty languages.
+  [/\/zod\/v4\/locales\/index\.js$/, "export { default as en } from './en.js';"],
+];
 
 export const trimPackages = (root) => ({
   name: 'trim-packages',
@@ -24,9 +35,8 @@ export const trimPackages = (root) => ({
       moduleSideEffects: false,
     }),
   },
-  // Zod has messages in forty languages.
   load: {
-    filter: { id: /\/zod\/v4\/locales\/index\.js$/ },
-    handler: () => "export { default as en } from './en.js';",
+    filter: { id: replacements.map(([file]) => file) },
+    handler: (id) => replacements.find(([file]) => file.test(id))[1],
   },
 });

@@ -47,9 +47,6 @@ export async function startHttp(
     return503OnClosing: false,
     genReqId: (request: IncomingMessage) => requestId(request.headers['x-request-id']),
     routerOptions: { maxParamLength: 256, ignoreTrailingSlash: false },
-    schemaController: {
-      compilersFactory: { buildValidator: noJsonSchemas, buildSerializer: noJsonSchemas },
-    },
     // A URL that can't be decoded is answered before any hook runs.
     frameworkErrors: (thrown: Error, request: FastifyRequest, reply: FastifyReply) => {
       const problem = toProblem(toSkeinError(thrown), request.id);
@@ -122,9 +119,4 @@ function listen(server: Server, options: ListenOptions): Promise<void> {
 
 function requestId(given: string | string[] | undefined): string {
   return typeof given === 'string' && requestIdPattern.test(given) ? given : randomUUID();
-}
-
-/** Replaces Fastify's compilers of JSON schemas, which the build leaves out. */
-function noJsonSchemas(): never {
-  throw new Error('routes are validated with Zod and must not have a JSON schema');
 }

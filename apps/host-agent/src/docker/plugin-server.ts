@@ -28,9 +28,6 @@ export class PluginServer {
       bodyLimit: maxBodyBytes,
       forceCloseConnections: true,
       return503OnClosing: false,
-      schemaController: {
-        compilersFactory: { buildValidator: noJsonSchemas, buildSerializer: noJsonSchemas },
-      },
     });
     this.#server.removeAllContentTypeParsers();
     this.#server.addContentTypeParser('*', { parseAs: 'string' }, (_request, body, done) =>
@@ -89,9 +86,4 @@ export class PluginServer {
       clearTimeout(timer);
     }
   }
-}
-
-/** Without this, Fastify loads its compilers of JSON schemas, which are not in the bundle. */
-function noJsonSchemas(): never {
-  throw new Error('The routes have no JSON schemas');
 }
