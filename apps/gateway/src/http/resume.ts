@@ -2,8 +2,14 @@
 // ids of the first one. So a route can find its effect in the store's history, even if it has been undone since.
 
 import { createHash, randomBytes } from 'node:crypto';
-import { historyContract, SkeinError, type ErrorCode, type RevisionEvents } from '@skein/contracts';
-import type { RouteContext, RouteReply } from './router';
+import {
+  historyContract,
+  SkeinError,
+  type ErrorCode,
+  type ReplyOf,
+  type RequestOf,
+  type RevisionEvents,
+} from '@skein/contracts';
 
 /** Common to all attempts of a request with an idempotency key. */
 export interface Execution {
@@ -15,13 +21,15 @@ export interface Execution {
 }
 
 type Change = RevisionEvents['events'][number];
+type History = typeof historyContract;
+type AskHistory = (contract: History, body: RequestOf<History>) => Promise<ReplyOf<History>>;
 type Span = { readonly key: string; readonly prefix?: true };
 
-export class Resumption {
+export class Resumption<Reply extends { readonly isReplayed?: boolean | undefined }> {
   /** `run` calls the route's handler. */
   constructor(
-    readonly run: () => Promise<RouteReply>,
-    private readonly ask: RouteContext['ask'],
+    readonly run: () => Promise<Reply>,
+    private readonly ask: AskHistory,
     private readonly fromRevision: number,
   ) {}
 
@@ -41,12 +49,9 @@ export class Resumption {
   /** Runs the request unless `replyTo` recognizes a write of an earlier attempt. */
   async unlessWritten<Value>(
     span: Span,
-    replyTo: (
-      value: Value,
-      revision: number,
-    ) => Promise<RouteReply | undefined> | RouteReply | undefined,
-  ): Promise<RouteReply> {
-    const find = async (): Promise<RouteReply | undefined> => {
+    replyTo: (value: Value, revision: number) => Promise<Reply | undefined> | Reply | undefined,
+  ): Promise<Reply> {
+    const find = async (): Promise<Reply | undefined> => {
       for await (const { type, kv } of this.changes(span)) {
         if (type !== 'put') continue;
         const reply = await replyTo(JSON.parse(kv.value) as Value, kv.modRevision);

@@ -129,7 +129,7 @@ export interface RouteShape<P extends z.ZodType, Q extends z.ZodType, B extends 
   ) => Promise<RouteReply>;
   /** Called instead of `handle` if an earlier request with the idempotency key has no answer. That one may still be running. */
   readonly resume?: (
-    earlier: Resumption,
+    earlier: Resumption<RouteReply>,
     request: RouteRequest<z.output<P>, z.output<Q>, z.output<B>>,
     context: RouteContext,
   ) => Promise<RouteReply>;
