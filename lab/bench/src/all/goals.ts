@@ -34,6 +34,22 @@ export const goals: Readonly<Record<GoalGroup, readonly GoalEntry[]>> = {
   docker: [['warm', 'connect', 'docker network connect', 'ms', 'Docker bridge', ratioAtMost(1.1)]],
   runtimes: [
     ['Docker', 'start', 'start of a Docker container', 'ms', 'Docker bridge', ratioAtMost(1.1)],
+    [
+      'Docker (user-defined bridge)',
+      'start',
+      'start of a Docker container',
+      'ms',
+      'user-defined bridge',
+      ratioAtMost(1.1),
+    ],
+    [
+      'containerd',
+      'start',
+      'start of a containerd container',
+      'ms',
+      'CNI bridge',
+      ratioAtMost(1.1),
+    ],
     ['Podman', 'start', 'start of a Podman container', 'ms', 'Podman bridge', ratioAtMost(1.1)],
   ],
   tcp: [['tcp-1', 'throughput', 'TCP between hosts', 'Gbit/s', 'bare veth', ratioAtLeast(0.9)]],
