@@ -19,7 +19,7 @@ import type { BenchPlan, Group } from './plan';
 import { SkeinPeer } from './skein-peer';
 import type { Spread } from './spread';
 import { measureWatches, watcherCounts, watchMeasures } from './watch-figure';
-import type { WorldSettings } from './world';
+import type { WorldSettings } from './world-settings';
 
 export interface StoreTask {
   /** Path of the etcd program; null: measure only Skein. */

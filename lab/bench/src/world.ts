@@ -8,19 +8,13 @@ import { SkeinError } from '@skein/contracts';
 import { findProgram, unshareFlags } from '@skein/local-cluster';
 import type { BenchReport, StoreTask } from './bench-store';
 import type { HostsReport, HostsTask } from './hosts/bench-hosts';
+import type { WorldSettings } from './world-settings';
 
 export interface WorldOptions {
   readonly home: string;
   readonly path: string;
   readonly profileDir?: string | undefined;
   readonly progress: (text: string) => void;
-}
-
-export interface WorldSettings {
-  readonly home: string;
-  readonly dataDir: string;
-  readonly natsServer: string;
-  readonly profileDir?: string | undefined;
 }
 
 export type BenchSettings = WorldSettings & (StoreTask | HostsTask);

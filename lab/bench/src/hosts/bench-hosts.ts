@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import { describeMachine, type Machine } from '../machine';
-import type { WorldSettings } from '../world';
+import type { WorldSettings } from '../world-settings';
 import { ControlPlane } from './control-plane';
 import { hostsPerNetwork, HostsRun, type HostsRow } from './hosts-run';
 

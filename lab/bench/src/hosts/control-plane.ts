@@ -17,7 +17,7 @@ import { Messenger, readCredentials } from '@skein/messaging';
 import { cpuMsOf } from '../processes';
 import { answerOf } from '../stack/bench-stack';
 import { HttpClient } from '../stack/http-client';
-import type { WorldSettings } from '../world';
+import type { WorldSettings } from '../world-settings';
 
 export interface Pause {
   readonly cpuMs: number;
