@@ -22,6 +22,6 @@ describe('goalRows', () => {
   it('has a row for each goal of a group that could not run', () => {
     const missing = { skein: null, met: null, notMeasured: 'needs root' };
     const rows = goalRows('runtimes', { rows: [], reason: 'needs root' });
-    expect(rows).toMatchObject([missing, missing]);
+    expect(rows).toMatchObject([missing, missing, missing, missing]);
   });
 });
