@@ -158,6 +158,21 @@ describe('the check for drift', () => {
     expect(looks.length).toBeGreaterThanOrEqual(7);
   });
 
+  it('keeps its interval after a few slow checks on a busy machine', async () => {
+    lookMs = 150;
+    void push();
+    await pass(10_000);
+    expect(looks).toEqual([2_000, 4_150, 6_300, 8_450]);
+  });
+
+  it('uses a fiftieth of the time if checks stay slow', async () => {
+    lookMs = 70;
+    void push();
+    await pass(120_000);
+    const [before = 0, last = 0] = looks.slice(-2);
+    expect(last - before - lookMs).toBeCloseTo(50 * lookMs);
+  });
+
   it('runs less often if there are very many entries to read', async () => {
     lookMs = 1_000;
     const endpoints = Array.from({ length: 50_000 }, (_, at) => ({
@@ -166,7 +181,7 @@ describe('the check for drift', () => {
     }));
     void push({ ...share, endpoints });
     await pass(60_000);
-    expect(looks).toHaveLength(4);
+    expect(looks).toEqual([2_000, 13_000, 28_000, 43_000, 58_000]);
   });
 
   it('stops with the agent', async () => {

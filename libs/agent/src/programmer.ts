@@ -14,6 +14,7 @@ import type { Logger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
 import { atMost, type Time } from '@skein/time';
 import type { Observed, Repair } from '@skein/vxlan';
+import { LookBudget } from './look-budget';
 import type { Dropped, Reconciler } from './reconciler';
 import { PushParts, ShareIntake, type ProgramRequest, type Push } from './share-intake';
 
@@ -46,16 +47,6 @@ interface Waiting {
   readonly reject: (thrown: unknown) => void;
 }
 
-/** Reading uses at most this part of the time, so checks are less frequent if there are very many entries. */
-const loopShare = 1 / 50;
-/** The longest pause, because a single slow check may only mean that the machine was busy. */
-const longestLoopMs = 4_000;
-/**
- * Extends the longest pause for each endpoint of the share: reading the entries of 50,000 takes two processes a
- * second.
- */
-const longerPerEndpointMs = 0.2;
-
 /** Maximum in a reply, because of its size. */
 const maxFaults = 2_000;
 
@@ -69,6 +60,7 @@ export class Programmer {
   readonly #options: ProgrammerOptions;
   readonly #intake = new ShareIntake();
   readonly #parts = new PushParts();
+  readonly #budget = new LookBudget();
   readonly #repairs: Record<string, number> = {};
   #waiting: Waiting[] = [];
   /** True while the kernel is being changed. */
@@ -257,7 +249,7 @@ export class Programmer {
     const { reconcileMs, time, logger } = this.#options;
     this.#isLookDue = this.#isBusy;
     if (this.#isBusy || this.#isLooking || this.#isStopped) return;
-    const start = time.monotonicMs();
+    const startMs = time.monotonicMs();
     this.#isLooking = true;
     try {
       await this.#lookAndMend();
@@ -266,9 +258,8 @@ export class Programmer {
       logger.error({ fault }, 'check for drift failed');
     }
     this.#isLooking = false;
-    const tookMs = time.monotonicMs() - start;
-    const longestMs = longestLoopMs + this.#intake.share.endpoints.length * longerPerEndpointMs;
-    const pauseMs = Math.min(tookMs / loopShare - tookMs, longestMs);
+    const endpoints = this.#intake.share.endpoints.length;
+    const pauseMs = this.#budget.spend({ startMs, endMs: time.monotonicMs(), endpoints });
     this.#schedule(Math.max(reconcileMs, pauseMs));
   }
 

@@ -1,0 +1,32 @@
+// Limits the share of time that checks for drift take. Only checks that stay slow cause a pause: a few slow ones mean
+// that the machine was busy, and must not delay the next repair.
+
+/** Over a long time, reading uses at most this part of it. */
+const readingShare = 1 / 50;
+/** Reading time beyond that share which causes no pause: several checks on a busy machine. */
+const reserveMs = 800;
+/** The longest pause on a host with few endpoints. */
+const longestPauseMs = 4_000;
+/** Extends the longest pause for each endpoint: reading the entries of 50,000 takes two processes a second. */
+const longerPerEndpointMs = 0.2;
+
+export interface TimedLook {
+  readonly startMs: number;
+  readonly endMs: number;
+  /** In the host's share. */
+  readonly endpoints: number;
+}
+
+export class LookBudget {
+  #leftMs = reserveMs;
+  #lastEndMs = -Infinity;
+
+  /** Counts a check, and returns how long the next one must wait. */
+  spend({ startMs, endMs, endpoints }: TimedLook): number {
+    const savedMs = Math.min(reserveMs, this.#leftMs + (startMs - this.#lastEndMs) * readingShare);
+    const longestMs = longestPauseMs + endpoints * longerPerEndpointMs;
+    this.#leftMs = Math.max(savedMs - (endMs - startMs), -longestMs * readingShare);
+    this.#lastEndMs = endMs;
+    return Math.max(0, -this.#leftMs / readingShare);
+  }
+}
