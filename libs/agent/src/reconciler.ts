@@ -123,6 +123,10 @@ export class Reconciler {
     if (known === null || isFaulty(known, changes)) return false;
     const next = changeRows(known.desired, changes, self);
     if (next === null) return false;
+    for (const { before, after } of changes) {
+      if (before !== undefined) this.#state.forget(before.networkId);
+      if (after !== undefined) this.#state.forget(after.networkId);
+    }
     this.#settled = null;
     this.#desired = next.desired;
     names.withdrawEndpoints(changes.flatMap(({ before }) => before ?? []));

@@ -164,7 +164,7 @@ interface Derived {
 export class DesiredState {
   #vteps: ReadonlyMap<string, string> = new Map();
   /** By network. */
-  #derived: ReadonlyMap<string, Derived> = new Map();
+  #derived = new Map<string, Derived>();
 
   constructor(
     private readonly self: string,
@@ -196,6 +196,11 @@ export class DesiredState {
     const { vxlanPort } = settings;
     const underlay = { vxlanPort, local: canonical(settings.vtep), vnis, members };
     return { vteps, networks, underlay: vnis.size === 0 ? null : underlay };
+  }
+
+  /** Call when `changeRows` has changed a network in place: it no longer matches the endpoints it was derived from. */
+  forget(networkId: string): void {
+    this.#derived.delete(networkId);
   }
 
   #derive(
