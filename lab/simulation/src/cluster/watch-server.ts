@@ -28,6 +28,11 @@ export class WatchServer {
     this.deliver(this.watches.deliveries(this.nowMs()));
   }
 
+  close(watch: string): void {
+    this.watches.close(watch);
+    this.receivers.delete(`skein.v1.watch.${watch}`);
+  }
+
   clear(): void {
     this.watches.clear();
     this.receivers.clear();

@@ -30,6 +30,7 @@ export class Watcher {
   private readonly span: SpanRequest;
   private generation = 0;
   private heardAtMs = 0;
+  private closeLast: (() => void) | undefined;
 
   constructor(
     private readonly name: string,
@@ -58,6 +59,8 @@ export class Watcher {
 
   private open(): void {
     const { random, replicas, queue } = this.world;
+    // As the real client does. Otherwise many gaps in a row would reach the limit of watches.
+    this.closeLast?.();
     this.generation += 1;
     this.heardAtMs = queue.nowMs;
     this.reader.restart();
@@ -78,6 +81,7 @@ export class Watcher {
       this.carry(() => this.heard(generation, message));
     try {
       replica.watches.open(opening, heard);
+      this.closeLast = () => replica.watches.close(watch);
     } catch (thrown) {
       const { code, facts } = SkeinError.from(thrown);
       if (code !== 'revision_compacted') throw thrown;
