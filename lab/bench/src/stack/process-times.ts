@@ -30,10 +30,10 @@ export class ProcessClock {
     const { user, system } = process.cpuUsage();
     const times: Record<string, number> = { client: (user + system) / 1_000 };
     let programs = 0;
+    const children = childrenByParent();
     for (const [name, pid] of this.pids) {
-      const { own, ended } = cpuMs(pid);
-      times[name] = own;
-      if (name !== 'supervisor') programs += ended;
+      times[name] = cpuMs(pid).own;
+      if (name !== 'supervisor') programs += descendantsMs(pid, children);
     }
     return { ...times, programs };
   }
@@ -48,13 +48,10 @@ export function timesBetween(before: ProcessTimes, after: ProcessTimes): Process
 /** Maps the pids of the supervisor's children in the cluster's namespace to their pids outside. */
 function pidsInside(supervisor: number): Map<number, number> {
   const found = new Map<number, number>();
-  for (const name of readdirSync('/proc')) {
-    if (!/^\d+$/.test(name)) continue;
+  for (const pid of childrenByParent().get(supervisor) ?? []) {
     try {
-      const status = readFileSync(`/proc/${name}/status`, 'utf8');
-      const parent = Number(/^PPid:\s+(\d+)/m.exec(status)?.[1]);
-      const inside = /^NSpid:.*\s(\d+)$/m.exec(status)?.[1];
-      if (parent === supervisor && inside !== undefined) found.set(Number(inside), Number(name));
+      const inside = /^NSpid:.*\s(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
+      if (inside !== undefined) found.set(Number(inside), pid);
     } catch {
       // The process has ended meanwhile.
     }
@@ -62,14 +59,36 @@ function pidsInside(supervisor: number): Map<number, number> {
   return found;
 }
 
+function childrenByParent(): Map<number, number[]> {
+  const children = new Map<number, number[]>();
+  for (const pid of readdirSync('/proc').map(Number).filter(Number.isInteger)) {
+    const parent = Number(statFields(pid)[1]);
+    children.set(parent, [...(children.get(parent) ?? []), pid]);
+  }
+  return children;
+}
+
+/** Of all descendants, running or ended. Agents start their commands from shells that keep running. */
+export function descendantsMs(pid: number, children = childrenByParent()): number {
+  return (children.get(pid) ?? []).reduce(
+    (sum, child) => sum + cpuMs(child).own + descendantsMs(child, children),
+    cpuMs(pid).ended,
+  );
+}
+
 /** Of the process itself, and of its children that have ended. */
 export function cpuMs(pid: number): { own: number; ended: number } {
+  const ticks = statFields(pid).slice(11, 15).map(Number);
+  const [user = 0, system = 0, endedUser = 0, endedSystem = 0] = ticks;
+  return { own: (user + system) * msPerTick, ended: (endedUser + endedSystem) * msPerTick };
+}
+
+/** The fields of `stat` after the program's name. None if the process has ended. */
+function statFields(pid: number): string[] {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    const [user = 0, system = 0, endedUser = 0, endedSystem = 0] = fields.slice(11, 15).map(Number);
-    return { own: (user + system) * msPerTick, ended: (endedUser + endedSystem) * msPerTick };
+    return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   } catch {
-    return { own: 0, ended: 0 };
+    return [];
   }
 }
