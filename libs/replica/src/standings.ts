@@ -22,6 +22,8 @@ export interface StandingsPorts {
 export class Standings {
   private readonly byMember = new Map<NodeId, { standing: MemberStanding; toldAt: number }>();
   private isAgreeing = false;
+  /** Reports are evaluated when one has arrived, and otherwise as often as they are sent. */
+  private evaluateAt = 0;
   private accused = new Set<NodeId>();
 
   constructor(private readonly ports: StandingsPorts) {}
@@ -32,14 +34,18 @@ export class Standings {
 
   heard(standing: MemberStanding, nowMs: number): void {
     this.byMember.set(standing.from, { standing, toldAt: nowMs });
+    this.evaluateAt = 0;
   }
 
   takeOffice(): void {
     this.isAgreeing = false;
     this.accused = new Set();
+    this.evaluateAt = 0;
   }
 
   tick(nowMs: number): void {
+    if (nowMs < this.evaluateAt) return;
+    this.evaluateAt = nowMs + standingMs;
     for (const [member, { toldAt }] of this.byMember) {
       if (nowMs - toldAt > standingTtlMs) this.byMember.delete(member);
     }
