@@ -1,7 +1,7 @@
 // Sends and receives frames between replicas over NATS. Each replica listens on its own subject. Frames from another epoch of the
 // cluster are dropped. Delivery is best effort, which is enough for Raft.
 
-import { subjectPrefix } from '@skein/contracts';
+import { replicaStatusContract, SkeinError, subjectPrefix } from '@skein/contracts';
 import type { Messenger, Subscription } from '@skein/messaging';
 import type { Envelope, NodeId, RaftMessage } from '@skein/raft';
 import type { ReplicaNotice } from '@skein/replica';
@@ -15,6 +15,8 @@ export interface PeersOptions {
   readonly protocolMax: number;
   readonly receive: (message: RaftMessage) => void;
   readonly heard: (notice: ReplicaNotice) => void;
+  /** NATS has no connection to this peer. */
+  readonly onUnreachable: (peer: NodeId) => void;
   /** A frame or a message in it could not be read. */
   readonly onMalformed: (fault: string) => void;
   /** The sender belongs to an earlier epoch of the cluster, and was informed. */
@@ -25,6 +27,8 @@ export interface PeersOptions {
 
 /** Interval at which a sender of an earlier epoch is informed and logged. */
 const reminderMs = 5_000;
+/** A later answer to a check of a connection would be outdated. */
+const checkTimeoutMs = 500;
 
 export class Peers {
   epoch = 0;
@@ -53,6 +57,16 @@ export class Peers {
 
   tell(to: NodeId, notice: ReplicaNotice): void {
     this.enqueue(to, encodeNotice(notice));
+  }
+
+  /** NATS refuses a request at once if the peer's process has ended. A peer that is only slow, or on a lost machine, lets it time out. */
+  checkConnection(peer: NodeId): void {
+    const { messenger, onUnreachable } = this.options;
+    messenger
+      .request(replicaStatusContract, {}, { instance: peer, timeoutMs: checkTimeoutMs })
+      .catch((thrown: unknown) => {
+        if (SkeinError.from(thrown).code === 'unavailable') onUnreachable(peer);
+      });
   }
 
   private enqueue(to: NodeId, part: RaftMessage | Uint8Array): void {

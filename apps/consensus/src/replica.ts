@@ -78,6 +78,7 @@ export class Replica {
       protocolMax,
       receive: (message) => this.receive(message),
       heard: (notice) => this.heard(notice),
+      onUnreachable: (peer) => this.core.input({ kind: 'unreachable', peer }),
       onMalformed: (fault) => logger.warn({ fault }, 'received an invalid message from a peer'),
       onOlderEpoch: (from, epoch) =>
         logger.warn(
@@ -309,6 +310,7 @@ export class Replica {
         log: edge,
         send: (envelope) => this.peers.send(envelope),
         tell: (to, notice) => this.peers.tell(to, notice),
+        checkConnection: (peer) => this.peers.checkConnection(peer),
         defer: () => queueMicrotask(() => this.core.flush()),
         trace: (fact) => logTrace(this.options.logger, fact),
         failed: (error) => this.fail(error),

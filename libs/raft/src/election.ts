@@ -1,11 +1,30 @@
 // Elections: pre-vote (thesis §9.6), refusing votes while a leader is alive (§4.2.3), and comparing logs (Raft
 // §5.4.1).
 import { encodeConfiguration } from './codec';
+import { raftDefaults } from './defaults';
 import type { RaftNode } from './node';
 import { membersOf, quorumVote } from './quorum';
 import type { VoteRequest, VoteResponse } from './messages';
 import { becomeLeader } from './leader';
 import type { Configuration } from './types';
+
+/** Between the campaigns of two successors. One tick is too little, since members do not tick at the same moment. */
+const ticksPerTurn = 2;
+
+/**
+ * The leader is gone and not just slow, so the random part of the timeout would be wasted. The other voters campaign in the order of
+ * their ids, the first when all have waited the minimum. Members with their own priority halve the random part instead.
+ * Invariant: the minimum stays, so a false report cannot end a leader's lease.
+ */
+export function leaderUnreachable(node: RaftNode): void {
+  const { electionTicks, priority } = node.config;
+  const earlier = node.configuration.incoming.filter((id) => id !== node.leader && id < node.id);
+  const extraTicks =
+    priority === raftDefaults.priority
+      ? 1 + earlier.length * ticksPerTurn
+      : Math.floor((node.electionTimeout - electionTicks) / 2);
+  node.successionTimeout = electionTicks + extraTicks;
+}
 
 /** Checks whether an election could be won, without changing the term. */
 export function startPreVote(node: RaftNode): void {

@@ -66,7 +66,10 @@ export type RaftInput =
    * on.
    */
   | { readonly kind: 'forgetLeader' }
-  /** The transport can't reach `peer`: a leader sends it one message at a time until it responds. */
+  /**
+   * The transport can't reach `peer`. A leader sends it one message at a time until it responds. A follower of `peer`
+   * shortens its election timeout.
+   */
   | { readonly kind: 'unreachable'; readonly peer: NodeId }
   | SnapshotInput;
 

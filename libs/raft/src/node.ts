@@ -60,6 +60,8 @@ export class RaftNode {
   electionElapsed = 0;
   heartbeatElapsed = 0;
   electionTimeout = 0;
+  /** Replaces `electionTimeout` from the news that the leader is unreachable until it is heard again. */
+  successionTimeout: number | null = null;
   isDiskStalled = false;
 
   votes = new Map<NodeId, boolean>();
@@ -174,6 +176,7 @@ export class RaftNode {
 
   heardLeader(): void {
     this.electionElapsed = 0;
+    this.successionTimeout = null;
     this.heardMs = null;
     this.isLeaderAssumed = false;
   }
@@ -187,6 +190,7 @@ export class RaftNode {
     const spread = random() * electionTicks * Math.min(1, (100 - priority) / 50);
     const delay = electionTicks * Math.max(0, (50 - priority) / 50);
     this.electionTimeout = electionTicks + Math.floor(spread + delay);
+    this.successionTimeout = null;
   }
 
   /**

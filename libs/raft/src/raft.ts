@@ -4,6 +4,7 @@
 import { assert } from './assert';
 import {
   answerVote,
+  leaderUnreachable,
   ownVoteIsDurable,
   receiveVote,
   repeatVoteRequest,
@@ -39,7 +40,7 @@ import type { RaftStatus } from './facts';
 import type { RaftInput, SnapshotInput } from './inputs';
 import type { HeartbeatResponse, RaftMessage, TimeoutNow, VoteRequest } from './messages';
 import type { Progress } from './progress';
-import type { RaftConfig, RestoredState, SnapshotHeader } from './types';
+import type { NodeId, RaftConfig, RestoredState, SnapshotHeader } from './types';
 
 export interface Raft {
   /**
@@ -90,7 +91,7 @@ function dispatch(node: RaftNode, input: RaftInput): void {
     case 'compact':
       return node.compactTo(input.index);
     case 'unreachable':
-      return peerUnreachable(node, input.peer);
+      return unreachable(node, input.peer);
     case 'transferLeadership':
       node.out.transfer = transferLeadership(node, input.to);
       return;
@@ -130,7 +131,8 @@ function tick(node: RaftNode, nowMs: number | undefined): void {
     if (isHeartbeatDue && node.role === 'leader') heartbeatTick(node);
     return;
   }
-  if (node.electionElapsed >= node.electionTimeout && !node.isLeaderAlive) {
+  const timeout = node.successionTimeout ?? node.electionTimeout;
+  if (node.electionElapsed >= timeout && !node.isLeaderAlive) {
     if (node.canCampaign && node.config.priority > 0) startPreVote(node);
     else node.becomeFollower(node.term, null);
     return;
@@ -139,6 +141,11 @@ function tick(node: RaftNode, nowMs: number | undefined): void {
   // Repeat the request: it or its response may be lost.
   if (node.role === 'follower') forwardBatch(node);
   else repeatVoteRequest(node);
+}
+
+function unreachable(node: RaftNode, peer: NodeId): void {
+  if (node.role === 'leader') peerUnreachable(node, peer);
+  else if (peer === node.leader) leaderUnreachable(node);
 }
 
 function leaderTimeout(node: RaftNode): void {

@@ -1,6 +1,6 @@
 // Tracks when each member was last heard, who leads, and whether this replica is still a member. It reports to the
 // leader once a second, and tells removed replicas that ask for votes that they were removed. A removed replica sends
-// nothing until a leader contacts it.
+// nothing until a leader contacts it. If the leader is silent, it asks the transport whether the leader is still connected.
 
 import {
   decodeConfiguration,
@@ -16,6 +16,7 @@ export interface ContactsPorts {
   status(): RaftStatus;
   nowMs(): number;
   tell(to: NodeId, notice: ReplicaNotice): void;
+  checkConnection(peer: NodeId): void;
   own(): MemberStanding;
   said(fact: ReplicaFact): void;
 }
@@ -25,15 +26,19 @@ export class Contacts {
   private readonly heardAt = new Map<NodeId, number>();
   private leader: NodeId | null = null;
   private tellAt = 0;
+  /** Since the last message of the leader. */
+  private silentTicks = 0;
 
   constructor(
     private readonly id: NodeId,
     private readonly ports: ContactsPorts,
+    private readonly checkAfterTicks: number,
   ) {}
 
   heard(message: RaftMessage): void {
     const { from, kind } = message;
     this.heardAt.set(from, this.ports.nowMs());
+    if (isLeaders(kind)) this.silentTicks = 0;
     if (kind === 'preVote' || kind === 'vote') this.answerStranger(from);
     else if (this.isRemoved && isLeaders(kind)) this.returned(message.term);
   }
@@ -50,7 +55,10 @@ export class Contacts {
   }
 
   tick(nowMs: number): void {
-    if (this.leader === null || this.leader === this.id || nowMs < this.tellAt) return;
+    if (this.leader === null || this.leader === this.id) return;
+    this.silentTicks += 1;
+    if (this.silentTicks === this.checkAfterTicks) this.ports.checkConnection(this.leader);
+    if (nowMs < this.tellAt) return;
     this.tellAt = nowMs + standingMs;
     this.ports.tell(this.leader, { kind: 'standing', ...this.ports.own() });
   }

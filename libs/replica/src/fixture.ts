@@ -133,6 +133,8 @@ export class TestReplica {
   core!: ReplicaCore;
   readonly disk: Disk = new Disk(() => this.core);
   readonly facts: ReplicaFact[] = [];
+  /** The peers whose connection the core has asked about. */
+  readonly checked: NodeId[] = [];
   readonly leaderships: string[] = [];
   failure: Error | undefined;
   isUp = true;
@@ -172,6 +174,7 @@ export class TestReplica {
         log: disk,
         send: (envelope) => cluster.mail.push(envelope),
         tell: (to, notice) => cluster.notices.push({ to, notice }),
+        checkConnection: (peer) => this.checked.push(peer),
         defer: () => (this.isDeferred = true),
         trace: () => undefined,
         failed: (error) => (this.failure = error),

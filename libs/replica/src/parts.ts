@@ -108,13 +108,19 @@ export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
       said,
     }),
     transfers: new Transfers(settings.id, status),
-    contacts: new Contacts(settings.id, {
-      status,
-      nowMs,
-      tell: (to, notice) => ports.tell(to, notice),
-      own,
-      said,
-    }),
+    contacts: new Contacts(
+      settings.id,
+      {
+        status,
+        nowMs,
+        tell: (to, notice) => ports.tell(to, notice),
+        checkConnection: (peer) => ports.checkConnection(peer),
+        own,
+        said,
+      },
+      // Halfway between a missed heartbeat and the earliest election.
+      Math.ceil((settings.heartbeatTicks + settings.electionTicks) / 2),
+    ),
   };
 }
 

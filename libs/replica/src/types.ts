@@ -133,6 +133,8 @@ export interface ReplicaPorts {
   send(envelope: Envelope): void;
   /** Like `send`. The recipient calls `ReplicaCore.heard`. */
   tell(to: NodeId, notice: ReplicaNotice): void;
+  /** Response, only if the peer is not connected: input `unreachable`. It may be late or wrong. */
+  checkConnection(peer: NodeId): void;
   /** Requests one call of `ReplicaCore.flush` at the end of the turn, after the inputs that are already waiting. */
   defer(): void;
   trace(fact: RaftTrace): void;

@@ -78,6 +78,7 @@ export class ClusterReplica extends Place {
   core: ReplicaCore | null = null;
   readonly watches: WatchServer;
   private readonly snapshots: SnapshotDisk;
+  private connectionChecks = 0;
 
   constructor(
     private readonly identity: ReplicaIdentity,
@@ -164,6 +165,7 @@ export class ClusterReplica extends Place {
         },
         send: (envelope) => this.world.send(this, envelope),
         tell: (to, notice) => this.world.notify(this, to, notice),
+        checkConnection: (peer) => this.checkConnection(peer),
         defer: () => this.time.soon(() => this.call('flush', (core) => core.flush())),
         trace: (fact) => observer.traced(this, fact),
         failed: (error) => observer.failed(this, error),
@@ -171,6 +173,14 @@ export class ClusterReplica extends Place {
     });
     this.core.listener = this.world.listenerOf?.(this) ?? this.watches.listener();
     observer.stepped(this, 'start');
+  }
+
+  /** Reports every second peer as unreachable, whether it is or not: no promise may depend on the answer. */
+  private checkConnection(peer: NodeId): void {
+    this.connectionChecks += 1;
+    if (this.connectionChecks % 2 === 0) return;
+    const input = { kind: 'unreachable', peer } as const;
+    this.time.soon(() => this.call('unreachable', (core) => core.input(input)));
   }
 
   private get nowMs(): number {
