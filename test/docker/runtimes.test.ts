@@ -342,8 +342,20 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       await expectReleased();
       const again = starts('new', runtimeNames, (runtime) => ({ address: fixed(runtime).address }));
       expect(await again.start()).toEqual([]);
-      // Docker chooses new MAC addresses. A peer that keeps running would use the previous ones until its neighbor entries expire.
-      await docker.engines.h1.run('restart', 'peer');
+      // Docker chooses new MAC addresses, and the peer has used the previous ones.
+      const firstPackets = forEach(withAddress, (runtime) =>
+        docker.engines.h1.run(
+          'exec',
+          'peer',
+          'ping',
+          '-c',
+          '1',
+          '-W',
+          '20',
+          fixed(runtime).address,
+        ),
+      );
+      expect(await firstPackets.start()).toEqual([]);
       await expectAttached('new');
       expect(await removals('new').start()).toEqual([]);
       await expectReleased();

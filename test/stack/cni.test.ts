@@ -90,3 +90,31 @@ it('says why a container cannot be connected, and leaves nothing behind', async 
   expect(await addresses()).toEqual([]);
   expect(await cni('STATUS', '')).toEqual({ code: 0 });
 }, 60_000);
+
+it('reaches a reused address at once from peers that know its previous MAC', async () => {
+  const { control } = stack.cluster;
+  const subnets = [{ cidr: '10.77.1.0/24' }, { cidr: 'fd00:77:1::/64' }];
+  await stack.call('POST', '/v1/networks', { name: 'reused', subnets });
+  const config = { name: 'reused' };
+  const peers = Object.entries({ 'cni-peer1': 'h1', 'cni-peer2': 'h2' });
+  for (const [name, host] of peers) {
+    netns.set(name, (await control.call('addContainer', { name })).netns);
+    expect(await cni('ADD', name, { host, config })).toMatchObject({ code: 0 });
+  }
+  const reused = ['10.77.1.99', 'fd00:77:1::99'];
+  for (const [round, host] of ['h1', 'h1', 'h2'].entries()) {
+    const env = { CNI_ARGS: `IP=${reused.join()};MAC=02:00:00:00:77:0${round}` };
+    expect(await cni('ADD', 'cni-a', { host, config, env })).toMatchObject({ code: 0 });
+    // A single packet, which is lost if it goes to the previous MAC.
+    const pings = peers.flatMap(([container]) =>
+      reused.map(async (address) => {
+        const argv = ['ping', '-c', '1', '-W', '8', address];
+        const { code } = await control.call('run', { container, argv });
+        return code === 0 ? [] : [`round ${round}: ${container} to ${address}`];
+      }),
+    );
+    expect((await Promise.all(pings)).flat()).toEqual([]);
+    expect(await cni('DEL', 'cni-a', { host, config })).toEqual({ code: 0 });
+  }
+  for (const [name, host] of peers) await cni('DEL', name, { host, config });
+}, 120_000);

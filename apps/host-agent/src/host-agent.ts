@@ -26,7 +26,8 @@ import { stopServing, type Logger, type Messenger, type Serving } from '@skein/m
 import { resolverAddress, resolverPrefix } from '@skein/names';
 import { systemTime } from '@skein/time';
 import { memberParts, type Repair } from '@skein/vxlan';
-import { holdAddress, IprouteKernel, releaseAddress } from '@skein/vxlan-iproute';
+import { holdAddress, releaseAddress } from '@skein/vxlan-iproute';
+import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
 import { Gossip } from './membership/gossip';
 import { CniPlugin } from './cni/cni-plugin';
@@ -50,7 +51,7 @@ export class HostAgent {
   readonly #config: HostAgentConfig;
   readonly #messenger: Messenger;
   readonly #logger: Logger;
-  readonly #kernel: IprouteKernel;
+  readonly #kernel: AnnouncingKernel;
   readonly #watch = new NetlinkWatch((netns) => this.#kernel.pathOf(netns));
   readonly #names: NameService;
   readonly #programmer: Programmer;
@@ -83,7 +84,7 @@ export class HostAgent {
             withoutSandbox: () => this.#withoutSandbox(),
             time: systemTime,
           });
-    this.#kernel = new IprouteKernel({ netnsDir, netnsPrefix });
+    this.#kernel = new AnnouncingKernel({ netnsDir, netnsPrefix }, logger);
     const nameservers = new NameserversFile(config.resolvConf, new Set([resolverAddress]));
     this.#names = new NameService({
       self: hostId,

@@ -11,6 +11,16 @@ export interface Libc {
   bind(socket: number, address: Buffer, size: number): number;
   listen(socket: number, backlog: number): number;
   recv(socket: number, into: null, size: number, flags: number): number;
+  sendto(
+    socket: number,
+    data: Buffer,
+    size: number,
+    flags: number,
+    to: Buffer,
+    toSize: number,
+  ): number;
+  /** Returns 0 on failure. */
+  if_nametoindex(name: string): number;
   errno(): number;
 }
 
@@ -21,7 +31,7 @@ const SOCK_CLOEXEC = 0x8_0000;
 
 let loading: Promise<Libc> | undefined;
 
-/** Loaded on first use: if the package has no build for a processor, everything except names and probes still works. */
+/** Loaded on first use: if the package has no build for a processor, everything except names, probes and announcements still works. */
 export function loadLibc(): Promise<Libc> {
   loading ??= import('koffi').then(({ default: koffi }) => {
     const libc = koffi.load(null);
@@ -32,6 +42,10 @@ export function loadLibc(): Promise<Libc> {
       bind: libc.func('int bind(int, const uint8_t *, uint32_t)'),
       listen: libc.func('int listen(int, int)'),
       recv: libc.func('long recv(int, void *, size_t, int)'),
+      sendto: libc.func(
+        'long sendto(int, const uint8_t *, size_t, int, const uint8_t *, uint32_t)',
+      ),
+      if_nametoindex: libc.func('uint32_t if_nametoindex(const char *)'),
       errno: () => koffi.errno(),
     } as Libc;
   });
@@ -39,7 +53,7 @@ export function loadLibc(): Promise<Libc> {
 }
 
 /** `work` must be synchronous. */
-export function inNamespace(libc: Libc, path: string, work: () => void): void {
+export function inNamespace<T>(libc: Libc, path: string, work: () => T): T {
   const own = openSync('/proc/thread-self/ns/net', 'r');
   try {
     const other = openSync(path, 'r');
@@ -49,7 +63,7 @@ export function inNamespace(libc: Libc, path: string, work: () => void): void {
       closeSync(other);
     }
     try {
-      work();
+      return work();
     } finally {
       // Invariant: the agent's own connections and commands belong to the host's namespace.
       if (libc.setns(own, CLONE_NEWNET) !== 0) process.abort();

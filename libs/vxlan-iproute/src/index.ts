@@ -1,5 +1,5 @@
 // Executes the plans of libs/vxlan and reads the kernel's state, using iproute2 and nftables.
 
 export { holdAddress, linkMtuOf, releaseAddress } from './host-addresses';
-export { IprouteKernel, type KernelSettings } from './kernel';
+export { IprouteKernel, type ApplyOptions, type KernelSettings } from './kernel';
 export { hostRoutes, maxHostRoutes, routesOf } from './routes';

@@ -2,6 +2,7 @@
 
 export { isVethName, gatewayMac, sourceName, vethName } from './names';
 export {
+  bareAddress,
   bridgeName,
   desiredOf,
   DesiredState,
