@@ -1,4 +1,4 @@
-// The agent of one host: connects gossip, heartbeats, kernel, names and the Docker plugin, and starts and stops them in order.
+// The agent of one host: connects gossip, heartbeats, kernel, names and container runtimes, and starts and stops them in order.
 
 import {
   HeartbeatLoop,
@@ -30,13 +30,12 @@ import { holdAddress, releaseAddress } from '@skein/vxlan-iproute';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
 import { Gossip } from './membership/gossip';
-import { CniPlugin } from './cni/cni-plugin';
-import type { ClusterSide, DockerPlugin } from './docker/docker-plugin';
 import { Forwarder } from './names/forwarder';
 import { NameService } from './names/name-service';
 import { NameserversFile } from './names/nameservers-file';
 import { NetlinkWatch } from './netlink-watch';
 import { hasIpv6, probeSockets } from './overlay-probes';
+import type { Runtimes } from './runtimes/runtimes';
 import { tunnelFaults, Underlay } from './underlay';
 
 export type AgentStatus = ReplyOf<typeof agentStatusContract>;
@@ -44,7 +43,8 @@ export type AgentStatus = ReplyOf<typeof agentStatusContract>;
 export interface AgentParts {
   readonly messenger: Messenger;
   readonly logger: Logger;
-  readonly docker: DockerPlugin | undefined;
+  /** Already started. */
+  readonly runtimes: Runtimes;
 }
 
 export class HostAgent {
@@ -63,27 +63,14 @@ export class HostAgent {
   /** Why the registry has refused this host; null while the host belongs to the cluster. */
   #dismissal: SkeinError | null = null;
   #servings: readonly Serving[] = [];
-  readonly #docker: DockerPlugin | undefined;
-  readonly #cni: CniPlugin | undefined;
+  readonly #runtimes: Runtimes;
 
-  /** `docker` is already open. Undefined if this host has no Docker engine. */
-  constructor(config: HostAgentConfig, { messenger, logger, docker }: AgentParts) {
+  constructor(config: HostAgentConfig, { messenger, logger, runtimes }: AgentParts) {
     const { hostId, bootId, vtep, vxlanPort, netnsPrefix, netnsDir } = config;
     this.#config = config;
     this.#messenger = messenger;
     this.#logger = logger;
-    this.#docker = docker;
-    const { cniDir: path } = config;
-    this.#cni =
-      path === undefined
-        ? undefined
-        : new CniPlugin({
-            hostId,
-            path,
-            logger,
-            withoutSandbox: () => this.#withoutSandbox(),
-            time: systemTime,
-          });
+    this.#runtimes = runtimes;
     this.#kernel = new AnnouncingKernel({ netnsDir, netnsPrefix }, logger);
     const nameservers = new NameserversFile(config.resolvConf, new Set([resolverAddress]));
     this.#names = new NameService({
@@ -127,7 +114,7 @@ export class HostAgent {
         logger,
       }),
       onRepair: (repair) => this.#reportRepair(repair),
-      onTaken: () => this.#docker?.shareChanged() ?? false,
+      onTaken: () => this.#runtimes.shareChanged(),
       onProgrammed: () => this.#guard.refresh(),
       hostFaults: () => tunnelFaults(vtep),
       onGuardMended: () => this.#guard.reopen(),
@@ -162,14 +149,12 @@ export class HostAgent {
     this.#servings = this.#serve();
     this.#prober.start();
     this.#heartbeats.start();
-    this.#cni?.start();
   }
 
   /** Leaves the kernel as it is, since the data plane outlives the agent (P4). */
   async stop(): Promise<void> {
     await stopServing(this.#servings);
-    this.#cni?.stop();
-    await this.#docker?.stop();
+    await this.#runtimes.stop();
     this.#heartbeats.stop();
     this.#underlay.stop();
     this.#programmer.stop();
@@ -332,9 +317,9 @@ export class HostAgent {
         }),
         ...this.#droppedTotals(),
         ...this.#programmer.listedFaults,
-        ...(this.#docker === undefined ? {} : { enrolment: this.#docker.enrolmentMark }),
+        ...this.#runtimes.heartbeatFields,
       }),
-      onEnrolment: () => this.#docker?.followEnrolment(),
+      onEnrolment: () => this.#runtimes.followEnrolment(),
       onRegistered: ({ peers, minRevision }) => {
         this.#programmer.registered(minRevision);
         this.#dismissal = null;
@@ -353,15 +338,14 @@ export class HostAgent {
   }
 
   #connectRuntimes(): void {
-    const side = {
+    this.#runtimes.connect({
       messenger: this.#messenger,
       share: () => this.#programmer.share,
       isShareKnown: () => this.#programmer.programmed.revision > 0,
       committed: (id) => this.#programmer.endpoint(id),
+      withoutSandbox: () => this.#withoutSandbox(),
       onExpected: (networkId) => this.#expect(networkId),
-    } satisfies ClusterSide;
-    void this.#docker?.connect(side);
-    this.#cni?.connect(side);
+    });
   }
 
   #expect(networkId: string): void {

@@ -3,8 +3,8 @@
 import { service, tellSystemd } from '@skein/service-boot';
 import { hostAgentConfigSchema } from './host-agent.config';
 import { HostAgentModule } from './host-agent.module';
-import { openDockerPlugin } from './docker/open-docker-plugin';
 import { identify } from './identity/identify';
+import { Runtimes } from './runtimes/runtimes';
 
 export const start = service(import.meta.url, {
   name: 'host-agent',
@@ -13,10 +13,10 @@ export const start = service(import.meta.url, {
   instanceId: (config) => config.hostId,
   // Before the cluster is reached, so that a Docker engine that starts after this unit always finds its plugin.
   prepare: async (config, logger) => {
-    const docker = await openDockerPlugin(config, logger);
+    const runtimes = await Runtimes.start(config, logger);
     await tellSystemd(logger);
-    return docker;
+    return runtimes;
   },
   identify,
-  module: (config, parts, docker) => HostAgentModule.of(config, { ...parts, docker }),
+  module: (config, parts, runtimes) => HostAgentModule.of(config, { ...parts, runtimes }),
 });

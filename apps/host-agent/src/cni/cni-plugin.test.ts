@@ -5,7 +5,8 @@ import { expect, it } from '@jest/globals';
 import { detachOwnContract, type Share } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
-import type { ClusterSide } from '../docker/docker-plugin';
+import { HostEndpoints } from '../runtimes/host-endpoints';
+import type { ClusterSide } from '../runtimes/runtime-plugin';
 import { CniPlugin } from './cni-plugin';
 
 it('detaches an endpoint a minute after its network namespace is gone, and no other', async () => {
@@ -17,8 +18,9 @@ it('detaches an endpoint a minute after its network namespace is gone, and no ot
   const endpoints = ['cni-a-b-1', 'cni-a-c-1', 'other'].map((id) => endpoint(id));
   const share = { endpoints: [...endpoints, endpoint('cni-a-b-2', 'h2')] } as unknown as Share;
   let lost = ['cni-a-b-1', 'cni-a-b-2', 'other'];
+  const hostEndpoints = new HostEndpoints({ hostId: 'h1', time: systemTime, logger: silentLogger });
   const plugin = new CniPlugin({
-    ...{ hostId: 'h1', path, logger: silentLogger, withoutSandbox: () => lost },
+    ...{ hostId: 'h1', path, logger: silentLogger, endpoints: hostEndpoints },
     time: {
       ...systemTime,
       monotonicMs: () => now,
@@ -30,7 +32,13 @@ it('detaches an endpoint a minute after its network namespace is gone, and no ot
   };
   try {
     plugin.start();
-    const side = { messenger: { request }, share: () => share, isShareKnown: () => true };
+    const side = {
+      messenger: { request },
+      share: () => share,
+      isShareKnown: () => true,
+      withoutSandbox: () => lost,
+    };
+    hostEndpoints.connect(side as unknown as ClusterSide);
     plugin.connect(side as unknown as ClusterSide);
     const sweepAt = async (ms: number) => {
       now = ms;

@@ -1,15 +1,20 @@
 // Answers the calls of container runtimes that start a program for each container: CNI runtimes, and Podman with netavark. Each has
 // its own format; attaching and detaching is the same for all.
 
-import { SkeinError } from '@skein/contracts';
+import { asksForRetry, SkeinError } from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import { systemTime } from '@skein/time';
+import type { HostAgentConfig } from '../host-agent.config';
+import type { HostEndpoints } from '../runtimes/host-endpoints';
+import type { ClusterSide, RuntimePlugin } from '../runtimes/runtime-plugin';
 import { CallFolder, type Answered, type FolderCall } from './call-folder';
 import { addressesIn, CniError, cniCodes, readCall, resultOf, type CniCall } from './cni-call';
 import {
   ContainerInterfaces,
-  isBrief,
   type ContainerInterfacesOptions,
   type InterfaceSpec,
 } from './container-interfaces';
+import { LeftoverSweep } from './leftover-sweep';
 import { createdNetwork, readContainer, statusOf } from './netavark-call';
 
 export interface CniPluginOptions extends ContainerInterfacesOptions {
@@ -20,15 +25,29 @@ export interface CniPluginOptions extends ContainerInterfacesOptions {
 /** Podman's calls have lower case names. */
 const netavarkCommands: ReadonlySet<string> = new Set(['create', 'setup', 'teardown']);
 
-export class CniPlugin {
+/** Undefined if the agent has no folder for the calls. */
+export function openCniPlugin(
+  { hostId, cniDir: path }: HostAgentConfig,
+  endpoints: HostEndpoints,
+  logger: Logger,
+): CniPlugin | undefined {
+  if (path === undefined) return undefined;
+  const plugin = new CniPlugin({ hostId, path, endpoints, logger, time: systemTime });
+  plugin.start();
+  return plugin;
+}
+
+export class CniPlugin implements RuntimePlugin {
   readonly #options: CniPluginOptions;
   readonly #folder: CallFolder;
   readonly #interfaces: ContainerInterfaces;
+  readonly #sweep: LeftoverSweep;
 
   constructor(options: CniPluginOptions) {
     const { path, logger, time } = options;
     this.#options = options;
     this.#interfaces = new ContainerInterfaces(options);
+    this.#sweep = new LeftoverSweep(options);
     this.#folder = new CallFolder({
       ...{ path, logger, time },
       answer: (call) => this.#answer(call),
@@ -41,12 +60,11 @@ export class CniPlugin {
 
   stop(): void {
     this.#folder.stop();
-    this.#interfaces.stop();
+    this.#sweep.stop();
   }
 
-  /** To be called when the registry has registered or refused this boot of the host. */
-  connect(side: Parameters<ContainerInterfaces['connect']>[0]): void {
-    this.#interfaces.connect(side);
+  connect(side: ClusterSide): void {
+    this.#sweep.start(side);
   }
 
   #answer(call: FolderCall): Promise<Answered> {
@@ -87,7 +105,7 @@ export class CniPlugin {
         return this.#interfaces.keepOnly(configName, kept);
       }
       case 'STATUS':
-        if (this.#interfaces.isReady) return;
+        if (this.#options.endpoints.isConnected) return;
         throw new CniError(cniCodes.notReady, 'The agent has not reached its cluster');
     }
   }
@@ -138,5 +156,5 @@ export class CniPlugin {
 function cniErrorOf(thrown: unknown): CniError {
   if (thrown instanceof CniError) return thrown;
   const { code, message } = SkeinError.from(thrown);
-  return new CniError(isBrief(thrown) ? cniCodes.tryAgain : cniCodes.refused, message, code);
+  return new CniError(asksForRetry({ code }) ? cniCodes.tryAgain : cniCodes.refused, message, code);
 }

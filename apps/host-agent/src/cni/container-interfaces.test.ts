@@ -2,7 +2,8 @@ import { beforeEach, describe, expect, it } from '@jest/globals';
 import { attachOwnContract, describeOwnContract, SkeinError, type Share } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
-import type { ClusterSide } from '../docker/docker-plugin';
+import { HostEndpoints } from '../runtimes/host-endpoints';
+import type { ClusterSide } from '../runtimes/runtime-plugin';
 import { ContainerInterfaces, type InterfaceSpec } from './container-interfaces';
 
 const spec: InterfaceSpec = {
@@ -53,10 +54,10 @@ beforeEach(() => {
     share: () => ({ endpoints, networks: [] }) as unknown as Share,
     isShareKnown: () => true,
   };
-  interfaces = new ContainerInterfaces({
-    ...{ hostId: 'h1', withoutSandbox: () => [], time: systemTime, logger: silentLogger },
-  });
-  interfaces.connect(side as unknown as ClusterSide);
+  const options = { hostId: 'h1', time: systemTime, logger: silentLogger };
+  const hostEndpoints = new HostEndpoints(options);
+  hostEndpoints.connect(side as unknown as ClusterSide);
+  interfaces = new ContainerInterfaces({ ...options, endpoints: hostEndpoints });
 });
 
 const wanted = () => true;

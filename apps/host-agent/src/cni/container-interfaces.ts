@@ -1,26 +1,26 @@
-// Interfaces of this host's containers: attaches and detaches them at the registry for runtimes that call the agent. An
+// Interfaces of this host's containers: the endpoints, and their names, for runtimes that start the plugin's script. An
 // endpoint's id says which container it belongs to, so the host's share is all the state that is needed.
 
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import {
-  asksForRetry,
-  attachOwnContract,
   describeOwnContract,
-  detachOwnContract,
   newEndpointNameSchema,
   SkeinError,
   type ContainerReference,
-  type ReplyOf,
-  type RequestOf,
   type ShareEndpoint,
 } from '@skein/contracts';
 import { address, cidr, contains } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { resolverOf } from '@skein/names';
-import { elapsed, every, type Time } from '@skein/time';
-import type { ClusterSide } from '../docker/docker-plugin';
-import { portLabels, type PublishedPort } from '../published-ports';
+import type { Time } from '@skein/time';
+import {
+  noLimit,
+  type AttachRequest,
+  type CommittedEndpoint,
+  type HostEndpoints,
+  type TimeLimit,
+} from '../runtimes/host-endpoints';
+import { portLabels, type PublishedPort } from '../runtimes/published-ports';
 
 /** An interface of a container, as its runtime names it. */
 export interface InterfaceKey {
@@ -55,51 +55,24 @@ export interface AttachedInterface {
 
 export interface ContainerInterfacesOptions {
   readonly hostId: string;
-  /** Endpoints of this host whose network namespace does not exist. */
-  readonly withoutSandbox: () => readonly string[];
+  readonly endpoints: HostEndpoints;
   readonly time: Time;
   readonly logger: Logger;
 }
 
 /** Below the time that the plugin's script waits for an attach. */
 const callLimitMs = 50_000;
-const retryMs = 200;
-const registryTimeoutMs = 8_000;
 /** How long the registry waits until the hosts of the network have programmed a change. */
 const programWaitMs = 5_000;
-/** Some runtimes never detach containers that have died. Their endpoints are detached after this time. */
-const leftoverMs = 60_000;
-const sweepMs = 2_000;
 const maxAliases = 16;
 
 export class ContainerInterfaces {
   readonly #options: ContainerInterfacesOptions;
   /** The last call for each interface, by the start of the endpoint's id. The next call for the interface waits for it. */
   readonly #lastCalls = new Map<string, Promise<unknown>>();
-  readonly #reached: Promise<ClusterSide>;
-  #resolveReached: (cluster: ClusterSide) => void = () => undefined;
-  #cluster: ClusterSide | undefined;
-  /** When each endpoint was first seen without its network namespace. */
-  readonly #leftovers = new Map<string, number>();
-  #cancelSweep: (() => void) | undefined;
 
   constructor(options: ContainerInterfacesOptions) {
     this.#options = options;
-    this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
-  }
-
-  get isReady(): boolean {
-    return this.#cluster !== undefined;
-  }
-
-  connect(side: ClusterSide): void {
-    this.#cluster = side;
-    this.#resolveReached(side);
-    this.#cancelSweep ??= every(this.#options.time, sweepMs, () => void this.#sweep());
-  }
-
-  stop(): void {
-    this.#cancelSweep?.();
   }
 
   /**
@@ -121,7 +94,7 @@ export class ContainerInterfaces {
   detach(key: InterfaceKey, callId = ''): Promise<void> {
     return this.#inOrder(key, async () => {
       for (const { id, networkId } of await this.endpointsOf(key)) {
-        if (id.startsWith(idOf(key, callId))) await this.#detach(id, networkId, () => true);
+        if (id.startsWith(idOf(key, callId))) await this.#detach(id, networkId, noLimit);
       }
     });
   }
@@ -138,16 +111,15 @@ export class ContainerInterfaces {
     return result;
   }
 
-  async endpointsOf(key: InterfaceKey): Promise<ShareEndpoint[]> {
-    return this.#own(await this.#knownCluster(), idPrefixes(key).ofInterface);
+  endpointsOf(key: InterfaceKey): Promise<ShareEndpoint[]> {
+    return this.#options.endpoints.list(idPrefixes(key).ofInterface);
   }
 
   /** Detaches all other interfaces of the configuration. */
   async keepOnly(configName: string, kept: readonly InterfaceKey[]): Promise<void> {
-    const cluster = await this.#knownCluster();
     const prefixes = new Set(kept.map((key) => idPrefixes(key).ofInterface));
     const { ofConfig } = idPrefixes({ configName, containerId: '', ifname: '' });
-    for (const { id, networkId } of this.#own(cluster, ofConfig)) {
+    for (const { id, networkId } of await this.#options.endpoints.list(ofConfig)) {
       const prefix = id.slice(0, id.lastIndexOf('-') + 1);
       if (!prefixes.has(prefix) && !this.#lastCalls.has(prefix)) await this.#detach(id, networkId);
     }
@@ -162,7 +134,7 @@ export class ContainerInterfaces {
     /** After a refusal the id cannot be used again, so the attempt without names has another one. */
     const ids = { named: endpointId, unnamed: `${endpointId}u` };
     const detachOwn = async (): Promise<void> => {
-      for (const id of Object.values(ids)) await this.#detach(id, network, () => true);
+      for (const id of Object.values(ids)) await this.#detach(id, network, noLimit);
     };
     if (!isWanted()) {
       // An earlier run of the agent may have begun the call.
@@ -179,7 +151,8 @@ export class ContainerInterfaces {
     }
     for (const { id, networkId } of others) await this.#detach(id, networkId);
     const request = {
-      ...{ host: this.#options.hostId, network, waitMs: programWaitMs },
+      network,
+      waitMs: programWaitMs,
       container: { runtime, id: containerId },
       sandbox: { netns, interface: ifname },
       labels: portLabels(spec.ports),
@@ -187,20 +160,17 @@ export class ContainerInterfaces {
       ...(mac === undefined ? {} : { mac: mac.toLowerCase() }),
     };
     const ask = (more: { endpointId: string; name?: string; aliases?: string[] }) =>
-      this.#ask({ ...request, name: defaultName(more.endpointId), ...more }, isWanted);
+      this.#plug({ ...request, name: defaultName(more.endpointId), ...more }, isWanted);
     try {
       const isUnnamed = known.some(({ id }) => id === ids.unnamed);
-      const reply = await (isUnnamed
+      const endpoint = await (isUnnamed
         ? ask({ endpointId: ids.unnamed })
         : ask({ endpointId: ids.named, ...usableNames(spec) }).catch((thrown: unknown) => {
             if (SkeinError.from(thrown).code !== 'endpoint_name_taken') throw thrown;
             return ask({ endpointId: ids.unnamed });
           }));
-      const [fault] = reply.faults;
-      if (fault !== undefined) throw SkeinError.fromBody(fault);
-      if (reply.behind.includes(request.host)) throw notCreated();
-      if (reply.endpoint.id === ids.unnamed) await this.#addFreeNames(spec, ids.unnamed, isWanted);
-      return this.#describe(reply.endpoint);
+      if (endpoint.id === ids.unnamed) await this.#addFreeNames(spec, ids.unnamed, isWanted);
+      return this.#describe(endpoint);
     } catch (thrown) {
       await detachOwn().catch(() => undefined);
       if (!isWanted()) return undefined;
@@ -214,10 +184,10 @@ export class ContainerInterfaces {
     endpointId: string,
     isWanted: () => boolean,
   ): Promise<void> {
-    const { hostId: host, logger } = this.#options;
+    const { hostId: host, endpoints, logger } = this.#options;
     const request = { host, network: spec.network, endpointId, ...usableNames(spec) };
-    const { taken } = await this.#retried(
-      ({ messenger }) => messenger.request(describeOwnContract, request),
+    const { taken } = await endpoints.ask(
+      ({ messenger }, timeoutMs) => messenger.request(describeOwnContract, request, { timeoutMs }),
       this.#withinLimit(isWanted),
     );
     logger.warn(
@@ -226,12 +196,8 @@ export class ContainerInterfaces {
     );
   }
 
-  #describe({
-    networkId,
-    addresses,
-    mac,
-  }: ReplyOf<typeof attachOwnContract>['endpoint']): AttachedInterface {
-    const network = this.#cluster?.share().networks.find(({ id }) => id === networkId);
+  #describe({ networkId, addresses, mac }: CommittedEndpoint): AttachedInterface {
+    const network = this.#options.endpoints.network(networkId);
     const subnets = network?.subnets ?? [];
     const gateways = addresses.map((prefixed) => {
       const own = address(prefixed.slice(0, prefixed.indexOf('/')));
@@ -240,101 +206,32 @@ export class ContainerInterfaces {
     return { addresses, gateways, mac, mtu: network?.mtu ?? 0, nameserver: resolverOf(subnets) };
   }
 
-  #ask(
-    request: RequestOf<typeof attachOwnContract>,
-    isWanted: () => boolean,
-  ): Promise<ReplyOf<typeof attachOwnContract>> {
-    const options = { timeoutMs: registryTimeoutMs };
-    return this.#retried(async ({ messenger }) => {
-      const reply = await messenger.request(attachOwnContract, request, options);
-      const { behind, faults, hostFaults = [] } = reply;
-      // A busy host only needs more time. Repeating the attach waits for it again.
-      if (behind.includes(request.host) && faults.length + hostFaults.length === 0)
-        throw notCreated();
-      return reply;
-    }, this.#withinLimit(isWanted));
+  async #plug(request: AttachRequest, isWanted: () => boolean): Promise<CommittedEndpoint> {
+    const { endpoints } = this.#options;
+    const limit = this.#withinLimit(isWanted);
+    const endpoint = await endpoints.attach(request, limit);
+    await endpoints.waitUntilPlugged(request, limit);
+    return endpoint;
   }
 
-  async #detach(
+  #detach(
     endpointId: string,
     network: string,
-    mayRetry = this.#withinLimit(() => true),
+    limit: TimeLimit = this.#withinLimit(() => true),
   ): Promise<void> {
-    const request = { host: this.#options.hostId, network, endpointId, waitMs: programWaitMs };
-    const options = { timeoutMs: registryTimeoutMs };
-    await this.#retried(
-      ({ messenger }) => messenger.request(detachOwnContract, request, options),
-      mayRetry,
-    );
+    return this.#options.endpoints.detach({ endpointId, network, waitMs: programWaitMs }, limit);
   }
 
-  async #sweep(): Promise<void> {
-    const cluster = this.#cluster;
-    if (cluster === undefined) return;
-    const lost = new Set(this.#options.withoutSandbox());
-    for (const id of this.#leftovers.keys()) if (!lost.has(id)) this.#leftovers.delete(id);
-    if (lost.size === 0) return;
-    const now = this.#options.time.monotonicMs();
-    for (const { id, networkId, sandbox } of this.#own(cluster, idStart)) {
-      if (!lost.has(id)) continue;
-      const since = this.#leftovers.get(id) ?? now;
-      this.#leftovers.set(id, since);
-      if (now - since < leftoverMs && !isOfEndedProcess(sandbox?.netns ?? '')) continue;
-      this.#options.logger.info({ endpoint: id }, 'detaching an endpoint whose container is gone');
-      // The next sweep tries again.
-      await this.#detach(id, networkId, () => false).catch(() => undefined);
-    }
-  }
-
-  #own(cluster: ClusterSide, idPrefix: string): ShareEndpoint[] {
-    const { hostId } = this.#options;
-    const { endpoints } = cluster.share();
-    return endpoints.filter(({ host, id }) => host === hostId && id.startsWith(idPrefix));
-  }
-
-  /** Resolves when the registry has sent this host's share, which has all its endpoints. */
-  async #knownCluster(): Promise<ClusterSide> {
-    const cluster = await this.#reached;
-    while (!cluster.isShareKnown()) await elapsed(this.#options.time, retryMs);
-    return cluster;
-  }
-
-  #withinLimit(isWanted: () => boolean): () => boolean {
+  #withinLimit(isWanted: () => boolean): TimeLimit {
     const { time } = this.#options;
     const endMs = time.monotonicMs() + callLimitMs;
-    return () => time.monotonicMs() < endMs && isWanted();
-  }
-
-  /** While the cluster's services do not answer, as when they restart. */
-  async #retried<T>(
-    ask: (cluster: ClusterSide) => Promise<T>,
-    mayRetry: () => boolean,
-  ): Promise<T> {
-    const cluster = await this.#reached;
-    for (;;) {
-      try {
-        return await ask(cluster);
-      } catch (thrown) {
-        if (!isBrief(thrown) || !mayRetry()) throw thrown;
-        await elapsed(this.#options.time, retryMs);
-      }
-    }
+    return { remainingMs: () => (isWanted() ? endMs - time.monotonicMs() : 0) };
   }
 }
 
 /** The registry's default is made from the start of the id, which is the same for all containers of a configuration. */
 function defaultName(endpointId: string): string {
   return `ep-${digest(endpointId, 12)}`;
-}
-
-function notCreated(): SkeinError {
-  return new SkeinError('unavailable', 'The host has not created the interface in time');
-}
-
-/** `ctr` names a namespace by its process. It never returns, and a new process with the same id must not get the interface. */
-function isOfEndedProcess(netns: string): boolean {
-  const [folder] = /^\/proc\/\d+\//.exec(netns) ?? [];
-  return folder !== undefined && !existsSync(folder);
 }
 
 /** Runtimes allow names that cannot be resolved. */
@@ -359,12 +256,7 @@ function forRuntime(thrown: unknown): unknown {
   return new SkeinError('version_unsupported', message, { cause: thrown });
 }
 
-/** Whether the same call may succeed later. */
-export function isBrief(thrown: unknown): boolean {
-  return asksForRetry(SkeinError.from(thrown));
-}
-
-const idStart = 'cni-';
+export const idStart = 'cni-';
 
 /** Ids of a configuration's endpoints begin with `ofConfig`, those of one interface of one container with `ofInterface`. */
 export function idPrefixes({ configName, containerId, ifname }: InterfaceKey): {

@@ -3,7 +3,7 @@
 
 import { SkeinError } from '@skein/contracts';
 import * as z from 'zod';
-import type { PublishedPort } from '../published-ports';
+import type { PublishedPort } from '../runtimes/published-ports';
 import type { AttachedInterface, InterfaceSpec } from './container-interfaces';
 
 const networkSchema = z.looseObject({

@@ -7,19 +7,24 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { attachOwnContract, detachOwnContract, SkeinError, type Share } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
-import { DockerPlugin, type ClusterSide } from './docker-plugin';
+import { systemTime } from '@skein/time';
+import { HostEndpoints } from '../runtimes/host-endpoints';
+import type { ClusterSide } from '../runtimes/runtime-plugin';
+import { DockerPlugin } from './docker-plugin';
 
 let folder: string;
 let plugin: DockerPlugin;
 let cluster: ClusterSide;
-let refusal: SkeinError;
+let endpoints: HostEndpoints;
+/** Errors of the next attaches. After these, the pool is exhausted. */
+let errors: SkeinError[];
 /** Ids of endpoints in the requests to the registry. */
 let attached: string[];
 let detached: string[];
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-plugin-'));
-  [attached, detached] = [[], []];
+  [attached, detached, errors] = [[], [], []];
   const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }];
   const share = { hosts: [], endpoints: [], networks: [{ id: 'n1', name: 'web', subnets }] };
   const messenger = {
@@ -27,11 +32,13 @@ beforeEach(async () => {
       if (contract === detachOwnContract) detached.push(endpointId);
       if (contract !== attachOwnContract) return {};
       attached.push(endpointId);
-      throw refusal;
+      throw errors.shift() ?? new SkeinError('pool_exhausted', 'simulated');
     },
   };
+  endpoints = new HostEndpoints({ hostId: 'h1', time: systemTime, logger: silentLogger });
   plugin = new DockerPlugin({
     ...{ hostId: 'h1', stateDir: folder, pluginSocket: join(folder, 'skein.sock') },
+    endpoints,
     logger: silentLogger,
   });
   await plugin.start();
@@ -40,6 +47,7 @@ beforeEach(async () => {
     share: () => share as unknown as Share,
     isShareKnown: () => true,
     committed: () => undefined,
+    withoutSandbox: () => [],
     onExpected: () => undefined,
   };
 });
@@ -47,6 +55,11 @@ afterEach(async () => {
   await plugin.stop();
   rmSync(folder, { recursive: true });
 });
+
+function connect(): Promise<void> {
+  endpoints.connect(cluster);
+  return plugin.connect(cluster);
+}
 
 function askForAddress(): Promise<string> {
   const Options = { 'com.docker.network.endpoint.macaddress': '02:42:0a:01:00:02' };
@@ -70,19 +83,18 @@ it.each([
   ['detaches an endpoint whose attach has an unknown outcome', 'unknown_outcome', 1],
   ['detaches nothing after a refused attach', 'pool_exhausted', 0],
 ] as const)('%s', async (_, code, times) => {
-  await plugin.connect(cluster);
-  refusal = new SkeinError(code, 'simulated');
-  expect(await askForAddress()).toContain(code);
-  expect(attached).toHaveLength(1);
+  await connect();
+  errors = [new SkeinError(code, 'simulated')];
+  expect(await askForAddress()).toContain('pool_exhausted');
+  expect(new Set(attached).size).toBe(1);
   expect(detached).toEqual(attached.slice(0, times));
 });
 
 it('answers calls that need only its own state before the cluster is reached, and the others afterwards', async () => {
-  refusal = new SkeinError('pool_exhausted', 'simulated');
   const address = askForAddress();
   expect(await ask('/NetworkDriver.GetCapabilities', {})).toContain('local');
   expect(await ask('/NetworkDriver.Leave', { NetworkID: 'n', EndpointID: 'e' })).toBe('{}');
   expect(attached).toEqual([]);
-  await plugin.connect(cluster);
+  await connect();
   expect(await address).toContain('pool_exhausted');
 });

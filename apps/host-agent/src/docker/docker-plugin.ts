@@ -2,20 +2,11 @@
 // socket is open before the cluster is reached: calls that need only the saved state are answered, the others wait.
 
 import { randomBytes } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
-import {
-  attachOwnContract,
-  declareNetworkContract,
-  detachOwnContract,
-  leavesOpen,
-  SkeinError,
-  type ReplyOf,
-  type RequestOf,
-  type Share,
-  type ShareEndpoint,
-} from '@skein/contracts';
-import type { Deadline, Logger, Messenger } from '@skein/messaging';
+import { declareNetworkContract, SkeinError } from '@skein/contracts';
+import type { Deadline, Logger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
+import type { HostEndpoints } from '../runtimes/host-endpoints';
+import type { ClusterSide, RuntimePlugin } from '../runtimes/runtime-plugin';
 import {
   PluginCore,
   type Action,
@@ -23,13 +14,13 @@ import {
   type AttachOrder,
   type Call,
   type Declaration,
-  type Hold,
   type KnownNetwork,
 } from './plugin-core';
 import { PluginStateFile } from './plugin-state-file';
 import { EngineLink } from './engine-link';
 import { Enrolment } from './enrolment';
 import { PluginServer } from './plugin-server';
+import { ReleasedAddresses } from './released-addresses';
 
 export interface DockerPluginOptions {
   readonly hostId: string;
@@ -38,29 +29,15 @@ export interface DockerPluginOptions {
   /** Socket of the engine's API, which is not used if this is absent. */
   readonly dockerSocket?: string | undefined;
   readonly stateDir: string;
+  readonly endpoints: HostEndpoints;
   readonly onStop?: () => void;
   readonly logger: Logger;
 }
 
-/** What the plugin needs from the agent once the cluster is reached. */
-export interface ClusterSide {
-  readonly messenger: Messenger;
-  /** This host's current share. */
-  readonly share: () => Share;
-  /** Whether the registry has sent this host its share. */
-  readonly isShareKnown: () => boolean;
-  /** An endpoint of this host's share. It is committed, but perhaps not programmed yet. */
-  readonly committed: (endpointId: string) => ShareEndpoint | undefined;
-  /** Called with the id of a network that is about to get an endpoint on this host. */
-  readonly onExpected: (networkId: string) => void;
-}
-
-interface ReachedCluster extends ClusterSide {
+interface ReachedCluster {
   readonly enrolment: Enrolment;
   readonly engine: EngineLink | undefined;
 }
-
-type AttachReply = ReplyOf<typeof attachOwnContract>;
 
 /** Time limit of a call. The engine has no timeout for plugins of this kind, and holds a lock during the call. */
 const callLimitMs = 9_000;
@@ -69,17 +46,13 @@ const callLimitMs = 9_000;
  * lost power at the same time need longer to boot than a host. But the engine answers no requests until this is over.
  */
 const bootLimitMs = 120_000;
-const retryMs = 200;
-/** Timeout of a request to the registry. Below `callLimitMs`, when the plugin's server gives up. */
-const registryTimeoutMs = 7_500;
 /** How long the registry waits until the hosts of the network have programmed the endpoint. */
 const programWaitMs = 3_000;
-/** How long the registry may take to free the addresses of a detached endpoint. */
-const leavingMs = 15_000;
+const engineFields = { engine: 'docker', waitMs: programWaitMs } as const;
 /** How many times a call is passed to the plugin core. */
 const maxRounds = 6;
 
-export class DockerPlugin {
+export class DockerPlugin implements RuntimePlugin {
   readonly #options: DockerPluginOptions;
   readonly #server: PluginServer;
   readonly #file: PluginStateFile;
@@ -87,14 +60,9 @@ export class DockerPlugin {
   readonly #reached: Promise<ReachedCluster>;
   #resolveReached: (cluster: ReachedCluster) => void = () => undefined;
   #cluster: ReachedCluster | undefined;
-  /** Endpoints that were just detached. Their addresses are free only when this host has removed the interface. */
-  readonly #leaving = new Set<Hold>();
+  readonly #released = new ReleasedAddresses();
   /** Attaches in progress, by the endpoint's id. */
   readonly #attaching = new Map<string, Promise<unknown>>();
-  /** Committed attaches that hosts are still programming, by the endpoint's id. */
-  readonly #settling = new Map<string, Promise<AttachReply>>();
-  /** Called when the share contains the endpoint of this id. */
-  readonly #awaited = new Map<string, (endpoint: ShareEndpoint) => void>();
 
   constructor(options: DockerPluginOptions) {
     const { logger, pluginSocket: socket, stateDir } = options;
@@ -110,7 +78,6 @@ export class DockerPlugin {
     });
   }
 
-  /** Identifies the list of networks that this host may attach to. Sent with heartbeats. */
   get enrolmentMark(): string {
     return this.#cluster?.enrolment.mark ?? '';
   }
@@ -119,9 +86,7 @@ export class DockerPlugin {
     return this.#server.start();
   }
 
-  /** To be called when the registry has registered or refused this boot of the host. Later calls have no effect. */
   async connect(side: ClusterSide): Promise<void> {
-    if (this.#cluster !== undefined) return;
     const { hostId, logger } = this.#options;
     const enrolment = new Enrolment({
       hostId,
@@ -130,7 +95,7 @@ export class DockerPlugin {
       joined: () => side.share().networks,
       onChange: () => this.#cluster?.engine?.compare(),
     });
-    this.#cluster = { ...side, enrolment, engine: this.#linkTo(side, enrolment) };
+    this.#cluster = { enrolment, engine: this.#linkTo(side, enrolment) };
     // First, because the waiting calls may request the same addresses.
     await Promise.all(this.#plugin.postponed().map(({ id, network }) => this.#detach(id, network)));
     this.#resolveReached(this.#cluster);
@@ -146,18 +111,6 @@ export class DockerPlugin {
     await this.#cluster?.engine?.stop();
     await this.#server.stop();
     this.#file.close(this.#plugin.pluginState);
-  }
-
-  /** To be called when the share has changed. A call is answered when its endpoint is committed; returns true if one is. */
-  shareChanged(): boolean {
-    let isAwaited = false;
-    for (const [id, resolve] of this.#awaited) {
-      const endpoint = this.#cluster?.committed(id);
-      if (endpoint === undefined) continue;
-      resolve(endpoint);
-      isAwaited = true;
-    }
-    return isAwaited;
   }
 
   #linkTo({ messenger, share, isShareKnown }: ClusterSide, enrolment: Enrolment) {
@@ -216,7 +169,7 @@ export class DockerPlugin {
       case 'refuse':
         throw new SkeinError(action.code, action.message);
       case 'ask':
-        await this.#askCluster(deadline, ({ enrolment }) => enrolment.refresh());
+        await this.#refreshNetworks(deadline);
         return null;
       case 'wait':
         await this.#attaching.get(action.id)?.catch(() => undefined);
@@ -235,24 +188,9 @@ export class DockerPlugin {
     }
   }
 
-  /** Waits until the cluster is reached, and retries while its services do not answer: while it starts, or changes leaders. */
-  async #askCluster<T>(
-    deadline: Deadline,
-    ask: (cluster: ReachedCluster) => Promise<T>,
-  ): Promise<T> {
-    const cluster = await this.#reached;
-    for (;;) {
-      if (deadline.expired)
-        throw new SkeinError('unavailable', 'the cluster was not reached in time');
-      try {
-        return await ask(cluster);
-      } catch (thrown) {
-        const error = SkeinError.from(thrown);
-        const isUnserved = error.code === 'unavailable' && !leavesOpen(error);
-        if (!isUnserved || deadline.remainingMs() < 2 * retryMs) throw thrown;
-        await pause(retryMs);
-      }
-    }
+  async #refreshNetworks(deadline: Deadline): Promise<void> {
+    const { enrolment } = await this.#reached;
+    await this.#options.endpoints.ask(() => enrolment.refresh(), deadline);
   }
 
   async #attach(order: AttachOrder, deadline: Deadline): Promise<Action> {
@@ -265,145 +203,51 @@ export class DockerPlugin {
       return this.#plugin.attached(order, attached, (reference) => this.#find(reference));
     } catch (thrown) {
       this.#plugin.failed(order);
-      // The engine will not mention this endpoint again, so it is detached in case the attach takes effect.
-      if (leavesOpen(SkeinError.from(thrown))) void this.#detach(order.id, order.network);
       throw thrown;
     } finally {
       this.#attaching.delete(order.id);
     }
   }
 
-  /**
-   * Resolves when the endpoint is committed, which this host's share usually shows first. The engine continues while the hosts program
-   * the endpoint, and waits for them when it joins the endpoint to the sandbox (P6).
-   */
+  /** The engine continues while the hosts program the endpoint, and waits for them when it joins the endpoint to the sandbox (P6). */
   async #tryAttach(
     { id, network, mac, addresses, ranges, instead }: AttachOrder,
     deadline: Deadline,
   ): Promise<Attached> {
-    if (instead !== undefined) {
-      // Its addresses are needed again immediately. They are free when this host has removed the interface.
-      await this.#settling.get(instead)?.catch(() => undefined);
-      await this.#askCluster(deadline, () => this.#askDetach(instead, network, programWaitMs));
-    }
-    if (addresses !== undefined) await this.#waitUntilFree(network, addresses, deadline);
+    const { endpoints } = this.#options;
+    await this.#reached;
+    // Repeating a detach only waits until the addresses are free.
+    const free = (endpointId: string): Promise<void> =>
+      endpoints.detach({ endpointId, network, waitMs: programWaitMs }, deadline);
+    if (instead !== undefined) await free(instead);
+    if (addresses !== undefined) await this.#released.waitUntilFree(network, addresses, free);
     const more = {
       ...(mac === undefined ? {} : { mac }),
       ...(addresses === undefined ? {} : { addresses: [...addresses] }),
       ...(ranges === undefined ? {} : { ranges: [...ranges] }),
     };
-    const settling = this.#askAttach({ endpointId: id, network, ...more }, deadline);
-    const committed = new Promise<ShareEndpoint>((resolve) => this.#awaited.set(id, resolve));
-    try {
-      const first = await Promise.race([settling, committed]);
-      if ('endpoint' in first) {
-        const { endpoint } = first;
-        return { ...endpoint, isPlugged: this.#isPlugged(first) };
-      }
-      this.#settle(id, settling);
-      return { ...first, isPlugged: false };
-    } finally {
-      this.#awaited.delete(id);
-    }
+    const request = { ...engineFields, endpointId: id, network, ...more };
+    return { ...(await endpoints.attach(request, deadline)), isPlugged: false };
   }
 
-  /** A container with a fixed address requests it again at once when it restarts. Repeating a detach only waits for the release. */
-  async #waitUntilFree(
-    network: string,
-    wanted: readonly string[],
-    deadline: Deadline,
-  ): Promise<void> {
-    for (const hold of this.#leaving) {
-      const isWanted = hold.addresses.some((text) => wanted.includes(text.split('/')[0] ?? ''));
-      if (hold.network !== network || !isWanted) continue;
-      await this.#askCluster(deadline, () => this.#askDetach(hold.id, network, programWaitMs));
-      this.#leaving.delete(hold);
-    }
-  }
-
-  #settle(id: string, settling: Promise<AttachReply>): void {
-    this.#settling.set(id, settling);
-    settling
-      .then((reply) => {
-        if (this.#isPlugged(reply)) this.#plugin.plugged(id);
-      })
-      .catch((thrown: unknown) => {
-        this.#options.logger.warn(
-          { endpoint: id, fault: String(thrown) },
-          'no answer to an attach: it is repeated when the container joins',
-        );
-      })
-      .finally(() => this.#settling.delete(id));
-  }
-
-  #isPlugged({ behind, faults }: AttachReply): boolean {
-    return faults.length === 0 && !behind.includes(this.#options.hostId);
-  }
-
-  #askAttach(
-    asked: Pick<
-      RequestOf<typeof attachOwnContract>,
-      'endpointId' | 'network' | 'mac' | 'addresses' | 'ranges'
-    >,
-    deadline: Deadline,
-  ): Promise<AttachReply> {
-    const { hostId: host } = this.#options;
-    const request = { host, engine: 'docker', waitMs: programWaitMs, ...asked } as const;
-    return this.#askCluster(deadline, ({ messenger, onExpected }) => {
-      onExpected(asked.network);
-      return messenger.request(attachOwnContract, request, { timeoutMs: registryTimeoutMs });
-    });
-  }
-
-  /** Waits until this host has the interface. Repeating the attach of an existing endpoint only waits for its hosts. */
   async #plug(id: string, deadline: Deadline): Promise<void> {
-    const { hostId } = this.#options;
     const network = this.#plugin.pluginState.holds.get(id)?.network;
     if (network === undefined) return;
-    const settled = await this.#settling.get(id)?.catch(() => undefined);
-    const isDone = settled !== undefined && this.#isPlugged(settled);
-    const { behind, faults } = isDone
-      ? settled
-      : await this.#askAttach({ endpointId: id, network }, deadline);
-    const [fault] = faults;
-    if (fault !== undefined) {
-      throw new SkeinError('unavailable', `failed to create the interface: ${fault.message}`);
-    }
-    if (behind.includes(hostId)) {
-      throw new SkeinError('unavailable', 'this host has not created the interface in time');
-    }
+    const request = { ...engineFields, endpointId: id, network };
+    await this.#options.endpoints.waitUntilPlugged(request, deadline).catch((thrown: unknown) => {
+      const { code, message } = SkeinError.from(thrown);
+      if (code !== 'program_failed') throw thrown;
+      throw new SkeinError('unavailable', `failed to create the interface: ${message}`);
+    });
     this.#plugin.plugged(id);
   }
 
   /** Never fails for the engine: an endpoint that cannot be released now is found later by the search for orphans. */
   async #detach(id: string, network: string): Promise<void> {
     const hold = this.#plugin.pluginState.holds.get(id);
-    if (hold !== undefined) {
-      this.#leaving.add(hold);
-      setTimeout(() => this.#leaving.delete(hold), leavingMs).unref();
-    }
-    if (this.#cluster === undefined) {
-      this.#plugin.postpone(id);
-      return;
-    }
-    try {
-      await this.#askDetach(id, network);
-      this.#plugin.detached(id);
-    } catch (thrown) {
-      const fault = String(thrown);
-      this.#options.logger.warn(
-        { endpoint: id, fault },
-        'failed to release an endpoint: it is released later',
-      );
-    }
-  }
-
-  /** By default, does not wait until the hosts have removed the endpoint. */
-  async #askDetach(endpointId: string, network: string, waitMs = 0): Promise<void> {
-    const { hostId: host } = this.#options;
-    const request = { host, network, endpointId, waitMs };
-    const timeoutMs = registryTimeoutMs;
-    await this.#cluster?.messenger.request(detachOwnContract, request, { timeoutMs });
+    if (hold !== undefined) this.#released.add(hold);
+    if (this.#cluster === undefined) this.#plugin.postpone(id);
+    else if (await this.#options.endpoints.tryDetach(id, network)) this.#plugin.detached(id);
   }
 
   async #declare({ name, internal, subnets }: Declaration, deadline: Deadline): Promise<void> {
@@ -416,11 +260,12 @@ export class DockerPlugin {
         ...(reserved === undefined ? {} : { reserved: { ...reserved } }),
       })),
     };
-    await this.#askCluster(deadline, async ({ messenger, enrolment }) => {
-      const timeoutMs = registryTimeoutMs;
-      await messenger.request(declareNetworkContract, { host, network }, { timeoutMs });
-      await enrolment.refresh();
-    });
+    await this.#options.endpoints.ask(
+      ({ messenger }, timeoutMs) =>
+        messenger.request(declareNetworkContract, { host, network }, { timeoutMs }),
+      deadline,
+    );
+    await this.#refreshNetworks(deadline);
   }
 }
 

@@ -4,7 +4,7 @@
 import { SkeinError, swarmDriver } from '@skein/contracts';
 import { Pool, type Dispatcher } from 'undici';
 import * as z from 'zod';
-import type { PublishedPort } from '../published-ports';
+import type { PublishedPort } from '../runtimes/published-ports';
 import type { EngineNetwork, NetworkObject, SwarmObject } from './plugin-core';
 
 const textMap = z

@@ -5,7 +5,7 @@ import { readFileSync, readlinkSync, statfsSync, writeFileSync } from 'node:fs';
 import { describeOwnContract, swarmDriver, type Share } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
-import { portLabels } from '../published-ports';
+import { portLabels } from '../runtimes/published-ports';
 import {
   EngineApi,
   type Container,

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Logger } from '@skein/messaging';
 import { atMost, systemTime } from '@skein/time';
 import type { HostAgentConfig } from '../host-agent.config';
+import type { HostEndpoints } from '../runtimes/host-endpoints';
 import type { DockerPlugin } from './docker-plugin';
 
 /** How long the agent waits for the relay before it continues its start. */
@@ -12,6 +13,7 @@ const relayLimitMs = 5_000;
 /** Undefined if this host has no Docker engine. */
 export async function openDockerPlugin(
   { hostId, dockerSocket, pluginSocket: engineSocket, stateDir }: HostAgentConfig,
+  endpoints: HostEndpoints,
   logger: Logger,
 ): Promise<DockerPlugin | undefined> {
   if (engineSocket === undefined) return undefined;
@@ -24,7 +26,7 @@ export async function openDockerPlugin(
   const agentSocket = join(stateDir, 'plugin.sock');
   const relay = new RelayKeeper({ engineSocket, agentSocket, logger });
   const plugin = new DockerPlugin({
-    ...{ hostId, pluginSocket: agentSocket, dockerSocket, stateDir, logger },
+    ...{ hostId, pluginSocket: agentSocket, dockerSocket, stateDir, endpoints, logger },
     onStop: () => relay.stop(),
   });
   await plugin.start();

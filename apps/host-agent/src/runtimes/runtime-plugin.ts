@@ -1,0 +1,30 @@
+// The interface between the agent and the plugin for a container runtime. A plugin translates the runtime's calls, and uses
+// `HostEndpoints` to attach and detach.
+
+import type { Share, ShareEndpoint } from '@skein/contracts';
+import type { Messenger } from '@skein/messaging';
+
+export interface RuntimePlugin {
+  /** Called once, when the registry has registered or refused this boot of the host. */
+  connect(side: ClusterSide): Promise<void> | void;
+  stop(): Promise<void> | void;
+  /** For a plugin that lists the networks that this host may attach to. The mark identifies its list, and is sent with heartbeats. */
+  readonly enrolmentMark?: string;
+  /** Called when that list is outdated. */
+  followEnrolment?(): void;
+}
+
+/** What plugins need from the agent once the cluster is reached. */
+export interface ClusterSide {
+  readonly messenger: Messenger;
+  /** This host's current share. */
+  readonly share: () => Share;
+  /** Whether the registry has sent this host its share. */
+  readonly isShareKnown: () => boolean;
+  /** An endpoint of this host's share. It is committed, but perhaps not programmed yet. */
+  readonly committed: (endpointId: string) => ShareEndpoint | undefined;
+  /** Endpoints of this host whose network namespace does not exist. */
+  readonly withoutSandbox: () => readonly string[];
+  /** Called with the id of a network that is about to get an endpoint of an engine on this host. */
+  readonly onExpected: (networkId: string) => void;
+}

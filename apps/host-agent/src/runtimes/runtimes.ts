@@ -1,0 +1,64 @@
+// The table of plugins for container runtimes. Starts, connects and stops those that this host is configured for.
+
+import type { Logger } from '@skein/messaging';
+import { systemTime } from '@skein/time';
+import { openCniPlugin } from '../cni/cni-plugin';
+import { openDockerPlugin } from '../docker/open-docker-plugin';
+import type { HostAgentConfig } from '../host-agent.config';
+import { HostEndpoints } from './host-endpoints';
+import type { ClusterSide, RuntimePlugin } from './runtime-plugin';
+
+/** Starts to accept the runtime's calls. Undefined if the settings do not enable the plugin. */
+type OpenPlugin = (
+  config: HostAgentConfig,
+  endpoints: HostEndpoints,
+  logger: Logger,
+) => Promise<RuntimePlugin | undefined> | RuntimePlugin | undefined;
+
+const pluginTable: readonly OpenPlugin[] = [
+  openDockerPlugin, // Docker, also in Swarm mode
+  openCniPlugin, // CNI runtimes, and Podman with netavark
+];
+
+export class Runtimes {
+  private constructor(
+    private readonly endpoints: HostEndpoints,
+    private readonly plugins: readonly RuntimePlugin[],
+  ) {}
+
+  /** Calls that need the cluster wait for `connect`. */
+  static async start(config: HostAgentConfig, logger: Logger): Promise<Runtimes> {
+    const endpoints = new HostEndpoints({ hostId: config.hostId, time: systemTime, logger });
+    const plugins: RuntimePlugin[] = [];
+    for (const open of pluginTable) {
+      const plugin = await open(config, endpoints, logger);
+      if (plugin !== undefined) plugins.push(plugin);
+    }
+    return new Runtimes(endpoints, plugins);
+  }
+
+  /** To be called when the registry has registered or refused this boot of the host. Later calls have no effect. */
+  connect(side: ClusterSide): void {
+    if (this.endpoints.isConnected) return;
+    this.endpoints.connect(side);
+    for (const plugin of this.plugins) void plugin.connect(side);
+  }
+
+  async stop(): Promise<void> {
+    for (const plugin of this.plugins.toReversed()) await plugin.stop();
+  }
+
+  /** Returns true if a call of a runtime has waited for this change. */
+  shareChanged(): boolean {
+    return this.endpoints.shareChanged();
+  }
+
+  get heartbeatFields(): { enrolment?: string } {
+    const [enrolment] = this.plugins.flatMap(({ enrolmentMark }) => enrolmentMark ?? []);
+    return enrolment === undefined ? {} : { enrolment };
+  }
+
+  followEnrolment(): void {
+    for (const plugin of this.plugins) plugin.followEnrolment?.();
+  }
+}
