@@ -119,6 +119,11 @@ export class DockerStack {
     return endpoints.flatMap((each) => each.addresses.map((text) => text.split('/')[0] ?? ''));
   }
 
+  /** Includes addresses that are allocated without an endpoint. */
+  async usedAddresses(network: string): Promise<number> {
+    return (await this.stack.call('GET', `/v1/networks/${network}/addresses`)).body.used;
+  }
+
   /** The cgroups of the containers, in every cgroup hierarchy of this machine. */
   async controlGroups(): Promise<string[]> {
     const { body } = await this.stack.call('GET', '/v1/cluster');

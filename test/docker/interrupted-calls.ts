@@ -10,6 +10,8 @@ import type { Stack } from '../support/stack';
 
 const limitMs = 60_000;
 
+type Verb = 'attach-own' | 'detach-own';
+
 /** Starts the calls of `count` containers. */
 export interface Calls<T> {
   readonly count: number;
@@ -26,10 +28,21 @@ export class InterruptedCalls {
     this.#folder = identityDir(stack.cluster.record.dataDir, host);
   }
 
-  /** Kills the agent when it has asked the registry for all containers, and nothing is committed yet. */
-  async killBeforeCommit<T>(
-    verb: 'attach-own' | 'detach-own',
+  killBeforeCommit<T>(verb: Verb, calls: Calls<T>): Promise<T> {
+    return this.beforeCommit(
+      verb,
+      calls,
+      () => this.#agent('kill'),
+      () => this.#agent('start'),
+    );
+  }
+
+  /** Calls `interrupt` when the agent has asked the registry for all containers, and nothing is committed yet. */
+  async beforeCommit<T>(
+    verb: Verb,
     { count, start }: Calls<T>,
+    interrupt: () => Promise<unknown>,
+    recover?: () => Promise<unknown>,
   ): Promise<T> {
     const { nats, cluster } = this.stack;
     const asked = new Set<string>();
@@ -42,12 +55,34 @@ export class InterruptedCalls {
     const done = start();
     try {
       await eventually(() => asked.size >= count, limitMs);
-      await this.#agent('kill');
+      await interrupt();
     } finally {
       requests.unsubscribe();
       await cluster.control.call('signal', { process: 'ipam', signal: 'SIGCONT' });
     }
-    await this.#agent('start');
+    await recover?.();
+    return done;
+  }
+
+  /** Kills the host's Docker engine, and the parent of each script that waits for this host's agent. */
+  async killRuntimes({ withScripts }: { readonly withScripts: boolean }): Promise<void> {
+    const { control } = this.stack.cluster;
+    const script = `for pid in $(find /proc/[0-9]*/fd/4 -lname "$0/cni/*.alive" | cut -d / -f 3); do
+      kill -KILL $(sed -n 's/^PPid://p' /proc/$pid/status) ${withScripts ? '$pid' : ''} && echo $pid
+    done`;
+    const argv = ['sh', '-c', script, this.#folder];
+    const { stdout, stderr } = await control.call('run', { netns: `host-${this.host}`, argv });
+    if (stdout === '') throw new Error(`No script waits for the agent: ${stderr}`);
+    await control.call('kill', { process: `engine-${this.host}` });
+  }
+
+  /** Kills the agent when the plugin's scripts have made their calls. For calls that change nothing. */
+  async killWhileScriptsWait<T>({ count, start }: Calls<T>): Promise<T> {
+    const process = `agent-${this.host}`;
+    await this.stack.cluster.control.call('signal', { process, signal: 'SIGSTOP' });
+    const done = start();
+    await eventually(() => this.#scriptCalls().length >= count, limitMs);
+    await this.#restartAgent();
     return done;
   }
 
@@ -57,11 +92,10 @@ export class InterruptedCalls {
     hasEffect: () => Promise<boolean>,
   ): Promise<T> {
     const folder = join(this.#folder, 'cni');
-    const calls = (): string[] => readdirSync(folder).filter((file) => file.endsWith('.call'));
     await this.#agent('kill');
     const done = start();
-    await eventually(() => calls().length >= count, limitMs);
-    const pipes = calls().map((file) => join(folder, file.replace(/call$/, 'answer')));
+    await eventually(() => this.#scriptCalls().length >= count, limitMs);
+    const pipes = this.#scriptCalls().map((file) => join(folder, file.replace(/call$/, 'answer')));
     for (const pipe of pipes) renameSync(pipe, `${pipe}.hidden`);
     await this.#agent('start');
     await eventually(hasEffect, limitMs);
@@ -92,6 +126,10 @@ export class InterruptedCalls {
     }
     previous?.close();
     return done ?? start();
+  }
+
+  #scriptCalls(): string[] {
+    return readdirSync(join(this.#folder, 'cni')).filter((file) => file.endsWith('.call'));
   }
 
   async #restartAgent(): Promise<void> {

@@ -5,11 +5,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { until } from '@skein/chaos';
 import { lackingForCni } from '@skein/docker-engines';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type EndpointAnswer } from './docker-stack';
 import { InterruptedCalls, type Calls } from './interrupted-calls';
+import { killDuringAttach, killDuringJoinAndLeave, killUnreported } from './leftovers';
+import { killDuringCheckAndGc, killDuringNetworkCreation } from './network-calls';
+import { forEach, soon, unawaited } from './runtime-steps';
 import {
   engineRuntimes,
   openRuntimes,
@@ -33,20 +35,6 @@ let docker: DockerStack;
 let runtimes: HostRuntimes;
 let interrupted: InterruptedCalls;
 
-/** The calls return the errors, each with its runtime. */
-function forEach(
-  some: readonly RuntimeName[],
-  step: (runtime: RuntimeName) => Promise<unknown> | undefined,
-): Calls<string[]> {
-  const start = async (): Promise<string[]> => {
-    const outcomes = await Promise.allSettled(some.map(async (runtime) => step(runtime)));
-    return outcomes.flatMap((outcome, at) =>
-      outcome.status === 'rejected' ? `${some[at]}: ${String(outcome.reason)}` : [],
-    );
-  };
-  return { count: some.length, start };
-}
-
 /** The containers of a case are called `CASE-RUNTIME`. */
 function starts(
   prefix: string,
@@ -68,19 +56,9 @@ function fixed(runtime: RuntimeName): { address: string; mac: string; port: numb
   return { address: `10.84.0.${40 * (at + 1)}`, mac: `02:00:00:00:84:0${at}`, port: 8080 + at };
 }
 
-/** Repeats a step until it succeeds. */
-async function soon(step: () => Promise<unknown>, limitMs = 30_000): Promise<void> {
-  expect(await until(limitMs, () => step().then(() => []))).toEqual([]);
-}
-
 const ping = (name: string): string[] => ['ping', '-c', '1', '-W', '1', name];
 const fromPeer = (name: string): Promise<string> =>
   docker.engines.h1.run('exec', 'peer', ...ping(name));
-
-/** Includes addresses that are allocated without an endpoint. */
-async function usedAddresses(network: string): Promise<number> {
-  return (await docker.stack.call('GET', `/v1/networks/${network}/addresses`)).body.used;
-}
 
 /** These containers and the peer reach each other by name, and nothing else has an address. */
 async function expectAttached(
@@ -92,36 +70,17 @@ async function expectAttached(
     await soon(() => runtimes[runtime].exec(`${prefix}-${runtime}`, ...ping('peer')));
   });
   expect(await pings.start()).toEqual([]);
-  expect(await usedAddresses('web')).toBe(1 + some.length);
+  expect(await docker.usedAddresses('web')).toBe(1 + some.length);
 }
 
-/** Waits less than the agent does before it releases leftovers, which would hide a lost call. */
-function expectReleased(): Promise<void> {
+/** By default, waits less than the agent does before it releases leftovers, which would hide a lost call. */
+function expectReleased(limitMs = 25_000): Promise<void> {
   return soon(async () => {
     for (const network of ['web', 'side']) {
       expect((await docker.endpoints(network)).map(({ name }) => name)).toEqual(['peer']);
-      expect(await usedAddresses(network)).toBe(1);
+      expect(await docker.usedAddresses(network)).toBe(1);
     }
-  }, 25_000);
-}
-
-/** Kills an engine before it learns the addresses of its containers. The containers of other runtimes die unreported. */
-async function makeLeftovers(onH3: HostRuntimes): Promise<void> {
-  const { control } = docker.stack.cluster;
-  const start = (runtime: RuntimeName): Promise<unknown> =>
-    onH3[runtime].start({ name: `lost-${runtime}`, network: 'lost' });
-  expect(await forEach(scriptRuntimes, start).start()).toEqual([]);
-  const failing = forEach(engineRuntimes, start);
-  await new InterruptedCalls(docker.stack, 'h3').killBeforeEngineAnswers(
-    ['IpamDriver.RequestAddress'],
-    { ...failing, start: async () => void failing.start() },
-    () => control.call('kill', { process: 'engine-h3' }),
-  );
-  expect(await usedAddresses('lost')).toBe(runtimeNames.length);
-  const crashes = forEach(scriptRuntimes, (runtime) => onH3[runtime].crash?.(`lost-${runtime}`));
-  expect(await crashes.start()).toEqual([]);
-  await onH3.swarm.remove('lost-swarm');
-  await control.call('start', { process: 'engine-h3' });
+  }, limitMs);
 }
 
 describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runtime', () => {
@@ -152,7 +111,16 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
     rmSync(folder, { recursive: true, force: true });
   }, timeoutMs);
 
-  it('hold addresses when they or their engine die', () => makeLeftovers(onH3), timeoutMs);
+  it(
+    'hold addresses when they or their engine die',
+    async () => {
+      // First, since Swarm makes calls of its own at any time after a task has ended.
+      await killDuringJoinAndLeave(docker, onH3);
+      await killUnreported(docker, onH3);
+      await killDuringAttach(docker, onH3);
+    },
+    2 * timeoutMs,
+  );
 
   describe('with all options', () => {
     const endpointOf = async (
@@ -280,7 +248,9 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
         starts('late', scriptRuntimes),
         async () => {
           const pings = forEach(scriptRuntimes, (runtime) => fromPeer(`late-${runtime}`));
-          return (await usedAddresses('web')) > pings.count && (await pings.start()).length === 0;
+          return (
+            (await docker.usedAddresses('web')) > pings.count && (await pings.start()).length === 0
+          );
         },
       );
       expect(started).toEqual([]);
@@ -299,6 +269,21 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
   );
 
   it(
+    'use networks whose creation was interrupted by a kill of the agent',
+    () => killDuringNetworkCreation(docker),
+    timeoutMs,
+  );
+
+  it(
+    'are checked and collected if the agent is killed during CHECK and GC',
+    async () => {
+      await killDuringCheckAndGc(docker);
+      await expectReleased();
+    },
+    timeoutMs,
+  );
+
+  it(
     'podman: share one endpoint in a pod',
     async () => {
       const podman = runtimes.podmanClient;
@@ -308,7 +293,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
         await runtimes.podman.exec(name, ...ping('peer'));
       }
       await fromPeer('pod');
-      expect(await usedAddresses('web')).toBe(2);
+      expect(await docker.usedAddresses('web')).toBe(2);
       await output(podman.run('pod', 'rm', '--force', '--time', '0', 'pod'));
       await expectReleased();
     },
@@ -329,17 +314,21 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
   );
 
   it(
-    'lose their addresses when the host reboots, and new containers get them',
+    'lose their addresses when the host reboots, also during their start, and new containers get them',
     async () => {
       const { control } = docker.stack.cluster;
-      await control.call('kill', { process: 'engine-h2' });
-      await control.call('rebootHost', { host: 'h2' });
+      await interrupted.beforeCommit('attach-own', unawaited(starts('cut')), async () => {
+        await control.call('rebootHost', { host: 'h2' });
+        await interrupted.killRuntimes({ withScripts: true });
+      });
+      await runtimes.swarm.remove('cut-swarm');
       const crashes = forEach(scriptRuntimes, (runtime) =>
         runtimes[runtime].crash?.(`old-${runtime}`),
       );
       expect(await crashes.start()).toEqual([]);
       for (const process of ['agent-h2', 'engine-h2']) await control.call('start', { process });
-      await expectReleased();
+      // An attach that is committed after the reboot is a leftover.
+      await expectReleased(90_000);
       const again = starts('new', runtimeNames, (runtime) => ({ address: fixed(runtime).address }));
       expect(await again.start()).toEqual([]);
       // Docker chooses new MAC addresses, and the peer has used the previous ones.
@@ -368,7 +357,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
     async () => {
       await soon(async () => {
         expect(await docker.endpoints('lost')).toEqual([]);
-        expect(await usedAddresses('lost')).toBe(0);
+        expect(await docker.usedAddresses('lost')).toBe(0);
       }, 90_000);
       const { body } = await docker.stack.call('POST', '/v1/addresses:audit', { graceMs: 0 });
       expect(body).toMatchObject({ ok: true, findings: [], silent: [] });
