@@ -227,7 +227,7 @@ export class DockerPlugin implements RuntimePlugin {
       ...(ranges === undefined ? {} : { ranges: [...ranges] }),
     };
     const request = { ...engineFields, endpointId: id, network, ...more };
-    return { ...(await endpoints.attach(request, deadline)), isPlugged: false };
+    return endpoints.attach(request, deadline);
   }
 
   async #plug(id: string, deadline: Deadline): Promise<void> {

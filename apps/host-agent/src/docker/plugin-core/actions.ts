@@ -53,8 +53,6 @@ export type Action =
 export interface Attached {
   readonly addresses: readonly string[];
   readonly mac: string;
-  /** Whether this host's kernel has the interface. */
-  readonly isPlugged: boolean;
 }
 
 export function reply(body: object = {}): Action {

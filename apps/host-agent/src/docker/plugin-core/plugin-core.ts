@@ -57,7 +57,7 @@ export class PluginCore {
   }
 
   /** To be called when the endpoint of an order is attached. Returns the reply to the call. */
-  attached(order: AttachOrder, { addresses, mac, isPlugged }: Attached, find: FindNetwork): Action {
+  attached(order: AttachOrder, { addresses, mac }: Attached, find: FindNetwork): Action {
     const { id, network, then } = order;
     // The registry assigns only free addresses. So an earlier holder is gone without a call of the engine, as in a reboot.
     for (const text of addresses) {
@@ -71,7 +71,7 @@ export class PluginCore {
       mac,
       addresses: [...addresses],
       isClaimed,
-      isPlugged,
+      isPlugged: false,
       isReleased: false,
       ...(then.reply === 'endpoint' ? { engineId: then.engineId } : {}),
     });

@@ -145,7 +145,7 @@ export class SimulatedRegistry {
   }
 
   #attached(order: AttachOrder, { addresses, mac }: SimulatedEndpoint): object | string | null {
-    const attached = { addresses, mac, isPlugged: this.isPlugging };
+    const attached = { addresses, mac };
     return this.#act(this.plugin.attached(order, attached, (reference) => this.find(reference)));
   }
 }
