@@ -19,9 +19,11 @@ beforeEach(() => {
     docker: join(folder, 'docker.sock'),
     plugin: join(folder, 'plugin.sock'),
     cniPlugins: [join(folder, 'bin')],
+    netavarkPlugins: [join(folder, 'netavark')],
+    programs: [join(folder, 'bin')],
     cniConfigurations: join(folder, 'net.d'),
   };
-  for (const name of ['agent', 'bin', 'net.d']) mkdirSync(join(folder, name));
+  for (const name of ['agent', 'bin', 'net.d', 'netavark']) mkdirSync(join(folder, name));
 });
 afterEach(() => {
   for (const server of servers) server.closeAllConnections();
@@ -82,4 +84,28 @@ it('CNI runtimes with a configuration need the plugin, and an agent that answers
   expect(await detail()).toMatch(/not running on this host: start the agent/);
   answer('', 0);
   expect(await states()).toEqual([['CNI', 'ok']]);
+});
+
+it.each([
+  ['podman', 'Podman'],
+  ['containerd', 'containerd'],
+])('%s without a plugin gets a warning', async (program, check) => {
+  writeFileSync(join(folder, 'bin', program), '');
+  expect(await checkEngines(places)).toEqual([
+    { check, state: 'warning', detail: expect.stringContaining('skein cni install') },
+  ]);
+});
+
+it('the containerd of Docker needs no plugin', async () => {
+  for (const program of ['containerd', 'dockerd']) writeFileSync(join(folder, 'bin', program), '');
+  expect(await states()).toEqual([]);
+});
+
+it.each([
+  [0, 'ok'],
+  [1, 'broken'],
+])('a netavark plugin that ends with %d: %s', async (code, state) => {
+  writeFileSync(join(folder, 'bin', 'podman'), '');
+  writeFileSync(join(folder, 'netavark', 'skein'), `#!/bin/sh\nexit ${code}\n`, { mode: 0o755 });
+  expect(await states()).toEqual([['Podman', state]]);
 });

@@ -18,6 +18,9 @@ export interface EnginePlaces {
   /** The agent's socket for Docker's calls. */
   readonly plugin: string;
   readonly cniPlugins: readonly string[];
+  readonly netavarkPlugins: readonly string[];
+  /** Folders with the programs of engines. */
+  readonly programs: readonly string[];
   readonly cniConfigurations: string;
 }
 
@@ -26,6 +29,10 @@ const usualPlaces: EnginePlaces = {
   docker: dockerSocket,
   plugin: pluginSocket,
   cniPlugins: ['/opt/cni/bin', '/usr/lib/cni'],
+  netavarkPlugins: ['/usr/local/libexec', '/usr/libexec', '/usr/local/lib', '/usr/lib'].map(
+    (folder) => join(folder, 'netavark'),
+  ),
+  programs: ['/usr/local/bin', '/usr/local/sbin', '/usr/bin', '/usr/sbin'],
   cniConfigurations: '/etc/cni/net.d',
 };
 
@@ -39,7 +46,27 @@ const infoSchema = z.object({
 
 export async function checkEngines(places = usualPlaces): Promise<Finding[]> {
   if (!existsSync(places.agent)) return [];
-  return [...(await docker(places)), ...(await cni(places))];
+  const [ofDocker, ofCni, ofNetavark] = await Promise.all([
+    docker(places),
+    cni(places),
+    netavark(places),
+  ]);
+  const findings = [...ofDocker, ...ofCni, ...ofNetavark];
+  if (ofCni.length > 0) return findings;
+  const has = (program: string): boolean => fileIn(places.programs, program) !== undefined;
+  if (has('podman') && ofNetavark.length === 0) findings.push(withoutPlugin('Podman'));
+  // Docker installs containerd for its own use.
+  if (has('containerd') && !has('dockerd')) findings.push(withoutPlugin('containerd'));
+  return findings;
+}
+
+function withoutPlugin(check: string): Finding {
+  const detail = 'its containers cannot use the networks: run skein cni install --network NAME';
+  return { check, state: 'warning', detail };
+}
+
+function fileIn(folders: readonly string[], name: string): string | undefined {
+  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
 }
 
 async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding[]> {
@@ -87,12 +114,27 @@ async function cni({ cniPlugins, cniConfigurations: folder }: EnginePlaces): Pro
     .find(({ text }) => /"type" *: *"skein"/.test(text));
   if (configuration === undefined) return [];
   const check = 'CNI';
-  const program = cniPlugins.map((place) => join(place, 'skein')).find((path) => existsSync(path));
+  const program = fileIn(cniPlugins, 'skein');
   if (program === undefined) {
     const detail = `${configuration.path} names a plugin that is in none of ${cniPlugins.join(', ')}: run skein cni install`;
     return [{ check, state: 'broken', detail }];
   }
-  const refusal = await statusOf(program, configuration.text);
+  return checkPlugin(check, program, configuration.text);
+}
+
+/** Podman 4.5 and newer. Its plugin is the same script, so it answers CNI calls too. */
+async function netavark({ netavarkPlugins }: EnginePlaces): Promise<Finding[]> {
+  const program = fileIn(netavarkPlugins, 'skein');
+  if (program === undefined) return [];
+  return checkPlugin('Podman', program, JSON.stringify({ cniVersion: '1.1.0', name: 'doctor' }));
+}
+
+async function checkPlugin(
+  check: string,
+  program: string,
+  configuration: string,
+): Promise<Finding[]> {
+  const refusal = await statusOf(program, configuration);
   return refusal === null
     ? [{ check, state: 'ok', detail: `the agent answers ${program}` }]
     : [{ check, state: 'broken', detail: refusal }];
