@@ -10,13 +10,10 @@ import { soon } from './runtime-steps';
 export async function killDuringNetworkCreation(docker: DockerStack): Promise<void> {
   const interrupted = new InterruptedCalls(docker.stack, 'h2');
   const { h2 } = docker.engines;
-  await interrupted.killBeforeEngineAnswers(
-    ['NetworkDriver.CreateNetwork'],
-    {
-      count: 1,
-      start: () => docker.network('created', '10.84.3.0/24'),
-    },
-  );
+  await interrupted.killBeforeEngineAnswers(['NetworkDriver.CreateNetwork'], {
+    count: 1,
+    start: () => docker.network('created', '10.84.3.0/24'),
+  });
   const options = ['--driver=skein', '--subnet=10.84.4.0/24', '--opt=net=declared'];
   await interrupted.killBeforeEngineAnswers(['NetworkDriver.CreateNetwork'], {
     count: 1,

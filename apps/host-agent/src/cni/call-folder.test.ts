@@ -1,6 +1,7 @@
 // Runs the plugin's script, as a container runtime does.
 
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   existsSync,
   mkdirSync,
@@ -161,3 +162,17 @@ it('answers VERSION without an agent, and says what to do about other calls', as
   });
   expect(existsSync(path)).toBe(false);
 });
+
+it.each(['sh', 'bash'])(
+  'reports that the runtime has ended before %s could print the answer',
+  async (shell) => {
+    open();
+    const env = { PATH: process.env['PATH'], SKEIN_CNI_DIR: path, CNI_COMMAND: 'ADD' };
+    const program = spawn(shell, [script], { env });
+    await once(program.stdout.destroy(), 'close');
+    program.stdin.end('{}');
+    await once(program, 'exit');
+    while (readdirSync(path).length > 0) await new Promise((resolve) => setTimeout(resolve, 5));
+    expect(unread).toHaveLength(1);
+  },
+);

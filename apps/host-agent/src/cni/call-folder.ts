@@ -34,6 +34,8 @@ export interface FolderCall {
   readonly text: string;
   /** False if the script has ended without an answer, because its caller gave up or the host was rebooted. */
   readonly isAwaited: () => boolean;
+  /** False if the script has ended, with or without an answer. */
+  readonly isRunning: () => boolean;
 }
 
 export interface Answered {
@@ -121,13 +123,14 @@ export class CallFolder {
     const call = join(path, file);
     const answerPipe = join(path, `${id}.answer`);
     const alivePipe = join(path, `${id}.alive`);
-    const isAwaited = (): boolean => isRead(alivePipe) || !existsSync(call);
+    const isRunning = (): boolean => isRead(alivePipe);
+    const isAwaited = (): boolean => isRunning() || !existsSync(call);
     try {
       const text = readFileSync(call, 'utf8');
-      const { exitCode, body, onUnread } = await answerCall({ id, text, isAwaited });
+      const { exitCode, body, onUnread } = await answerCall({ id, text, isAwaited, isRunning });
       const line = `${exitCode} ${body === undefined ? '' : JSON.stringify(body)}\n`;
       await writeLine(answerPipe, line, time);
-      while (existsSync(call) && isRead(alivePipe)) await elapsed(time, readPauseMs);
+      while (existsSync(call) && isRunning()) await elapsed(time, readPauseMs);
       if (!existsSync(call)) return;
       await onUnread?.();
       for (const each of [call, answerPipe, alivePipe]) rmSync(each, { force: true });

@@ -78,8 +78,7 @@ export class CniPlugin implements RuntimePlugin {
       const call = readCall(asked.text);
       ({ version } = call);
       if (call.command === 'ADD') return await this.#attach(call, asked, resultOf);
-      // A list of containers that waited for the agent may be outdated.
-      if (call.command === 'DEL' || asked.isAwaited()) await this.#executeCni(call);
+      await this.#executeCni(call, asked);
       return { exitCode: 0 };
     } catch (thrown) {
       const { code, message, details } = cniErrorOf(thrown);
@@ -88,7 +87,7 @@ export class CniPlugin implements RuntimePlugin {
     }
   }
 
-  async #executeCni(call: CniCall): Promise<void> {
+  async #executeCni(call: CniCall, { isRunning }: FolderCall): Promise<void> {
     switch (call.command) {
       case 'ADD':
         return;
@@ -102,7 +101,7 @@ export class CniPlugin implements RuntimePlugin {
         const kept = valid.map(({ containerID: containerId, ifname }) => ({
           ...{ configName, containerId, ifname },
         }));
-        return this.#interfaces.keepOnly(configName, kept);
+        return this.#interfaces.keepOnly(configName, kept, isRunning);
       }
       case 'STATUS':
         if (this.#options.endpoints.isConnected) return;

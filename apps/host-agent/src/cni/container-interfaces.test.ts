@@ -124,3 +124,12 @@ it('says that the managers must be upgraded if the registry knows only Docker', 
     ...{ code: 'version_unsupported', message: expect.stringContaining('upgrade the managers') },
   });
 });
+
+it('collects nothing if the runtime has given up while the agent waited for its share', async () => {
+  await interfaces.attach(spec, '1', wanted);
+  let isWaiting = true;
+  const collected = interfaces.keepOnly('web', [], () => isWaiting);
+  isWaiting = false;
+  await collected;
+  expect(endpoints).toHaveLength(1);
+});

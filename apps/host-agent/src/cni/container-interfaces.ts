@@ -115,11 +115,17 @@ export class ContainerInterfaces {
     return this.#options.endpoints.list(idPrefixes(key).ofInterface);
   }
 
-  /** Detaches all other interfaces of the configuration. */
-  async keepOnly(configName: string, kept: readonly InterfaceKey[]): Promise<void> {
+  /** Detaches all other interfaces of the configuration. The list is valid only while `isCurrent`: afterwards, the runtime starts containers again. */
+  async keepOnly(
+    configName: string,
+    kept: readonly InterfaceKey[],
+    isCurrent: () => boolean,
+  ): Promise<void> {
     const prefixes = new Set(kept.map((key) => idPrefixes(key).ofInterface));
     const { ofConfig } = idPrefixes({ configName, containerId: '', ifname: '' });
-    for (const { id, networkId } of await this.#options.endpoints.list(ofConfig)) {
+    const attached = await this.#options.endpoints.list(ofConfig);
+    if (!isCurrent()) return;
+    for (const { id, networkId } of attached) {
       const prefix = id.slice(0, id.lastIndexOf('-') + 1);
       if (!prefixes.has(prefix) && !this.#lastCalls.has(prefix)) await this.#detach(id, networkId);
     }

@@ -40,7 +40,6 @@ export class LeftoverSweep {
     for (const id of this.#lostSince.keys()) if (!lost.has(id)) this.#lostSince.delete(id);
     for (const id of lost) if (!this.#lostSince.has(id)) this.#lostSince.set(id, now);
     for (const { id, networkId, sandbox } of await endpoints.list(idStart)) {
-      if (!lost.has(id)) continue;
       const lostForMs = now - (this.#lostSince.get(id) ?? now);
       if (lostForMs < leftoverMs && !isOfEndedProcess(sandbox?.netns ?? '')) continue;
       logger.info({ endpoint: id }, 'detaching an endpoint whose container is gone');
@@ -49,7 +48,10 @@ export class LeftoverSweep {
   }
 }
 
-/** `ctr` names a namespace by its process. It never returns, and a new process with the same id must not get the interface. */
+/**
+ * `ctr` names a namespace by its process. It never returns, and a new process with the same id must not get the interface. The check for
+ * drift may notice much later, since a namespace can outlive its processes.
+ */
 function isOfEndedProcess(netns: string): boolean {
   const [folder] = /^\/proc\/\d+\//.exec(netns) ?? [];
   return folder !== undefined && !existsSync(folder);
