@@ -121,7 +121,9 @@ export class InterruptedCalls {
       previous?.close();
       previous = tap;
       done ??= start();
-      await eventually(() => tap.dropped() >= count, limitMs);
+      const dropped = eventually(() => tap.dropped() >= count, limitMs);
+      // If the calls fail first, their error says why.
+      await Promise.race([dropped, done.then(() => dropped)]);
       await Promise.all([this.#restartAgent(), meanwhile?.()]);
     }
     previous?.close();

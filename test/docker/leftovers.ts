@@ -6,6 +6,7 @@ import { InterruptedCalls } from './interrupted-calls';
 import { forEach, unawaited } from './runtime-steps';
 import {
   engineRuntimes,
+  exceptSwarm,
   runtimeNames,
   scriptRuntimes,
   type HostRuntimes,
@@ -34,14 +35,13 @@ export async function killUnreported(docker: DockerStack, onH3: HostRuntimes): P
 export async function killDuringAttach(docker: DockerStack, onH3: HostRuntimes): Promise<void> {
   const { control } = docker.stack.cluster;
   const interrupted = new InterruptedCalls(docker.stack, 'h3');
-  const starts = forEach(runtimeNames, (runtime) =>
+  const starts = forEach(exceptSwarm, (runtime) =>
     onH3[runtime].start({ name: `killed-${runtime}`, network: 'lost' }),
   );
   await interrupted.beforeCommit('attach-own', unawaited(starts), () =>
     interrupted.killRuntimes({ withScripts: false }),
   );
   await onH3.netavark.crash?.('killed-netavark');
-  await onH3.swarm.remove('killed-swarm');
   await control.call('start', { process: 'engine-h3' });
 }
 

@@ -14,6 +14,7 @@ import { killDuringCheckAndGc, killDuringNetworkCreation } from './network-calls
 import { forEach, soon, unawaited } from './runtime-steps';
 import {
   engineRuntimes,
+  exceptSwarm,
   openRuntimes,
   output,
   runtimeNames,
@@ -28,8 +29,6 @@ import { chosenEngine } from './tested-engine';
 const { path, lacking } = chosenEngine();
 const timeoutMs = 180_000;
 const peerAddress = '10.84.0.250';
-/** Swarm has no option for the address of a task. */
-const withAddress = runtimeNames.filter((runtime) => runtime !== 'swarm');
 
 let docker: DockerStack;
 let runtimes: HostRuntimes;
@@ -114,10 +113,10 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
   it(
     'hold addresses when they or their engine die',
     async () => {
-      // First, since Swarm makes calls of its own at any time after a task has ended.
       await killDuringJoinAndLeave(docker, onH3);
-      await killUnreported(docker, onH3);
       await killDuringAttach(docker, onH3);
+      // Last, since Swarm may resume the start of its task at any time.
+      await killUnreported(docker, onH3);
     },
     2 * timeoutMs,
   );
@@ -153,7 +152,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       timeoutMs,
     );
 
-    it.each(withAddress)('%s: has the requested address and MAC', async (runtime) => {
+    it.each(exceptSwarm)('%s: has the requested address and MAC', async (runtime) => {
       const { address, mac } = fixed(runtime);
       const shown = await runtimes[runtime].exec(`full-${runtime}`, 'ip', 'addr');
       expect(shown).toMatch(new RegExp(`${mac} .*\\s+inet ${address}/24`));
@@ -201,8 +200,8 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
   it(
     'do not start with the address of another container',
     async () => {
-      const errors = await starts('taken', withAddress, () => ({ address: peerAddress })).start();
-      expect(errors).toEqual(withAddress.map(() => expect.stringContaining('address_taken')));
+      const errors = await starts('taken', exceptSwarm, () => ({ address: peerAddress })).start();
+      expect(errors).toEqual(exceptSwarm.map(() => expect.stringContaining('address_taken')));
       await expectReleased();
     },
     timeoutMs,
@@ -317,11 +316,14 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
     'lose their addresses when the host reboots, also during their start, and new containers get them',
     async () => {
       const { control } = docker.stack.cluster;
-      await interrupted.beforeCommit('attach-own', unawaited(starts('cut')), async () => {
-        await control.call('rebootHost', { host: 'h2' });
-        await interrupted.killRuntimes({ withScripts: true });
-      });
-      await runtimes.swarm.remove('cut-swarm');
+      await interrupted.beforeCommit(
+        'attach-own',
+        unawaited(starts('cut', exceptSwarm)),
+        async () => {
+          await control.call('rebootHost', { host: 'h2' });
+          await interrupted.killRuntimes({ withScripts: true });
+        },
+      );
       const crashes = forEach(scriptRuntimes, (runtime) =>
         runtimes[runtime].crash?.(`old-${runtime}`),
       );
@@ -332,7 +334,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       const again = starts('new', runtimeNames, (runtime) => ({ address: fixed(runtime).address }));
       expect(await again.start()).toEqual([]);
       // Docker chooses new MAC addresses, and the peer has used the previous ones.
-      const firstPackets = forEach(withAddress, (runtime) =>
+      const firstPackets = forEach(exceptSwarm, (runtime) =>
         docker.engines.h1.run(
           'exec',
           'peer',

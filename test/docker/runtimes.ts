@@ -22,6 +22,8 @@ export const engineRuntimes = ['docker', 'swarm'] as const;
 /** These start the plugin's script. */
 export const scriptRuntimes = ['podman', 'containerd', 'netavark'] as const;
 export const runtimeNames = [...engineRuntimes, ...scriptRuntimes] as const;
+/** Swarm has no option for the address of a task, and resumes an interrupted start at a time of its own. */
+export const exceptSwarm = runtimeNames.filter((runtime) => runtime !== 'swarm');
 export type RuntimeName = (typeof runtimeNames)[number];
 
 export interface ContainerSpec {
