@@ -1,7 +1,7 @@
 // Holds the calls of runtimes at a known point, so that a test can kill a process exactly there.
 
 import { once } from 'node:events';
-import { readdirSync, renameSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync } from 'node:fs';
 import { createConnection, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { identityDir } from '@skein/local-cluster';
@@ -114,20 +114,35 @@ export class InterruptedCalls {
     const socket = join(this.#folder, 'plugin.sock');
     let done: Promise<T> | undefined;
     let previous: AnswerTap | undefined;
+    await this.#signalRelay('STOP');
     // Ends the connections that the relay already has.
     await this.#restartAgent();
     for (const method of methods) {
       const tap = await tapAnswers(socket, method);
       previous?.close();
       previous = tap;
+      await this.#signalRelay('CONT');
       done ??= start();
       const dropped = eventually(() => tap.dropped() >= count, limitMs);
       // If the calls fail first, their error says why.
       await Promise.race([dropped, done.then(() => dropped)]);
+      await this.#signalRelay('STOP');
       await Promise.all([this.#restartAgent(), meanwhile?.()]);
     }
     previous?.close();
+    await this.#signalRelay('CONT');
     return done ?? start();
+  }
+
+  /** The relay must not connect to a new agent before its socket is tapped. Engines in Swarm mode make calls at any time. */
+  async #signalRelay(signal: 'STOP' | 'CONT'): Promise<void> {
+    const { control, record } = this.stack.cluster;
+    const log = readFileSync(join(record.dataDir, 'logs', `agent-${this.host}.log`), 'utf8');
+    // On a slow machine, the agent may have started more than one.
+    const pids = log.match(/(?<="relay":)\d+/g);
+    if (pids === null) throw new Error(`The agent of ${this.host} has started no relay`);
+    const argv = ['sh', '-c', `kill -${signal} ${pids.join(' ')}`];
+    await control.call('run', { netns: `host-${this.host}`, argv });
   }
 
   #scriptCalls(): string[] {
