@@ -1,4 +1,4 @@
-// Commands that the scenario runs in order, and whether each changes a network or its sandbox.
+// Commands that the scenario runs in order, and whether each changes a network, its sandbox or the host's firewall.
 
 export const cases: [command: string, isChange: boolean][] = [
   ['ip -n network addr show; bridge -n network fdb show; ip -n sandbox route show', false],
@@ -10,6 +10,14 @@ export const cases: [command: string, isChange: boolean][] = [
   ['ip -n network addr add 10.0.0.1/24 dev br0', true],
   ['ip -n sandbox addr add 10.0.0.2/24 dev eth0', true],
   ['ip -n sandbox route add 10.1.0.0/24 dev lo', true],
+  ['ip netns exec network nft add table bridge filter', true],
+  ['nft add table inet members', true],
+  ['nft list ruleset; ip netns exec network nft list ruleset', false],
+  ['ip netns exec sandbox nft add table inet own', false],
+  ['nft flush ruleset', true],
+  // More messages than a socket holds.
+  ['seq -f "route add blackhole 10.9.0.0/16 metric %g" 5000 | ip -n network -batch -', true],
+  ['ip -n network link set port mtu 1400', true],
   ['ip netns del network; ip netns add network', true],
   ['ip netns del network', true],
 ];

@@ -1,26 +1,47 @@
-// Tells whether anything has changed in the namespaces of networks. Each has a netlink socket on which the kernel announces changes of
-// links, addresses, routes, neighbors and forwarding entries. The messages are not parsed: it only matters that there are some.
+// Tells whether anything has changed in the namespaces of networks, or in the host's firewall. The kernel announces changes of links,
+// addresses, routes, neighbors, forwarding entries and nftables on netlink sockets. The messages are not parsed: it only matters that
+// there are some.
 
 import { closeSync, statSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { ChangeWatch } from '@skein/agent';
-import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from './libc';
+import { check, enableOption, inNamespace, loadLibc, type Libc } from './libc';
 
 // From the Linux headers.
 const AF_NETLINK = 16;
-const SOCK_RAW = 3;
+/** SOCK_RAW, SOCK_NONBLOCK and SOCK_CLOEXEC. */
+const rawSocket = 3 | 0x800 | 0x8_0000;
 const SOL_NETLINK = 270;
 const NETLINK_LISTEN_ALL_NSID = 8;
-/** RTMGRP_LINK, _NEIGH, _IPV4_IFADDR, _IPV4_ROUTE, _IPV6_IFADDR and _IPV6_ROUTE. */
-const groups = 0x1 | 0x4 | 0x10 | 0x40 | 0x100 | 0x400;
+
+interface Topic {
+  readonly protocol: number;
+  readonly groups: number;
+  /** Includes the sandboxes at the other ends of the veths. A socket in a sandbox would keep it alive after its container. */
+  readonly includesPeers: boolean;
+}
+
+/** NETLINK_ROUTE with RTMGRP_LINK, _NEIGH, _IPV4_IFADDR, _IPV4_ROUTE, _IPV6_IFADDR and _IPV6_ROUTE. */
+const devices: Topic = {
+  protocol: 0,
+  groups: 0x1 | 0x4 | 0x10 | 0x40 | 0x100 | 0x400,
+  includesPeers: true,
+};
+/** NETLINK_NETFILTER with NFNLGRP_NFTABLES. */
+const firewall: Topic = { protocol: 12, groups: 0x40, includesPeers: false };
+
+const hostPath = '/proc/self/ns/net';
+/** More than a socket's usual buffer holds. Ends the reading if changes arrive faster than they are read. */
+const maxMessagesPerRead = 1_000;
 
 interface Watched {
-  readonly socket: number;
+  readonly sockets: readonly number[];
   /** Identifies the namespace, whose file may be deleted or replaced. */
   readonly inode: number;
 }
 
 export class NetlinkWatch implements ChangeWatch {
+  /** By path of the namespace. */
   readonly #watched = new Map<string, Watched>();
   #libc: Libc | undefined;
 
@@ -33,55 +54,69 @@ export class NetlinkWatch implements ChangeWatch {
 
   stop(): void {
     this.#libc = undefined;
-    for (const netns of this.#watched.keys()) this.release(netns);
+    for (const path of this.#watched.keys()) this.#close(path);
   }
 
   hasChanged(namespaces: ReadonlySet<string>): boolean {
     const libc = this.#libc;
     if (libc === undefined) return true;
-    for (const netns of this.#watched.keys()) if (!namespaces.has(netns)) this.release(netns);
-    const changed = [...namespaces].filter((netns) => !this.#isQuiet(libc, netns));
-    for (const netns of changed) this.#watchFromNow(libc, netns);
-    return changed.length > 0;
+    const paths = new Set([hostPath, ...[...namespaces].map((netns) => this.pathOf(netns))]);
+    for (const path of this.#watched.keys()) if (!paths.has(path)) this.#close(path);
+    return [...paths].map((path) => this.#takeChanges(libc, path)).includes(true);
   }
 
   release(netns: string): void {
-    const watched = this.#watched.get(netns);
-    if (watched !== undefined) closeSync(watched.socket);
-    this.#watched.delete(netns);
+    this.#close(this.pathOf(netns));
   }
 
-  #isQuiet(libc: Libc, netns: string): boolean {
-    const watched = this.#watched.get(netns);
-    if (watched === undefined) return false;
-    const file = statSync(this.pathOf(netns), { throwIfNoEntry: false });
-    if (file?.ino !== watched.inode) return false;
-    return libc.recv(watched.socket, null, 0, 0) < 0 && libc.errno() === constants.errno.EAGAIN;
+  #close(path: string): void {
+    for (const socket of this.#watched.get(path)?.sockets ?? []) closeSync(socket);
+    this.#watched.delete(path);
   }
 
-  /** A new socket costs less than reading thousands of messages from the old one. */
-  #watchFromNow(libc: Libc, netns: string): void {
-    this.release(netns);
+  #takeChanges(libc: Libc, path: string): boolean {
+    const watched = this.#watched.get(path);
+    const inode = statSync(path, { throwIfNoEntry: false })?.ino;
+    if (watched !== undefined && watched.inode === inode) {
+      return watched.sockets.map((socket) => takeMessages(libc, socket)).includes(true);
+    }
+    this.#close(path);
+    if (inode !== undefined) this.#open(libc, path, inode);
+    return true;
+  }
+
+  #open(libc: Libc, path: string, inode: number): void {
+    const sockets: number[] = [];
+    this.#watched.set(path, { sockets, inode });
+    const topics = path === hostPath ? [firewall] : [firewall, devices];
     try {
-      const path = this.pathOf(netns);
-      const { ino: inode } = statSync(path);
       inNamespace(libc, path, () => {
-        const socket = openSocket(libc, AF_NETLINK, SOCK_RAW);
-        this.#watched.set(netns, { socket, inode });
-        // Includes the sandboxes at the other ends of the veths. A socket in a sandbox would keep it alive after its container.
-        enableOption(libc, socket, SOL_NETLINK, NETLINK_LISTEN_ALL_NSID);
-        const address = netlinkAddress();
-        check(libc, 'bind', libc.bind(socket, address, address.length));
+        for (const { protocol, groups, includesPeers } of topics) {
+          const socket = check(libc, 'socket', libc.socket(AF_NETLINK, rawSocket, protocol));
+          sockets.push(socket);
+          if (includesPeers) enableOption(libc, socket, SOL_NETLINK, NETLINK_LISTEN_ALL_NSID);
+          const address = netlinkAddress(groups);
+          check(libc, 'bind', libc.bind(socket, address, address.length));
+        }
       });
     } catch {
-      // The namespace is missing or may not be watched, so it counts as changed every time.
-      this.release(netns);
+      // The namespace may not be watched, so it counts as changed every time.
+      this.#close(path);
     }
   }
 }
 
+/** Empties the socket. Returns whether it had messages, or has lost some because it was full. */
+function takeMessages(libc: Libc, socket: number): boolean {
+  for (let taken = 0; taken < maxMessagesPerRead; taken += 1) {
+    const isEmpty = libc.recv(socket, null, 0, 0) < 0 && libc.errno() === constants.errno.EAGAIN;
+    if (isEmpty) return taken > 0;
+  }
+  return true;
+}
+
 /** `sockaddr_nl`, in host byte order. */
-function netlinkAddress(): Buffer {
+function netlinkAddress(groups: number): Buffer {
   const { buffer } = Uint32Array.of(0, 0, groups);
   new Uint16Array(buffer)[0] = AF_NETLINK;
   return Buffer.from(buffer);

@@ -41,3 +41,14 @@ it('reads networks with a fault every time', () => {
   expect(skipped.has('sk-99')).toBe(false);
   expect(skipped.has('sk-98')).toBe(true);
 });
+
+it('requires the next round that reads filters after a change, and else each sixteenth', () => {
+  const rounds = new LookRounds();
+  const required = Array.from({ length: 32 }, (_, at) => at + 1).filter((round) => {
+    if (round === 6) rounds.noteChange();
+    const { isRequired } = rounds.next(names(1), none);
+    rounds.advance();
+    return isRequired;
+  });
+  expect(required).toEqual([8, 16, 32]);
+});

@@ -8,11 +8,15 @@ export const networksPerLook = 16;
  * others, and they hardly ever change.
  */
 const roundsPerFilter = 4;
+/** An unchanged kernel is still read in each such round, since it does not announce counters of dropped frames and sysctls. */
+const roundsPerIdleRead = 4 * roundsPerFilter;
 
 export interface LookPart {
   /** Namespaces of the networks that are not read now. */
   readonly skipped: ReadonlySet<string>;
   readonly readsFilters: boolean;
+  /** Whether to read even if all devices have been read since their last change. */
+  readonly isRequired: boolean;
   /** Whether a round starts. The filter of the whole host is read once a round. */
   readonly isFirst: boolean;
 }
@@ -20,6 +24,12 @@ export interface LookPart {
 export class LookRounds {
   #round = 1;
   #from = 0;
+  #changedInRound = -Infinity;
+
+  /** The kernel has announced a change, so the next whole round that reads filters is required. */
+  noteChange(): void {
+    this.#changedInRound = this.#round;
+  }
 
   /** Returns the same until `advance` is called. `always`: namespaces that are read every time. */
   next(networks: readonly string[], always: ReadonlySet<string>): LookPart {
@@ -29,7 +39,9 @@ export class LookRounds {
       (netns, at) => (at < this.#from || at >= end) && !always.has(netns),
     );
     const readsFilters = this.#round % roundsPerFilter === 0;
-    return { skipped: new Set(skipped), readsFilters, isFirst: this.#from === 0 };
+    const isRecent = this.#round <= this.#changedInRound + roundsPerFilter;
+    const isRequired = (readsFilters && isRecent) || this.#round % roundsPerIdleRead === 0;
+    return { skipped: new Set(skipped), readsFilters, isRequired, isFirst: this.#from === 0 };
   }
 
   /** Call when the networks returned by `next` were read and the result was used. */

@@ -1,7 +1,7 @@
 // The reconciler with a simulated kernel, which accepts all changes except those that a test refuses.
 
 import { describe, expect, it } from '@jest/globals';
-import type { Share } from '@skein/contracts';
+import type { Share, ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { settled, type Change, type Desired } from '@skein/vxlan';
 import { networksPerLook } from './look-rounds';
@@ -54,6 +54,43 @@ it('does not assume that filters are correct while one could not be written', as
   isRefusing = false;
   await reconciler.program(share);
   expect([await look(), await look()].flat()).toContain(false);
+});
+
+it.each([
+  { first: 'added', expected: 'remove' },
+  { first: 'removed', expected: 'put' },
+])('undoes with a whole share what a single change has $first', async ({ first, expected }) => {
+  const remote = (at: number): ShareEndpoint =>
+    ({
+      ...{ id: `e${at}`, networkId: 'n', host: 'h2', mac: `02:00:00:00:01:0${at}` },
+      addresses: [`10.1.0.${at}/24`],
+    }) as ShareEndpoint;
+  const changing = remote(4);
+  const [before, after] = first === 'added' ? [undefined, changing] : [changing, undefined];
+  const original = {
+    ...share,
+    hosts: [...share.hosts, { id: 'h2', vtep: '192.0.2.2' }],
+    endpoints: [...share.endpoints, remote(3), ...(before === undefined ? [] : [before])],
+  } as Share;
+  let applied: string[] = [];
+  const kernel: Kernel = {
+    observe: async (desired) => settled(desired),
+    observeNetworks: async () => new Map(),
+    observeSandboxes: async () => new Map(),
+    apply: async (changes) => {
+      applied = changes.map(({ kind, action }) => `${action} ${kind}`).sort();
+      return [];
+    },
+  };
+  const reconciler = new Reconciler({
+    ...{ self: 'h1', kernel, names, logger: silentLogger },
+    settings: { vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' },
+    time: { after: () => () => undefined },
+  });
+  await reconciler.program(original);
+  expect(await reconciler.programChanges([{ before, after }])).toBe(true);
+  await reconciler.program(original);
+  expect(applied).toEqual([`${expected} fdb`, `${expected} neighbor`]);
 });
 
 it('checks many networks a few at a time, and repairs each of them within a round', async () => {
@@ -155,9 +192,9 @@ describe('with a watch of the kernel', () => {
     return { seen, check, reconciler };
   }
 
-  it('reads an unchanged kernel only at each fourth check', async () => {
+  it('reads an unchanged kernel only at each sixteenth check', async () => {
     const { seen, check } = await watching(share);
-    await check(12);
+    await check(48);
     expect(seen.reads).toBe(3);
   });
 

@@ -167,8 +167,10 @@ export class Reconciler {
     const desired = this.#desired;
     if (desired === null) return null;
     const { kernel, names, watch } = this.#options;
-    if (watch?.hasChanged(new Set(desired.networks.keys())) ?? true)
+    if (watch?.hasChanged(new Set(desired.networks.keys())) ?? true) {
       this.#looksLeft = looksForAll(desired);
+      this.#rounds.noteChange();
+    }
     const sandboxes = (): string[] => [
       ...this.#someSandboxes(desired),
       ...this.#refusedSandboxes(desired),
@@ -182,8 +184,7 @@ export class Reconciler {
     const { faulty } = this.#settled;
     const always = new Set([...faulty, ...this.#refusedIn(desired)]);
     const part = this.#rounds.next([...desired.networks.keys()], always);
-    // Rounds that read the filters always run. They also find changes that the kernel has not announced.
-    if (this.#looksLeft === 0 && always.size === 0 && !part.readsFilters && !hasGuards(desired)) {
+    if (this.#looksLeft === 0 && always.size === 0 && !part.isRequired && !hasGuards(desired)) {
       this.#rounds.advance();
       void names.openAll();
       return null;
@@ -354,7 +355,7 @@ function looksForAll(desired: Desired): number {
   return Math.ceil(Math.max(1, forNetworks, sandboxesOf(desired).length / sandboxesPerPass));
 }
 
-/** Guards are firewall rules, so no change of them is announced, and P1 depends on them. */
+/** P1 depends on guards, so they are read whether or not a change was announced. */
 function hasGuards({ networks }: Desired): boolean {
   return [...networks.values()].some(({ isFenced }) => isFenced === true);
 }
