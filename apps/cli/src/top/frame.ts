@@ -1,5 +1,6 @@
 // Renders `skein top` as lines that fill the terminal. Pure: takes the view, the size and the scroll positions.
 
+import { truncate, widthOf } from '../output/text-width';
 import pc from 'picocolors';
 import { marginText } from '../commands/quorum';
 import { formatBytes, formatDuration } from '../output/units';
@@ -178,15 +179,18 @@ function eventPane({ events, focus, offsets }: FrameState, height: number): Line
 
 const printable = (text: string): string => text.replace(/[^\x20-\x7e\u00a0-\uffff]/g, '·');
 
-const fit = (text: string, width: number): string =>
-  text.length > width ? `${text.slice(0, width - 1)}…` : text.padEnd(width);
+function fit(text: string, width: number): string {
+  const shown = truncate(printable(text), width);
+  return shown + ' '.repeat(Math.max(0, width - widthOf(shown)));
+}
 
 /** Truncates or pads a line to exactly this width. */
 function clip(line: Line, width: number): Line {
   let left = width;
   const spans = line.map(({ text, ...rest }): Span => {
-    const cut = printable(text).slice(0, left);
-    left -= cut.length;
+    let cut = printable(text).slice(0, left);
+    while (widthOf(cut) > left) cut = cut.slice(0, -1);
+    left -= widthOf(cut);
     return { text: cut, ...rest };
   });
   return [...spans, { text: ' '.repeat(left) }];

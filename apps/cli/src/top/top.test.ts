@@ -114,6 +114,11 @@ describe('a frame', () => {
     expect(lines.join('\n')).toContain('h1');
   });
 
+  it('counts two columns for a wide character', () => {
+    const lines = shown(viewOf(1, 1), stateOf(80, 24, { events: ['網'.repeat(100)] }));
+    expect(lines).toContain(`  ${'網'.repeat(39)}`);
+  });
+
   it('removes control characters from names and events', () => {
     const lines = frame(viewOf(1, 1), stateOf(80, 24, { events: ['1  x\x1b[2Jy\r\n'] }));
     expect(lines.join('\n')).not.toMatch(/\x1b\[2J|\r/);
