@@ -4,6 +4,7 @@ import {
   actorBeliefContract,
   agentStatusContract,
   commandContract,
+  maxStatusRows,
   registryViewContract,
   reloadViewContract,
   SkeinError,
@@ -25,8 +26,6 @@ export interface AuditCollectorOptions {
 }
 
 const askTimeoutMs = 3_000;
-/** Maximum number of rows in an agent's answer. If it has this many, more may exist. */
-const maxRows = 5_000;
 
 export class AuditCollector {
   private readonly auditor: Auditor;
@@ -102,7 +101,7 @@ function kernelBelief(
   const own = rows.filter(({ networkId }) => networkId === network);
   const of = (kind: 'neighbor' | 'fdb'): Map<string, string> =>
     new Map(own.filter((row) => row.kind === kind).map(({ key, value }) => [key, value]));
-  const isWhole = rows.length < maxRows;
+  const isWhole = rows.length < maxStatusRows;
   return { host, programmed, isWhole, neighbors: of('neighbor'), fdb: of('fdb') };
 }
 

@@ -1,17 +1,16 @@
 // Converts the kernel's entries to the form shown in an agent's status.
 
 import type { z } from 'zod';
-import type { rowSchema, ShareNetwork } from '@skein/contracts';
+import { maxStatusRows, type rowSchema, type ShareNetwork } from '@skein/contracts';
 import { bridgeName, rowText, vxlanName, type Observed } from '@skein/vxlan';
 
 export type StatusRow = z.output<typeof rowSchema>;
 
-/** Maximum that fits into one answer. */
-export const maxStatusRows = 5_000;
-
+/** `keys`: only the rows with these. */
 export function statusRows(
   observed: Observed,
   networks: readonly { readonly network: ShareNetwork; readonly netns: string }[],
+  keys?: readonly string[],
 ): StatusRow[] {
   const rows: StatusRow[] = [];
   for (const { network, netns } of networks) {
@@ -31,5 +30,5 @@ export function statusRows(
     for (const [mac, row] of found.fdb) add('fdb', mac, rowText(row));
     for (const [address, mac] of found.neighbors) add('neighbor', address, mac);
   }
-  return rows.slice(0, maxStatusRows);
+  return rows.filter(({ key }) => keys?.includes(key) ?? true).slice(0, maxStatusRows);
 }

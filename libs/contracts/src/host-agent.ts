@@ -82,6 +82,9 @@ export const rowSchema = z.object({
   value: z.string(),
 });
 
+/** The rows that fit into an agent's answer. If it has this many, more may exist. */
+export const maxStatusRows = 5_000;
+
 export const agentStatusContract = defineContract({
   service,
   verb: 'status',
@@ -90,6 +93,8 @@ export const agentStatusContract = defineContract({
   request: z.strictObject({
     network: z.string().max(64).optional(),
     rows: z.boolean().default(false),
+    /** With `rows`: only those with these MACs, addresses or names of links. Agents of release 0.1 refuse it. */
+    keys: z.array(z.string().max(64)).max(256).optional(),
   }),
   reply: z.object({
     host: idSchema,

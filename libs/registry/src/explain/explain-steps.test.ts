@@ -93,6 +93,16 @@ describe('the steps of a path', () => {
     }
   });
 
+  it('do not call an entry missing if the agent has cut its list short', () => {
+    const found = findings();
+    const other = { networkId: 'n1', kind: 'fdb', key: '02:00:00:00:00:01', value: 'vxlan0' };
+    const rows = Array.from({ length: 5_000 }, () => other);
+    const from = { ...found.from, status: { ...found.from.status, rows } as AgentStatus };
+    expect(firstWrong({ ...found, from })?.detail).toBe(
+      'The forwarding entries of h1 are unknown: its agent has sent only the first 5000',
+    );
+  });
+
   it('contain no probe between endpoints on the same host', () => {
     const steps = stepsOf(findings({}, 'h1'));
     expect(steps.filter(({ step }) => step === 'probe')).toEqual([]);

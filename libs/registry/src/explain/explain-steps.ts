@@ -1,14 +1,11 @@
 // The steps from one endpoint to another, with a result for each: what is committed, who holds the addresses, what is programmed. Pure:
 // works on the collected findings. The detail of a failed step describes the fault.
 
-import type { ReplyOf, explainContract } from '@skein/contracts';
+import { maxStatusRows, type ReplyOf, type explainContract } from '@skein/contracts';
 import { isPluggedRow } from '@skein/vxlan';
 import type { NetworkEntry } from '../state/entries';
 import { step, unknownStep, type End, type Step } from './step';
 import { mtuStep, probeStep } from './way-steps';
-
-/** Maximum number of rows in an agent's answer. */
-const maxRows = 5_000;
 
 export interface Findings {
   readonly network: NetworkEntry;
@@ -131,7 +128,7 @@ function pluggedSteps(network: NetworkEntry, { endpoint, status }: End): Step[] 
   if (isPlugged)
     return [step('plugged', true, `The interface of ${name} exists on ${host}`, facts)];
   // An answer contains only the first rows, so the row may exist.
-  if (found === undefined && rows.length >= maxRows) return [];
+  if (found === undefined && rows.length >= maxStatusRows) return [];
   const detail = `The interface of ${name} is missing on ${host}: check that ${sandbox.netns} exists`;
   return [step('plugged', false, detail, facts)];
 }
@@ -158,6 +155,10 @@ function rowStep(network: NetworkEntry, at: End, target: End): Step {
     return unknownStep('rows', detail, { host });
   }
   const rows = (at.status.rows ?? []).filter(({ networkId }) => networkId === network.id);
+  if (rows.length >= maxStatusRows) {
+    const detail = `The forwarding entries of ${host} are unknown: its agent has sent only the first ${maxStatusRows}`;
+    return unknownStep('rows', detail, { host });
+  }
   const { mac, name } = target.endpoint;
   const fdb = rows.find((row) => row.kind === 'fdb' && row.key === mac);
   const neighbors = target.endpoint.addresses.map(withoutPrefix).map((address) => ({
@@ -179,6 +180,11 @@ function rowStep(network: NetworkEntry, at: End, target: End): Step {
     `Host ${host} has the forwarding and neighbor entries for ${name}`,
     facts,
   );
+}
+
+/** The keys of all rows that the steps between these endpoints read. */
+export function rowKeysOf(endpoints: readonly End['endpoint'][]): string[] {
+  return endpoints.flatMap(({ mac, addresses }) => [mac, ...addresses.map(withoutPrefix)]);
 }
 
 function withoutPrefix(address: string): string {

@@ -17,7 +17,7 @@ import type { Store } from '@skein/store-client';
 import type { Feeds } from '../feeds/feeds';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { stepsOf, verdictOf } from './explain-steps';
+import { rowKeysOf, stepsOf, verdictOf } from './explain-steps';
 import type { AgentStatus, End } from './step';
 
 export interface ExplainerOptions {
@@ -46,7 +46,11 @@ export class Explainer {
     const network = await view.findNetwork(request.network, context.deadline);
     const source = await this.#endpoint(network.id, 'from', request, context);
     const target = await this.#endpoint(network.id, 'to', request, context);
-    const [from, to] = await Promise.all([this.#end(source, context), this.#end(target, context)]);
+    const rowKeys = rowKeysOf([source, target]);
+    const [from, to] = await Promise.all([
+      this.#end(source, rowKeys, context),
+      this.#end(target, rowKeys, context),
+    ]);
     const participants = [...view.state.participantsOf(network.id).keys()];
     const hosts = participants.flatMap((id) => view.state.host(id) ?? []);
     const steps = stepsOf({ network, mtu: networkMtu(network, hosts), from, to });
@@ -68,11 +72,11 @@ export class Explainer {
     }
   }
 
-  async #end(endpoint: EndpointEntry, context: RequestContext): Promise<End> {
+  async #end(endpoint: EndpointEntry, rowKeys: string[], context: RequestContext): Promise<End> {
     const { view, feeds } = this.#options;
     const [records, status] = await Promise.all([
       Promise.all(endpoint.addresses.map((address) => this.#record(endpoint.networkId, address))),
-      this.#status(endpoint, context),
+      this.#status(endpoint, rowKeys, context),
     ]);
     return {
       endpoint,
@@ -94,17 +98,26 @@ export class Explainer {
     return { address, record: addressRecordSchema.safeParse(JSON.parse(kv.value)).data ?? null };
   }
 
-  async #status(endpoint: EndpointEntry, context: RequestContext): Promise<End['status']> {
+  async #status(
+    endpoint: EndpointEntry,
+    rowKeys: string[],
+    context: RequestContext,
+  ): Promise<End['status']> {
     const timeoutMs = Math.min(agentTimeoutMs, context.deadline.remainingMs() / 2);
     const { host: instance, networkId: network } = endpoint;
     const { requestId } = context;
-    try {
-      const status: AgentStatus = await this.#options.messenger.request(
+    const ask = (filter: { keys?: string[] }): Promise<AgentStatus> =>
+      this.#options.messenger.request(
         agentStatusContract,
-        { network, rows: true },
+        { network, rows: true, ...filter },
         { instance, timeoutMs, requestId },
       );
-      return status;
+    try {
+      return await ask({ keys: rowKeys }).catch((thrown: unknown) => {
+        // An agent of release 0.1 cannot filter.
+        if (SkeinError.from(thrown).code === 'invalid_request') return ask({});
+        throw thrown;
+      });
     } catch (thrown) {
       return { unreachable: SkeinError.from(thrown).message };
     }
