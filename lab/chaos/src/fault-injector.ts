@@ -198,8 +198,11 @@ export class FaultInjector {
     );
     if (overlays.length === 0) return;
     const netns = random.pick(overlays);
-    const fdb = (await fdbOf(world.cluster.control, netns)).filter(({ isRemote }) => isRemote);
-    const neighbors = await neighborsOf(world.cluster.control, netns);
+    // The agent deletes the namespace when its last endpoint leaves.
+    const fdb = (await fdbOf(world.cluster.control, netns).catch(() => [])).filter(
+      ({ isRemote }) => isRemote,
+    );
+    const neighbors = await neighborsOf(world.cluster.control, netns).catch(() => []);
     if (fdb.length === 0 || neighbors.length === 0) return;
     const [row, neighbor] = [random.pick(fdb), random.pick(neighbors)];
     const end = faultHistory.disturb(host);
