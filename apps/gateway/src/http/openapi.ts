@@ -91,6 +91,7 @@ function operationOf(route: Route): ZodOpenApiOperationObject {
             schema: success.schema,
             example: success.example,
           },
+          ...(success.asJson === undefined ? {} : { 'application/json': success.asJson }),
         },
       },
       ...(route.isStill === true

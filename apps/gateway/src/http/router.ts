@@ -111,6 +111,8 @@ export interface RouteShape<P extends z.ZodType, Q extends z.ZodType, B extends 
     readonly example: unknown;
     /** Default `application/json`. */
     readonly mediaType?: string;
+    /** The answer to `Accept: application/json`, if the route has one besides its `mediaType`. */
+    readonly asJson?: { readonly schema: z.ZodType; readonly example: unknown };
   };
   /**
    * Ignores idempotency keys, which are kept in the store: for requests that are safe to repeat and must work while the store is

@@ -133,6 +133,7 @@ const streamEvents = defineRoute({
     status: 200,
     description: 'Event stream. Each event is JSON in `data`.',
     mediaType: 'text/event-stream',
+    asJson: { schema: eventsContract.reply, example: { events: [], revision: 18 } },
     schema: z.string(),
     example:
       'id: 18\ndata: {"revision":18,"position":0,"at":1795000000000,"type":"network.created","subject":"n-3f9a","body":{}}\n\n',
