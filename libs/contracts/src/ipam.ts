@@ -224,6 +224,8 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
     isSilent: z.boolean(),
     /** Also refuses a pending attach with these ids. */
     isFinal: z.boolean().optional(),
+    /** Fails with `precondition_failed` if one of the ids has an endpoint. */
+    ifAbsent: z.boolean().optional(),
     ...common,
   }),
   z.strictObject({

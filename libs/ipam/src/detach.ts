@@ -3,7 +3,7 @@
 
 import { type AllocationContext } from './allocate';
 import { type NetworkView } from './network-view';
-import { accept, type Command, type Outcome } from './records';
+import { accept, refuse, type Command, type Outcome } from './records';
 import { releaseAll } from './release';
 
 /** Deletes endpoints and their names. Ignores unknown ids. */
@@ -16,6 +16,8 @@ export interface DetachCommand extends Command {
   readonly isSilent: boolean;
   /** Also records ids that never had an endpoint, so that an attach that is still in progress is refused. */
   readonly isFinal?: boolean | undefined;
+  /** Changes nothing and fails if one of the ids has an endpoint. */
+  readonly ifAbsent?: boolean | undefined;
 }
 
 export interface DetachReply {
@@ -43,6 +45,11 @@ export function detach(
   const before = cause.command === undefined ? undefined : view.endpoints.detachedBy(cause.command);
   if (before !== undefined) return accept({ kind: 'detach', detached: [before], isRepeated: true });
   const detached = endpointIds.filter((id) => view.endpoints.has(id));
+  const [attached] = detached;
+  if (command.ifAbsent === true && attached !== undefined) {
+    context.dependencies.key('endpoint', attached);
+    return refuse('precondition_failed', `Endpoint ${attached} is attached`, { field: 'ifAbsent' });
+  }
   for (const id of endpointIds) {
     context.dependencies.key('endpoint', id);
     const known = view.endpoints.get(id);

@@ -6,7 +6,7 @@ import { leavesOpen, SkeinError, type KeyValue } from '@skein/contracts';
 import type { Logger, RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/time';
-import { replaced, type SendCommand } from './network-commands';
+import { replaced, unknownOutcome, type SendCommand } from './network-commands';
 import type { Fence } from './ports';
 
 export interface CommandFenceOptions {
@@ -104,9 +104,4 @@ export class CommandFence {
     this.#revision = Math.max(this.#revision, held.modRevision);
     return held;
   }
-}
-
-/** An earlier attempt of the command may have been committed. */
-function unknownOutcome(cause: unknown): never {
-  throw new SkeinError('unknown_outcome', 'The outcome of the request is unknown', { cause });
 }

@@ -43,6 +43,11 @@ export function networkCommands(messenger: Pick<Messenger, 'request'>, time: Tim
   };
 }
 
+/** An earlier attempt of the command may have been committed. */
+export function unknownOutcome(cause: unknown): never {
+  throw new SkeinError('unknown_outcome', 'The outcome of the request is unknown', { cause });
+}
+
 export const replaced = 'Another replica of the registry is now active';
 
 type AnswerEach = (message: unknown, context: RequestContext) => Promise<never>;

@@ -193,7 +193,7 @@ const createEndpoints = defineRoute({
     schema: createEndpointsContract.reply,
     example: { endpoints: [endpointExample], revision: 19, behind: [], faults: [] },
   },
-  errors: attachErrors,
+  errors: [...attachErrors, 'endpoint_gone'],
   handle: async ({ params: { network }, query, body }, { ask, newId }) => {
     const request = attachRequest(network, body.endpoints, query.wait ?? defaultWaitMs, newId);
     const timeoutMs = request.waitMs + attachMarginMs;

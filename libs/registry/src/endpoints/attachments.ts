@@ -19,7 +19,7 @@ import { within, type RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/time';
 import type { Feeds, Programmed } from '../feeds/feeds';
-import type { CommandContext, SendCommand } from '../network-commands';
+import { unknownOutcome, type CommandContext, type SendCommand } from '../network-commands';
 import type { IdGenerator } from '../ports';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -183,9 +183,13 @@ export class Attachments {
     } catch (thrown) {
       const earlier = await this.#attachedEarlier(request).catch(unknownIfLate);
       if (earlier !== undefined) return earlier;
-      if (repeats.mayFollow(thrown)) await this.ruleOut(network, endpointIds, context);
-      throw thrown;
+      if (!repeats.mayFollow(thrown)) throw thrown;
+      if (await this.ruleOut(network, endpointIds, context)) throw thrown;
     }
+    const meanwhile = await this.#attachedEarlier(request).catch(unknownOutcome);
+    if (meanwhile !== undefined) return meanwhile;
+    const message = 'An earlier attempt attached the endpoints, and some have been detached since';
+    throw new SkeinError('endpoint_gone', message);
   }
 
   /**
@@ -219,25 +223,28 @@ export class Attachments {
   }
 
   /**
-   * Detaches endpoints that an earlier attempt of a request has attached, and makes later attaches of their ids fail. Invariant (P7): after
-   * a refusal, no endpoint of the request exists or is created later.
+   * Makes later attaches of these ids fail. Invariant (P7): after a refusal, no endpoint of the request is created. Returns false if another
+   * attempt has attached one. Invariant (P3): that endpoint stays, since the client may have got the answer of that attempt.
    */
   async ruleOut(
     network: string,
     endpointIds: readonly string[],
     context: RequestContext,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const { view, send, time } = this.#options;
     const networkId = view.network(network)?.id;
-    if (networkId === undefined || endpointIds.length === 0) return;
+    if (networkId === undefined || endpointIds.length === 0) return true;
     const cause = { request: context.requestId, at: time.wallMs() };
-    const ids = { endpointIds: [...endpointIds], isSilent: false, isFinal: true };
-    await send(networkId, { kind: 'detach', ...ids, cause }, context).catch((cause: unknown) => {
-      if (SkeinError.from(cause).code === 'network_not_found') return;
-      throw new SkeinError('unknown_outcome', 'The outcome of the request is unknown', {
-        cause,
-      });
-    });
+    const ids = { endpointIds: [...endpointIds], isSilent: false, isFinal: true, ifAbsent: true };
+    try {
+      await send(networkId, { kind: 'detach', ...ids, cause }, context);
+      return true;
+    } catch (thrown) {
+      const { code, field } = SkeinError.from(thrown);
+      if (code === 'network_not_found') return true;
+      if (code === 'precondition_failed' && field === 'ifAbsent') return false;
+      return unknownOutcome(thrown);
+    }
   }
 
   /** Endpoints that an earlier request with the same ids has attached. */

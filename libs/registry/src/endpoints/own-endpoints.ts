@@ -15,7 +15,7 @@ import { canonicalJson } from '@skein/share';
 import { atMost, type Time } from '@skein/time';
 import type { Enrolments } from '../hosts/enrolments';
 import type { Programmed } from '../feeds/feeds';
-import type { SendCommand } from '../network-commands';
+import { unknownOutcome, type SendCommand } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { AddressRelease } from './address-release';
@@ -99,12 +99,9 @@ export class OwnEndpoints {
       if (found !== undefined) return settled(found);
       if (!repeats.mayFollow(thrown)) throw forAgent(thrown);
       // Ruling out the id would also refuse the agent's next attempt.
-      if (!isRefusal(thrown)) {
-        const message = 'The outcome of the request is unknown';
-        throw new SkeinError('unknown_outcome', message, { cause: thrown });
-      }
-      await attachments.ruleOut(network.id, [endpointId], context);
-      throw thrown;
+      if (!isRefusal(thrown)) return unknownOutcome(thrown);
+      if (await attachments.ruleOut(network.id, [endpointId], context)) throw thrown;
+      return unknownOutcome(thrown);
     }
   }
 
