@@ -192,7 +192,8 @@ describe('attach', () => {
       expect([...world.view.state.endpoints()]).toEqual([]);
     });
 
-    it('keeps the rest of a batch of which one endpoint was detached, since its client may have got the first answer', async () => {
+    // The client may have got the first answer. Not every repetition is known as one: ipam repeats commands too.
+    it.each([true, false])('keeps the rest of a partly detached batch (known: %s)', async (is) => {
       const endpoints = [
         { host: 'h1', name: 'a' },
         { host: 'h2', name: 'b' },
@@ -203,7 +204,7 @@ describe('attach', () => {
         { network: 'web', endpoint: 'a', waitMs: 0 },
         context(),
       );
-      expect((await refusalOf(attach(endpoints, true))).code).toBe('endpoint_gone');
+      expect((await refusalOf(attach(endpoints, is))).code).toBe('endpoint_gone');
       expect([...world.view.state.endpoints()]).toMatchObject([{ name: 'b' }]);
     });
 

@@ -182,12 +182,15 @@ export class Attachments {
       return await this.#attachAll(request, repeats.context);
     } catch (thrown) {
       const earlier = await this.#attachedEarlier(request).catch(unknownIfLate);
-      if (earlier !== undefined) return earlier;
-      if (!repeats.mayFollow(thrown)) throw thrown;
-      if (await this.ruleOut(network, endpointIds, context)) throw thrown;
+      if (earlier.length === request.endpoints.length) return earlier;
+      if (earlier.length === 0) {
+        if (!repeats.mayFollow(thrown)) throw thrown;
+        if (await this.ruleOut(network, endpointIds, context)) throw thrown;
+      }
     }
-    const meanwhile = await this.#attachedEarlier(request).catch(unknownOutcome);
-    if (meanwhile !== undefined) return meanwhile;
+    // Another attempt was committed, perhaps during or after the first reading.
+    const attached = await this.#attachedEarlier(request).catch(unknownOutcome);
+    if (attached.length === request.endpoints.length) return attached;
     const message = 'An earlier attempt attached the endpoints, and some have been detached since';
     throw new SkeinError('endpoint_gone', message);
   }
@@ -247,19 +250,21 @@ export class Attachments {
     }
   }
 
-  /** Endpoints that an earlier request with the same ids has attached. */
-  async #attachedEarlier(request: CreateRequest): Promise<EndpointEntry[] | undefined> {
+  /** Endpoints that an earlier request with the same ids has attached, and that still exist. */
+  async #attachedEarlier(request: CreateRequest): Promise<EndpointEntry[]> {
     const { store, view } = this.#options;
     const { endpointIds = [] } = request;
     const networkId = view.network(request.network)?.id;
-    if (networkId === undefined || endpointIds.length === 0) return undefined;
-    const made: EndpointEntry[] = [];
-    for (const id of endpointIds) {
-      const kv = await store.get(keys.endpoint(networkId, id));
-      if (kv === undefined) return undefined;
-      made.push({ ...storedEndpointSchema.parse(JSON.parse(kv.value)), revision: kv.modRevision });
-    }
-    return made;
+    if (networkId === undefined) return [];
+    const found = await Promise.all(
+      endpointIds.map((id) => store.get(keys.endpoint(networkId, id))),
+    );
+    return found
+      .filter((kv) => kv !== undefined)
+      .map((kv) => ({
+        ...storedEndpointSchema.parse(JSON.parse(kv.value)),
+        revision: kv.modRevision,
+      }));
   }
 
   /**
