@@ -17,6 +17,7 @@ import {
   agentTrafficContract,
   kernelRepairedEvent,
   programContract,
+  type ParsedRequestOf,
   type ReplyOf,
   type ShareNetwork,
   type SkeinError,
@@ -181,7 +182,7 @@ export class HostAgent {
     return this.#programmer.program(push);
   }
 
-  async status(asked: { network?: string | undefined; rows: boolean }): Promise<AgentStatus> {
+  async status(asked: ParsedRequestOf<typeof agentStatusContract>): Promise<AgentStatus> {
     const { share, programmed, repairs } = this.#programmer;
     const { hostId, bootId, netnsPrefix } = this.#config;
     const networks = share.networks
@@ -206,7 +207,7 @@ export class HostAgent {
       members: this.#gossip.status(),
       localHealth: this.#gossip.localHealth,
       faults: this.#faultsIn(networks.map(({ network }) => network)),
-      ...(asked.rows ? await this.#kernelStatus(networks) : {}),
+      ...(asked.rows ? await this.#kernelStatus(networks, asked.keys) : {}),
     };
   }
 
@@ -251,7 +252,7 @@ export class HostAgent {
     return { host: this.#config.hostId, from };
   }
 
-  async #kernelStatus(networks: Parameters<typeof statusRows>[1]) {
+  async #kernelStatus(networks: Parameters<typeof statusRows>[1], keys?: readonly string[]) {
     const observed = await this.#programmer.observe();
     const dropped = networks.map(({ network: { name }, netns }): [string, number] => [
       name,
@@ -260,7 +261,7 @@ export class HostAgent {
     const strangers = observed.underlay?.dropped ?? 0;
     const asked = new Set(networks.map(({ network: { id } }) => id));
     return {
-      rows: statusRows(observed, networks),
+      rows: statusRows(observed, networks, keys),
       ways: this.#prober.ways().filter(({ networkId }) => asked.has(networkId)),
       dropped: { networks: Object.fromEntries(dropped), strangers },
     };
