@@ -74,8 +74,8 @@ export function inNamespace<T>(libc: Libc, path: string, work: () => T): T {
 }
 
 /** A socket that never blocks, and that child processes do not inherit. */
-export function openSocket(libc: Libc, family: number, kind: number): number {
-  return check(libc, 'socket', libc.socket(family, kind | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+export function openSocket(libc: Libc, family: number, kind: number, protocol = 0): number {
+  return check(libc, 'socket', libc.socket(family, kind | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol));
 }
 
 export function enableOption(libc: Libc, socket: number, level: number, option: number): void {

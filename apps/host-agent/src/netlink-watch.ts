@@ -5,12 +5,11 @@
 import { closeSync, statSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { ChangeWatch } from '@skein/agent';
-import { check, enableOption, inNamespace, loadLibc, type Libc } from './libc';
+import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from './libc';
 
 // From the Linux headers.
 const AF_NETLINK = 16;
-/** SOCK_RAW, SOCK_NONBLOCK and SOCK_CLOEXEC. */
-const rawSocket = 3 | 0x800 | 0x8_0000;
+const SOCK_RAW = 3;
 const SOL_NETLINK = 270;
 const NETLINK_LISTEN_ALL_NSID = 8;
 
@@ -92,7 +91,7 @@ export class NetlinkWatch implements ChangeWatch {
     try {
       inNamespace(libc, path, () => {
         for (const { protocol, groups, includesPeers } of topics) {
-          const socket = check(libc, 'socket', libc.socket(AF_NETLINK, rawSocket, protocol));
+          const socket = openSocket(libc, AF_NETLINK, SOCK_RAW, protocol);
           sockets.push(socket);
           if (includesPeers) enableOption(libc, socket, SOL_NETLINK, NETLINK_LISTEN_ALL_NSID);
           const address = netlinkAddress(groups);
