@@ -432,12 +432,17 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       expect(await until(30_000, prefixed)).toEqual([]);
       expect((await docker.stack.call('DELETE', '/v1/networks/web')).status).toBe(200);
       const kept = await until(15_000, async () => {
-        const lists = Object.values(docker.engines).map((engine) =>
-          engine.run('network', 'ls', '--format', '{{.Name}}'),
-        );
-        return (await Promise.all(lists)).filter((list) => list.split('\n').includes('web'));
+        const hosts = Object.entries(docker.engines).map(async ([host, engine]) => {
+          const names = await engine.run('network', 'ls', '--format', '{{.Name}}');
+          return names.split('\n').includes('web') ? [host] : [];
+        });
+        return (await Promise.all(hosts)).flat();
       });
-      expect(kept).toEqual([]);
+      // After a failure, this shows whether the engine refuses the removal.
+      const removals = kept.map((host) =>
+        docker.engines[host as HostId].try('network', 'rm', 'web'),
+      );
+      expect([...kept, ...(await Promise.all(removals))]).toEqual([]);
     },
     3 * timeoutMs,
   );
