@@ -5,6 +5,8 @@ import type { Json, RunningBuild } from '../compatibility/running-build';
 
 const networks = ['web', 'dual', 'six', 'fenced', 'inside', 'own', 'pooled'];
 
+export const explainPath = '/v1/explain?network=web&from=web-1&to=web-2';
+
 const reads = [
   '/v1/networks?limit=1000',
   ...networks.flatMap((name) => [
@@ -26,7 +28,7 @@ const reads = [
   '/v1/addresses/10.61.0.20',
   '/v1/addresses/10.61.0.80',
   '/v1/addresses/10.69.0.2',
-  '/v1/explain?network=web&from=web-1&to=web-2',
+  explainPath,
 ];
 
 const commands = [

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { dataFormat } from '@skein/installation';
-import { RunningBuild } from '../compatibility/running-build';
+import { RunningBuild, type Json } from '../compatibility/running-build';
 import { eventually } from '../support/eventually';
-import { askAll, type Answers } from './answers';
+import { askAll, explainPath, type Answers } from './answers';
 import { differences } from './differences';
 import { agentSettings, engineOf, record, recordedFiles, unpack, type Recorded } from './record';
 
@@ -47,6 +47,12 @@ describe.each(recordedFiles(data))('the data of %s', (file) => {
       const before = (recorded.answers.rest as unknown as Record<string, Hosts>)['/v1/hosts'];
       return before?.hosts.every(({ lease }, at) => !lease || hosts[at]?.lease) ?? false;
     });
+    // Hosts probe each other a second or two after they have programmed their networks.
+    await eventually(async () => {
+      const { steps = [] } = (await build.rest('GET', explainPath)).body;
+      const probes = steps.filter(({ step }: Json) => step === 'probe');
+      return probes.length > 0 && probes.every(({ facts }: Json) => facts.state === 'ok');
+    }, 60_000);
     now = await askAll(build, recorded.answers.revision);
   }, 180_000);
   afterAll(async () => {
