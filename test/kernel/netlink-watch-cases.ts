@@ -10,6 +10,11 @@ export const cases: [command: string, isChange: boolean][] = [
   ['ip -n network addr add 10.0.0.1/24 dev br0', true],
   ['ip -n sandbox addr add 10.0.0.2/24 dev eth0', true],
   ['ip -n sandbox route add 10.1.0.0/24 dev lo', true],
+  ['ip -n network neigh replace 10.0.0.9 lladdr 02:00:00:00:00:01 dev vx0 nud stale', true],
+  ['ip -n network neigh replace 10.0.0.9 lladdr 02:00:00:00:00:01 dev vx0', true],
+  ['ip -n network neigh del 10.0.0.9 dev vx0', true],
+  // Both sides only learn each other's MAC.
+  ['ip netns exec sandbox ping -c 1 10.5.0.1', false],
   ['ip netns exec network nft add table bridge filter', true],
   ['nft add table inet members', true],
   ['nft list ruleset; ip netns exec network nft list ruleset', false],

@@ -15,6 +15,11 @@ sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns
   done
   ip -n network link add br0 type bridge; ip -n network link add vx0 type vxlan id 7 dstport 4789
   ip -n network link add port master br0 type veth peer name eth0 netns sandbox
+  ip -n network link add up0 type veth peer name up1 netns sandbox
+  ip -n network addr add 10.5.0.1/24 dev up0; ip -n network link set up0 up
+  ip -n sandbox addr add 10.5.0.2/24 dev up1; ip -n sandbox link set up1 up
+  # The kernel announces a carrier up to a second later.
+  for name in network sandbox; do until ip -n $name link show | grep -q 'state UP'; do sleep 0.05; done; done
   ip -n sandbox link set lo up; ip -n network link show`);
 
 const watch = new NetlinkWatch((netns) => `/run/netns/${netns}`);

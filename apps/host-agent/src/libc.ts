@@ -10,7 +10,7 @@ export interface Libc {
   setsockopt(socket: number, level: number, option: number, value: Buffer, size: number): number;
   bind(socket: number, address: Buffer, size: number): number;
   listen(socket: number, backlog: number): number;
-  recv(socket: number, into: null, size: number, flags: number): number;
+  recv(socket: number, into: Uint8Array, size: number, flags: number): number;
   sendto(
     socket: number,
     data: Buffer,

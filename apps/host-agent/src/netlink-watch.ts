@@ -1,9 +1,8 @@
 // Tells whether anything has changed in the namespaces of networks, or in the host's firewall. The kernel announces changes of links,
-// addresses, routes, neighbors, forwarding entries and nftables on netlink sockets. The messages are not parsed: it only matters that
-// there are some.
+// addresses, routes, neighbors, forwarding entries and nftables on netlink sockets. What has changed does not matter.
 
 import { closeSync, statSync } from 'node:fs';
-import { constants } from 'node:os';
+import { constants, endianness } from 'node:os';
 import type { ChangeWatch } from '@skein/agent';
 import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from './libc';
 
@@ -12,6 +11,14 @@ const AF_NETLINK = 16;
 const SOCK_RAW = 3;
 const SOL_NETLINK = 270;
 const NETLINK_LISTEN_ALL_NSID = 8;
+const AF_BRIDGE = 7;
+const RTM_NEWNEIGH = 28;
+const RTM_DELNEIGH = 29;
+/** NUD_REACHABLE, _STALE, _DELAY and _PROBE. */
+const learnedStates = 0x2 | 0x4 | 0x8 | 0x10;
+/** Byte offsets in `nlmsghdr` and the `ndmsg` after it. */
+const offsets = { type: 4, sender: 12, family: 16, state: 24, end: 28 } as const;
+const isLittleEndian = endianness() === 'LE';
 
 interface Topic {
   readonly protocol: number;
@@ -105,13 +112,25 @@ export class NetlinkWatch implements ChangeWatch {
   }
 }
 
-/** Empties the socket. Returns whether it had messages, or has lost some because it was full. */
+/** Empties the socket. Returns whether it had messages that matter, or has lost some because it was full. */
 function takeMessages(libc: Libc, socket: number): boolean {
+  const head = new Uint8Array(new ArrayBuffer(offsets.end));
+  let hasChanged = false;
   for (let taken = 0; taken < maxMessagesPerRead; taken += 1) {
-    const isEmpty = libc.recv(socket, null, 0, 0) < 0 && libc.errno() === constants.errno.EAGAIN;
-    if (isEmpty) return taken > 0;
+    const size = libc.recv(socket, head, head.length, 0);
+    if (size < 0 && libc.errno() === constants.errno.EAGAIN) return hasChanged;
+    hasChanged ||= size < head.length || !isOfLearnedNeighbor(new DataView(head.buffer));
   }
   return true;
+}
+
+/** The kernel changes the neighbor caches of the host and its containers all the time. Skein's own entries are permanent. */
+function isOfLearnedNeighbor(head: DataView): boolean {
+  const type = head.getUint16(offsets.type, isLittleEndian);
+  if (type !== RTM_NEWNEIGH && type !== RTM_DELNEIGH) return false;
+  const isFromKernel = head.getUint32(offsets.sender) === 0;
+  const isLearned = (head.getUint16(offsets.state, isLittleEndian) & learnedStates) !== 0;
+  return isFromKernel && isLearned && head.getUint8(offsets.family) !== AF_BRIDGE;
 }
 
 /** `sockaddr_nl`, in host byte order. */
