@@ -1,7 +1,7 @@
 // Commands that verify a clone: its promises on real processes, and whether its tests detect broken rules.
 
 import { homeFolder } from '@skein/installation';
-import { Argument, type Command } from 'commander';
+import { Argument, Option, type Command } from 'commander';
 import type { Verifiable, VerifyOptions } from './lab/verify';
 import { commas, count, repeat } from './command-options';
 import { loadLab } from './load-lab';
@@ -53,11 +53,17 @@ export function registerProofCommands(program: Command): void {
       'etcd-api: number of random requests to compare with an etcd; default 10000',
       count,
     )
+    .addOption(
+      new Option(
+        '--store <store>',
+        "system: run on this store instead of Skein's managers",
+      ).choices(['etcd']),
+    )
     .option('--json', 'print JSON')
     .option('--no-color', 'print without colors')
     .addHelpText(
       'after',
-      '\nExamples:\n  skein verify consensus\n  skein verify consensus --only faults --seconds 600\n  skein verify system --seconds 60 --seed 7\n  skein verify gateway --seconds 30 --seed 7\n  skein verify etcd-api --requests 2000',
+      '\nExamples:\n  skein verify consensus\n  skein verify consensus --only faults --seconds 600\n  skein verify system --seconds 60 --seed 7\n  skein verify system --store etcd\n  skein verify gateway --seconds 30 --seed 7\n  skein verify etcd-api --requests 2000',
     )
     .action(async (what: Verifiable, options: Omit<VerifyOptions, 'home' | 'path'>) => {
       const { verify } = await (await loadLab('verify')).verify();

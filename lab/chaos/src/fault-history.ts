@@ -2,7 +2,6 @@
 // attaches could have succeeded. Times are of the run's clock.
 
 import { nowMs } from './clock';
-import { managerIds } from './plan';
 
 export interface Interval {
   readonly from: number;
@@ -32,6 +31,9 @@ export class FaultHistory {
   readonly #doubt: Interval[] = [];
   /** Intervals in which a process could not work. */
   readonly #away = new Map<string, Interval[]>();
+
+  /** `members`: the processes of the three managers, or of etcd's members. */
+  constructor(private readonly members: readonly string[]) {}
 
   /** A fault of a process begins. Call the returned function when it ends. */
   processFault(process: string): () => void {
@@ -114,9 +116,7 @@ export class FaultHistory {
   }
 
   #quorumAt(at: number): boolean {
-    const away = managerIds.filter((id) =>
-      overlaps(this.#away.get(`consensus-${id}`) ?? [], at, at),
-    );
+    const away = this.members.filter((member) => overlaps(this.#away.get(member) ?? [], at, at));
     return away.length <= 1;
   }
 

@@ -2,7 +2,7 @@
 // since that may need another process that is down at the moment.
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { agentNetnsPrefix, managerProcess, placesOf, underlayPort } from '@skein/local-cluster';
+import { agentNetnsPrefix, underlayPort } from '@skein/local-cluster';
 import type { Random } from '@skein/simulation';
 import { nowMs } from './clock';
 import type { CutSet, Cuts } from './cuts';
@@ -10,7 +10,7 @@ import type { CutShape, Fault, Victim } from './fault';
 import type { HostWatch } from './host-watch';
 import { fdbOf, namespaces, neighborsOf } from './kernel-view';
 import type { Ledger } from './ledger';
-import { managerIds, replicas } from './plan';
+import { managerIds } from './plan';
 import { isFinal, type Answer } from './rest';
 import type { Sandboxes } from './sandboxes';
 import type { FaultHistory } from './fault-history';
@@ -30,12 +30,6 @@ export interface InjectorOptions {
 const repairLimitMs = 10_000;
 const undrainTimeoutMs = 3_000;
 const finalUndrainTimeoutMs = 30_000;
-const ports = new Map(
-  placesOf({ apart: true, managers: managerIds, replicas }).map(({ process, port }) => [
-    process,
-    port,
-  ]),
-);
 
 export class FaultInjector {
   readonly counts = new Map<string, number>();
@@ -91,14 +85,19 @@ export class FaultInjector {
 
   /** The process with the given role, or a random one that could have it if the role can't be found out. */
   async #nameOf(victim: Victim): Promise<string> {
-    const { rest } = this.options.world;
-    const { random } = this.options;
+    const { world, random } = this.options;
     switch (victim.is) {
       case 'process':
         return victim.name;
+      case 'manager':
+        return world.memberProcess(victim.id);
       case 'leader': {
-        const { body } = await rest.ask({ method: 'GET', path: '/v1/cluster', timeoutMs: 1_500 });
-        return managerProcess((body?.leaderId as string | null) ?? random.pick(managerIds));
+        const { body } = await world.rest.ask({
+          method: 'GET',
+          path: '/v1/cluster',
+          timeoutMs: 1_500,
+        });
+        return world.memberProcess((body?.leaderId as string | null) ?? random.pick(managerIds));
       }
       case 'activeRegistry':
         return this.#holder('registry');
@@ -148,12 +147,12 @@ export class FaultInjector {
   }
 
   async #cut(processes: readonly string[], shape: CutShape, forMs: number): Promise<void> {
-    const { cuts, faultHistory } = this.options;
+    const { cuts, faultHistory, world } = this.options;
     if (cuts === null) return;
     const ends = processes.map((process) => faultHistory.processFault(process));
     const sets: CutSet[] = shape === 'cut' ? ['mute', 'deaf'] : [shape];
     const places = processes.map((process) => {
-      const port = ports.get(process);
+      const port = world.portOf(process);
       return port === undefined
         ? { port: underlayPort(process.slice('agent-'.length)), sets: ['unsteered' as const] }
         : { port, sets };
@@ -253,8 +252,9 @@ export class FaultInjector {
 }
 
 function kindOf(victim: Victim, name: string): string {
+  if (victim.is === 'manager') return 'manager';
   if (victim.is === 'leader') return 'leading manager';
   if (victim.is === 'activeRegistry') return 'active registry';
   if (victim.is === 'ipamHolder') return 'holder of an ipam actor';
-  return name.startsWith('consensus-') ? 'manager' : name.replace(/-\w+$/, '');
+  return name.replace(/-\w+$/, '');
 }

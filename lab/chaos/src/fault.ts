@@ -7,6 +7,8 @@ import { hostIds, managerIds } from './plan';
 /** A process by name or by its current role. */
 export type Victim =
   | { readonly is: 'process'; readonly name: string }
+  /** A manager, or a member of etcd if that is the store. */
+  | { readonly is: 'manager'; readonly id: string }
   | { readonly is: 'leader' }
   | { readonly is: 'activeRegistry' }
   | { readonly is: 'ipamHolder' };
@@ -16,7 +18,7 @@ export type CutShape = 'cut' | 'deaf' | 'mute';
 export type Fault =
   | { readonly kind: 'kill'; readonly victims: readonly Victim[]; readonly forMs: number }
   | { readonly kind: 'pause'; readonly victims: readonly Victim[]; readonly forMs: number }
-  /** Cuts the process off from NATS, and so from all others. */
+  /** Cuts the process off from all others. */
   | {
       readonly kind: 'cut';
       readonly victims: readonly Victim[];
@@ -29,6 +31,7 @@ export type Fault =
   | { readonly kind: 'drain'; readonly host: string; readonly forMs: number };
 
 const named = (name: string): Victim => ({ is: 'process', name });
+const managerOf = (id: string): Victim => ({ is: 'manager', id });
 
 /** The next fault of managers, services or NATS. */
 export function nextSteeringFault(random: Random): Fault {
@@ -36,7 +39,9 @@ export function nextSteeringFault(random: Random): Fault {
   const dice = random.next();
   const way = random.next();
   const shape = random.pick(['cut', 'cut', 'deaf', 'mute'] as const);
-  const manager = random.chance(0.5) ? ({ is: 'leader' } as const) : named(anyManager(random));
+  const manager = random.chance(0.5)
+    ? ({ is: 'leader' } as const)
+    : managerOf(random.pick(managerIds));
   const service = random.pick<Victim>([
     named('ipam'),
     named('ipam-2'),
@@ -60,7 +65,7 @@ export function nextSteeringFault(random: Random): Fault {
   if (dice < 0.88) return on([named(app), named(`${app}-2`)]);
   if (dice < 0.94) return on([manager, { is: 'activeRegistry' }, { is: 'ipamHolder' }]);
   const [one = 'm1', two = 'm2'] = random.shuffle(managerIds);
-  return on([named(`consensus-${one}`), named(`consensus-${two}`)]);
+  return on([managerOf(one), managerOf(two)]);
 }
 
 /** The next fault of a host. Most do not affect its data plane. */
@@ -78,8 +83,4 @@ export function nextHostFault(random: Random): Fault {
   if (dice < 0.83) return { kind: 'reboot', host, forMs: random.chance(0.5) ? longMs : shortMs };
   if (dice < 0.94) return { kind: 'deleteRows', host };
   return { kind: 'drain', host, forMs: shortMs };
-}
-
-function anyManager(random: Random): string {
-  return `consensus-${random.pick(managerIds)}`;
 }

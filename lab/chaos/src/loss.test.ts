@@ -20,7 +20,7 @@ function endpointOn(host: string, change: Partial<AttachedEndpoint> = {}): Attac
 }
 
 function judged(arrange: (faultHistory: FaultHistory, ledger: Ledger) => void, outcome: Outcome) {
-  const faultHistory = new FaultHistory();
+  const faultHistory = new FaultHistory([]);
   const ledger = new Ledger(faultHistory);
   const checker = new LossChecker(ledger, faultHistory, nowMs());
   const [from, to] = [endpointOn('h1'), endpointOn('h2')];
@@ -64,7 +64,7 @@ describe('a ping between live containers', () => {
 describe('an address', () => {
   it('must not be given to a second endpoint while the first holds it, unless it may have been reclaimed', () => {
     const given = (network: string, hasFault: boolean) => {
-      const faultHistory = new FaultHistory();
+      const faultHistory = new FaultHistory([]);
       const ledger = new Ledger(faultHistory);
       const addresses = ['10.81.3.4/27'];
       ledger.attached(endpointOn('h1', { network, addresses }), [], true, hosts);

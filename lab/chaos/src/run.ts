@@ -13,7 +13,7 @@ import { FaultInjector } from './fault-injector';
 import { Ledger } from './ledger';
 import { Leftovers } from './leftovers';
 import { LossChecker } from './loss';
-import { networks } from './plan';
+import { managerIds, networks } from './plan';
 import { Prober, proberCommand } from './prober';
 import { proof, sortedCounts, type ChaosReport, type Proof } from './report';
 import { Sandboxes } from './sandboxes';
@@ -25,6 +25,8 @@ export interface ChaosOptions {
   readonly path: string;
   readonly seconds: number;
   readonly seed: number;
+  /** Absent: Skein's own managers. */
+  readonly store?: 'etcd' | undefined;
   /** Called at each step of the run. */
   readonly step: (text: string) => void;
   /** Called for each injected fault. */
@@ -38,11 +40,11 @@ export interface ChaosOptions {
 const clientIds = ['ann', 'ben', 'cyd', 'dan'];
 
 export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
-  const { home, path, step } = options;
+  const { home, path, store, step } = options;
   const leftovers = new Leftovers();
   const aborting = new AbortController();
   const signal = AbortSignal.any([options.signal, aborting.signal]);
-  const world = await World.start({ home, path, signal, progress: step });
+  const world = await World.start({ home, path, store, signal, progress: step });
   leftovers.entered(world.cluster.record.supervisor.pid, world.dataDir);
   let report: ChaosReport;
   try {
@@ -70,10 +72,10 @@ function aborted(signal: AbortSignal): Promise<never> {
 }
 
 class Run {
-  readonly #faultHistory = new FaultHistory();
-  readonly #ledger = new Ledger(this.#faultHistory);
+  readonly #faultHistory: FaultHistory;
+  readonly #ledger: Ledger;
   readonly #begunAt = nowMs();
-  readonly #loss = new LossChecker(this.#ledger, this.#faultHistory, this.#begunAt);
+  readonly #loss: LossChecker;
   readonly #watch: HostWatch;
   readonly #prober: Prober;
   readonly #sandboxes: Sandboxes;
@@ -84,6 +86,9 @@ class Run {
     private readonly world: World,
     abort: (reason: Error) => void,
   ) {
+    this.#faultHistory = new FaultHistory(managerIds.map((id) => world.memberProcess(id)));
+    this.#ledger = new Ledger(this.#faultHistory);
+    this.#loss = new LossChecker(this.#ledger, this.#faultHistory, this.#begunAt);
     this.#watch = new HostWatch(world.rest, this.#faultHistory, this.#ledger);
     const child = world.inside(proberCommand);
     child.once('exit', () => abort(new Error('the prober has ended')));

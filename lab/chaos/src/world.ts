@@ -3,13 +3,22 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { commandInWorld, findProgram, LocalCluster, type RunResult } from '@skein/local-cluster';
+import {
+  commandInWorld,
+  findProgram,
+  LocalCluster,
+  memberProcess,
+  placesOf,
+  type RunResult,
+} from '@skein/local-cluster';
 import { hostIds, managerIds, replicas } from './plan';
 import { Rest } from './rest';
 
 export interface WorldOptions {
   readonly home: string;
   readonly path: string;
+  /** `etcd`: three members of etcd take the place of the managers. */
+  readonly store?: 'etcd' | undefined;
   readonly progress: (step: string) => void;
   readonly signal: AbortSignal;
 }
@@ -25,7 +34,7 @@ export class World {
   }
 
   static async start(options: WorldOptions): Promise<World> {
-    const { home, path, progress, signal } = options;
+    const { home, path, store, progress, signal } = options;
     const cluster = await LocalCluster.startPassing({
       home,
       path,
@@ -33,6 +42,7 @@ export class World {
       managers: managerIds.length,
       replicas,
       apart: true,
+      store,
       progress,
       signal,
     });
@@ -41,6 +51,22 @@ export class World {
 
   get dataDir(): string {
     return this.cluster.record.dataDir;
+  }
+
+  /** The process of a manager, or of the member of etcd in its place. */
+  memberProcess(id: string): string {
+    return memberProcess(this.options, id);
+  }
+
+  /** The port of the underlay's bridge that connects a process of the control plane. Undefined for other processes. */
+  portOf(process: string): string | undefined {
+    const places = placesOf({
+      apart: true,
+      managers: managerIds,
+      replicas,
+      store: this.options.store,
+    });
+    return places.find((place) => place.process === process)?.port;
   }
 
   stop(): Promise<void> {

@@ -5,41 +5,51 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { parseEtcdAddress } from '@skein/text';
-import { underlayAddress, type LocalLayout } from './layout';
+import { etcdProcess, ownEtcd, placesOf, underlayAddress, type LocalLayout } from './layout';
 
-/** Value of `store` for members in the local cluster. */
-export const ownEtcd = 'etcd';
+type StoreLayout = Pick<
+  LocalLayout,
+  'apart' | 'clusterId' | 'managers' | 'replicas' | 'store' | 'storeSettings'
+>;
 
-type StoreLayout = Pick<LocalLayout, 'clusterId' | 'managers' | 'store' | 'storeSettings'>;
-
-export const clientPort = (index: number): number => 2379 + 2 * index;
-const urlOf = (port: number): string => `http://${underlayAddress}:${port}`;
+/** Where a member of the cluster's own etcd answers clients. Other members reach it on the next port. */
+export function memberAddress(
+  layout: StoreLayout,
+  id: string,
+): { readonly host: string; readonly port: number } {
+  const place = placesOf(layout).find(({ process }) => process === etcdProcess(id));
+  return { host: place?.address ?? underlayAddress, port: 2379 + 2 * layout.managers.indexOf(id) };
+}
 
 /** The `SKEIN_STORE…` settings of the services. */
-export function storeEnv({ store, storeSettings, managers }: StoreLayout): Record<string, string> {
+export function storeEnv(layout: StoreLayout): Record<string, string> {
+  const { store, storeSettings, managers } = layout;
   if (store === undefined) return {};
   if (store !== ownEtcd) return { ...storeSettings, SKEIN_STORE: store };
-  const members = managers.map((_, index) => `${underlayAddress}:${clientPort(index)}`);
-  return { SKEIN_STORE: `etcd://${members.join(',')}` };
+  const members = managers.map((id) => memberAddress(layout, id));
+  return { SKEIN_STORE: `etcd://${members.map(({ host, port }) => `${host}:${port}`).join(',')}` };
 }
 
 export function etcdCommand(
-  { clusterId, managers }: StoreLayout,
+  layout: StoreLayout,
   { id, dataDir, program }: { id: string; dataDir: string; program: string },
 ): string[] {
-  const index = managers.indexOf(id);
-  const peerOf = (at: number): string => urlOf(clientPort(at) + 1);
-  const all = managers.map((each, at) => `${each}=${peerOf(at)}`).join(',');
+  const urlsOf = (member: string): { client: string; peer: string } => {
+    const { host, port } = memberAddress(layout, member);
+    return { client: `http://${host}:${port}`, peer: `http://${host}:${port + 1}` };
+  };
+  const { client, peer } = urlsOf(id);
+  const all = layout.managers.map((each) => `${each}=${urlsOf(each).peer}`).join(',');
   return [
     program,
     ...['--name', id],
     ...['--data-dir', join(dataDir, id)],
-    ...['--listen-client-urls', urlOf(clientPort(index))],
-    ...['--advertise-client-urls', urlOf(clientPort(index))],
-    ...['--listen-peer-urls', peerOf(index)],
-    ...['--initial-advertise-peer-urls', peerOf(index)],
+    ...['--listen-client-urls', client],
+    ...['--advertise-client-urls', client],
+    ...['--listen-peer-urls', peer],
+    ...['--initial-advertise-peer-urls', peer],
     ...['--initial-cluster', all],
-    ...['--initial-cluster-token', clusterId],
+    ...['--initial-cluster-token', layout.clusterId],
     // All members are on this machine.
     ...['--heartbeat-interval', '50'],
     ...['--election-timeout', '500'],

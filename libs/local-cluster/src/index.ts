@@ -5,16 +5,16 @@ export { ServiceProcess, type ServiceProcessOptions } from './child-process';
 export { currentRun, demoPrefix } from './client-file';
 export { ControlClient } from './control-client';
 export type { ProcessStatus, RunResult } from './control-protocol';
-export { ownEtcd } from './etcd';
 export { commandInWorld } from './enter';
 export { unshareFlags } from './launch';
 export {
   createLayout,
   etcdAddressOf,
-  etcdProcess,
   type LocalLayout,
   type LocalPlace,
   managerProcess,
+  memberProcess,
+  ownEtcd,
   placesOf,
   replicaProcess,
 } from './layout';

@@ -64,6 +64,9 @@ export interface LocalLayout {
   readonly etcdPorts?: Readonly<Record<string, number>> | undefined;
 }
 
+/** Value of `store` for members of etcd in the local cluster. */
+export const ownEtcd = 'etcd';
+
 /** TEST-NET-1: reserved for documentation and tests, never routed. */
 const underlay = '192.0.2';
 export const underlayAddress = `${underlay}.254`;
@@ -176,6 +179,9 @@ export function etcdAddressOf(
 
 export const managerProcess = (id: string): string => `consensus-${id}`;
 export const etcdProcess = (id: string): string => `etcd-${id}`;
+/** The process of a manager, or of the member of etcd that takes its place. */
+export const memberProcess = ({ store }: Pick<LocalLayout, 'store'>, id: string): string =>
+  store === ownEtcd ? etcdProcess(id) : managerProcess(id);
 /** `ipam`, `ipam-2`: the first replica has no number. */
 export const replicaProcess = (app: string, index: number): string =>
   index === 0 ? app : `${app}-${index + 1}`;
@@ -185,11 +191,12 @@ export function placesOf({
   apart,
   managers,
   replicas = 1,
-}: Pick<LocalLayout, 'apart' | 'managers' | 'replicas'>): readonly LocalPlace[] {
+  store,
+}: Pick<LocalLayout, 'apart' | 'managers' | 'replicas' | 'store'>): readonly LocalPlace[] {
   if (apart !== true) return [];
   const each = Array.from({ length: replicas }, (_, index) => index);
   const processes = [
-    ...managers.map(managerProcess),
+    ...managers.map((id) => memberProcess({ store }, id)),
     ...['ipam', 'registry'].flatMap((app) => each.map((index) => replicaProcess(app, index))),
     'gateway',
   ];

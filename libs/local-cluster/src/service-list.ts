@@ -9,12 +9,13 @@ import {
   etcdAddressOf,
   etcdProcess,
   managerProcess,
+  ownEtcd,
   placesOf,
   replicaProcess,
   type LocalHost,
   type LocalLayout,
 } from './layout';
-import { etcdCommand, ownEtcd, storeEnv } from './etcd';
+import { etcdCommand, storeEnv } from './etcd';
 import { asSeenInside } from './tracing';
 import { credentialsFile, hostSigningKeyFile, natsConfigurationFile } from './nats-configuration';
 

@@ -5,8 +5,8 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import type { ServiceProcess } from './child-process';
-import { clientPort, ownEtcd } from './etcd';
-import { etcdProcess, underlayAddress, type LocalLayout } from './layout';
+import { memberAddress } from './etcd';
+import { etcdProcess, ownEtcd, type LocalLayout } from './layout';
 import { relayTo } from './relay';
 import type { ProcessSpec } from './service-list';
 
@@ -86,16 +86,16 @@ export class StoreChange {
     for (const spec of members) supervise(spec).start();
   }
 
-  async #listen({ managers }: LocalLayout): Promise<EtcdMember[]> {
-    const members = managers.map((id) => ({
+  async #listen(layout: LocalLayout): Promise<EtcdMember[]> {
+    const members = layout.managers.map((id) => ({
       id,
       socket: join(this.ports.dataDir, `etcd-${id}.sock`),
     }));
-    for (const [index, { socket }] of members.entries()) {
+    for (const { id, socket } of members) {
       if (this.#listening.has(socket)) continue;
       this.#listening.add(socket);
       rmSync(socket, { force: true });
-      const relay = relayTo({ host: underlayAddress, port: clientPort(index) });
+      const relay = relayTo(memberAddress(layout, id));
       await new Promise<void>((resolve) => relay.listen(socket, resolve));
     }
     return members;

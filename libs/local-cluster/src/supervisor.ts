@@ -16,6 +16,7 @@ import { serveControl } from './control-server';
 import {
   bootIdOf,
   etcdAddressOf,
+  ownEtcd,
   type LocalLayout,
   managerProcess,
   maxManagers,
@@ -25,7 +26,7 @@ import {
   withoutManager,
   withReboot,
 } from './layout';
-import { clientPort, outsideMembers, ownEtcd } from './etcd';
+import { memberAddress, outsideMembers } from './etcd';
 import { memoryOf } from './memory';
 import { writeNatsFiles } from './nats-configuration';
 import { netnsOfContainer, Network } from './network';
@@ -126,7 +127,7 @@ export class Supervisor {
   /** The first running manager answers clients of etcd, unless the cluster has moved to one. */
   #etcdAddress(): { readonly host: string; readonly port: number } {
     const { managers, store } = this.#layout;
-    if (store === ownEtcd) return { host: underlayAddress, port: clientPort(0) };
+    if (store === ownEtcd) return memberAddress(this.#layout, managers[0] ?? '');
     const isRunning = (id: string) => this.#processes.get(managerProcess(id))?.running === true;
     return etcdAddressOf(this.#layout, managers.find(isRunning) ?? managers[0] ?? '');
   }

@@ -57,7 +57,7 @@ export async function runDemo(options: DemoOptions): Promise<number> {
     const stage = new Stage(
       cluster,
       findProgram('ping', options.home, options.path),
-      options.store === ownEtcd,
+      options.store,
     );
     const steps = await Promise.race([runSteps(stage, progress), interrupted.signal]);
     const { processes } = await cluster.control.call('status', {});

@@ -2,12 +2,7 @@
 
 import type { EndpointSpec, NetworkView } from '@skein/contracts';
 import type { AttachedEndpoint } from '@skein/gateway-client';
-import {
-  etcdProcess,
-  managerProcess,
-  type LocalCluster,
-  type RunResult,
-} from '@skein/local-cluster';
+import { memberProcess, ownEtcd, type LocalCluster, type RunResult } from '@skein/local-cluster';
 import { resolverOf } from '@skein/names';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Api } from '../client/api';
@@ -44,7 +39,7 @@ export class Stage {
   constructor(
     readonly cluster: LocalCluster,
     private readonly ping: string,
-    private readonly isOnEtcd: boolean,
+    private readonly store: string | undefined,
   ) {
     const { url, token } = cluster;
     // Sends each request only once, to measure how long Skein itself takes.
@@ -53,12 +48,12 @@ export class Stage {
 
   /** What keeps the state. */
   get members(): string {
-    return this.isOnEtcd ? 'members of etcd' : 'managers';
+    return this.store === ownEtcd ? 'members of etcd' : 'managers';
   }
 
   /** The process of a member. */
   memberProcess(id: string): string {
-    return this.isOnEtcd ? etcdProcess(id) : managerProcess(id);
+    return memberProcess({ store: this.store }, id);
   }
 
   web(): NetworkView {

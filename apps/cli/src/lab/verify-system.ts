@@ -4,10 +4,12 @@
 import { runChaos, type ChaosReport, type Proof } from '@skein/chaos';
 import pc from 'picocolors';
 import type { Output } from '../output/output';
+import { provided } from './provided';
 import { runProof, type ProofOptions, type ProofRun } from './verify-run';
 
-export function verifySystem(options: ProofOptions): Promise<void> {
-  const chaos = (run: ProofRun) => runChaos({ ...run, fault: run.detail });
+export async function verifySystem(options: ProofOptions, store?: 'etcd'): Promise<void> {
+  if (store === 'etcd') await provided('etcd', options.home);
+  const chaos = (run: ProofRun) => runChaos({ ...run, store, fault: run.detail });
   return runProof('faults', options, chaos, reportText);
 }
 

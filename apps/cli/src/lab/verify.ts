@@ -39,6 +39,7 @@ export interface VerifyOptions {
   readonly only?: readonly string[];
   readonly seed?: number;
   readonly requests?: number;
+  readonly store?: 'etcd';
   readonly json?: boolean;
 }
 
@@ -53,7 +54,7 @@ export type Verifiable = 'consensus' | 'system' | 'gateway' | 'etcd-api';
 
 const optionsOf: Readonly<Record<Verifiable, readonly string[]>> = {
   consensus: ['seconds', 'only'],
-  system: ['seconds', 'seed'],
+  system: ['seconds', 'seed', 'store'],
   gateway: ['seconds', 'seed'],
   'etcd-api': ['requests', 'seed'],
 };
@@ -62,7 +63,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly string[]>> = {
 export async function verify(what: Verifiable, options: VerifyOptions): Promise<void> {
   const { home, path, seed, json = false } = options;
   const taken = optionsOf[what];
-  for (const name of ['seconds', 'only', 'seed', 'requests'] as const) {
+  for (const name of ['seconds', 'only', 'seed', 'requests', 'store'] as const) {
     if (options[name] === undefined || taken.includes(name)) continue;
     throw new SkeinError('invalid_request', `verify ${what} does not take --${name}`, {
       field: name,
@@ -79,7 +80,8 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
   }
   if (what === 'system') {
     const { verifySystem } = await import('./verify-system');
-    return verifySystem({ home, path, seed, json, seconds: options.seconds ?? systemSeconds });
+    const { seconds = systemSeconds, store } = options;
+    return verifySystem({ home, path, seed, json, seconds }, store);
   }
   if (what === 'gateway') {
     const { verifyGatewayCommand } = await import('./verify-gateway');
