@@ -46,7 +46,8 @@ const besides = [
   'shells/',
   'stack/',
   'store/',
-  'upgrade/',
+  // The SQLite addon of an old build is compiled for the Node that runs this.
+  'upgrade/(?!rolling\\.)',
 ];
 const slowestShown = 10;
 /**
