@@ -1,4 +1,4 @@
-// Skein's etcd API, as `etcdctl` uses it, and in comparison with etcd: the same random requests get the same answers.
+// Skein's etcd API, as `etcdctl` and Traefik use it, and in comparison with etcd: the same random requests get the same answers.
 // `./skein verify etcd-api` sends more of them.
 
 import { execFile, spawn } from 'node:child_process';
@@ -14,10 +14,13 @@ import { seededRandom } from '@skein/swim';
 import { BackupReader } from '../../apps/cli/src/client/backup-reader';
 import { clusterId, ConsensusCluster, replicaIds } from '../consensus/consensus-cluster';
 import { eventually } from '../consensus/waiting';
+import { clientProgram } from '../support/client-programs';
 import { freePort } from '../support/nats-server';
+import { describeWherePossible } from '../support/where-possible';
 import { compareStores } from './comparison';
 import { EtcdClient } from './etcd-client';
 import { startEtcd, type EtcdProcess } from './etcd-process';
+import { startTraefik } from './traefik';
 
 const requests = Number(process.env['SKEIN_ETCD_REQUESTS'] ?? 300);
 const seed = Number(process.env['SKEIN_ETCD_SEED'] ?? 1);
@@ -85,10 +88,10 @@ it('answers JSON over HTTP like etcd', async () => {
       [etcd.address, addresses[0]].map(async (address) => {
         const init = { method: 'POST', body: JSON.stringify(body) };
         const response = await fetch(`http://${address}${path}`, init);
-        const text = (await response.text()).trim();
-        // Names of the cluster and the member.
-        const bare = text.replace(/"(cluster_id|member_id|raft_term)":"\d+",?/g, '');
-        return { path, status: response.status, body: JSON.parse(bare.replaceAll(',}', '}')) };
+        const answer: unknown = JSON.parse(await response.text(), (name, value: unknown) =>
+          ['cluster_id', 'member_id', 'raft_term'].includes(name) ? undefined : value,
+        );
+        return { path, status: response.status, body: answer };
       }),
     );
     expect(found).toEqual(expected);
@@ -167,15 +170,6 @@ describe('etcdctl', () => {
   });
 
   it('needs a token with the right role where tokens are required', async () => {
-    const store = await cluster.client();
-    const tokenFor = async (id: string, role: AccessRecord['role']): Promise<string> => {
-      const token = `skein-${id}-${'x'.repeat(43)}`;
-      const digest = createHash('sha256').update(token).digest('hex');
-      const created = { request: 'test', at: 1 };
-      const record: AccessRecord = { id, name: role, role, digest, created, by: 'test' };
-      await store.put({ key: keys.accessToken(id), value: JSON.stringify(record) });
-      return token;
-    };
     const operator = await tokenFor('operator', 'operator');
     const token = await tokenFor('abcdefgh', 'viewer');
     const as = (password: string, ...args: string[]) =>
@@ -193,8 +187,38 @@ describe('etcdctl', () => {
     await expect(as(token, 'snapshot', 'save', join(tmpdir(), 'refused'))).rejects.toThrow(
       'permission denied',
     );
-    store.close();
   });
+});
+
+const traefik = clientProgram('traefik');
+
+describeWherePossible(traefik.lacking, 'Traefik', () => {
+  it('follows the routes that it watches with the token of a viewer', async () => {
+    const addRoute = async (path: string, ...options: string[]): Promise<void> => {
+      await etcdctl('put', `traefik/http/routers${path}/service`, 'manager', ...options);
+      await etcdctl('put', `traefik/http/routers${path}/rule`, `Path(\`${path}\`)`, ...options);
+    };
+    const backend = 'traefik/http/services/manager/loadbalancer/servers/0/url';
+    await etcdctl('put', backend, `http://${addresses[0]}`);
+    await addRoute('/version');
+    const password = await tokenFor('traefikx', 'viewer');
+    const endpoint = addresses[withTokens] ?? '';
+    const proxy = await startTraefik(traefik.path, { endpoint, password });
+    const answers = (path: string, status: number): Promise<void> =>
+      eventually(async () => (await proxy.statusOf(path)) === status, 20_000);
+    try {
+      await answers('/version', 200);
+      expect(await proxy.statusOf('/health')).toBe(404);
+      const lease = (await etcdctl('lease', 'grant', '60')).split(' ')[1] ?? '';
+      await addRoute('/health', `--lease=${lease}`);
+      await answers('/health', 200);
+      await etcdctl('lease', 'revoke', lease);
+      await answers('/health', 404);
+      expect(await proxy.statusOf('/version')).toBe(200);
+    } finally {
+      await proxy.stop();
+    }
+  }, 60_000);
 });
 
 it('continues watches and answers requests when the leader is killed', async () => {
@@ -215,6 +239,17 @@ it('continues watches and answers requests when the leader is killed', async () 
   watch.end();
   client.close();
 }, 30_000);
+
+async function tokenFor(id: string, role: AccessRecord['role']): Promise<string> {
+  const token = `skein-${id}-${'x'.repeat(43)}`;
+  const digest = createHash('sha256').update(token).digest('hex');
+  const created = { request: 'test', at: 1 };
+  const record: AccessRecord = { id, name: role, role, digest, created, by: 'test' };
+  const store = await cluster.client();
+  await store.put({ key: keys.accessToken(id), value: JSON.stringify(record) });
+  store.close();
+  return token;
+}
 
 const env = { ...process.env, ETCDCTL_API: '3' };
 const options = (member: number): string[] => [`--endpoints=${addresses[member]}`];

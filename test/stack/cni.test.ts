@@ -1,9 +1,16 @@
 // Container runtimes that use CNI: the plugin's script is called as a runtime calls it, on hosts of a real cluster.
 
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
+import { identityDir } from '@skein/local-cluster';
+import { clientProgram } from '../support/client-programs';
 import { callCni } from '../support/cni-plugin';
+import { skein } from '../support/skein-command';
 import { Stack } from '../support/stack';
+import { describeWherePossible } from '../support/where-possible';
 
 let stack: Stack;
 const netns = new Map<string, string>();
@@ -80,6 +87,40 @@ it('connects containers of two hosts, and frees their addresses', async () => {
   });
   expect(await addresses()).toEqual([]);
 }, 60_000);
+
+const cnitool = clientProgram('cnitool');
+
+describeWherePossible(cnitool.lacking, 'cnitool', () => {
+  let folder: string;
+  beforeAll(() => void (folder = mkdtempSync(join(tmpdir(), 'skein-cnitool-'))));
+  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+  it('adds, checks and deletes an interface with the installed configuration', async () => {
+    const { control, record } = stack.cluster;
+    const calls = join(identityDir(record.dataDir, 'h1'), 'cni');
+    const places = ['--bin-dir', folder, '--conf-dir', folder, '--calls', calls];
+    expect(await skein('cni', 'install', '--network', 'pods', ...places)).toMatchObject({
+      code: 0,
+    });
+    const run = (verb: string): Promise<{ code: number | null; stdout: string }> => {
+      // cnitool keeps its results in /var/lib/cni.
+      const script = 'mount --bind "$0" /var/lib && CNI_PATH=$0 NETCONFPATH=$0 "$@"';
+      const call = [cnitool.path, verb, 'pods', netns.get('cni-a') ?? ''];
+      const argv = ['unshare', '--mount', 'sh', '-c', script, folder, ...call];
+      return control.call('run', { netns: 'host-h1', argv });
+    };
+    const added = await run('add');
+    expect(added).toMatchObject({ code: 0 });
+    const [address] = await addresses();
+    expect(JSON.parse(added.stdout)).toMatchObject({ ips: [{ address }] });
+    const shown = await control.call('run', { container: 'cni-a', argv: ['ip', 'address'] });
+    expect(shown.stdout).toContain(`inet ${address} `);
+    expect(await run('check')).toMatchObject({ code: 0 });
+    expect(await run('del')).toMatchObject({ code: 0 });
+    expect(await addresses()).toEqual([]);
+    expect(await run('check')).toMatchObject({ code: 1 });
+  }, 60_000);
+});
 
 it('says why a container cannot be connected, and leaves nothing behind', async () => {
   expect(await cni('ADD', 'cni-a', { config: { network: 'none' } })).toMatchObject({

@@ -107,7 +107,19 @@ export const nodePrograms = Object.fromEntries(
   ]),
 );
 
-const known = { ...programs, ...peerPrograms, ...enginePrograms, ...oldPrograms, ...nodePrograms };
+/** Others' clients of Skein's etcd API and CNI plugin, for tests with them. Debian has neither. */
+const clientPrograms = {
+  clients: {
+    places: ['clients/bin/traefik'],
+    ways: [["conda-forge's packages", unpackClients]],
+    remedy: 'The tests with Traefik and cnitool are left out unless these are on PATH.',
+  },
+};
+
+const known = {
+  ...{ ...programs, ...peerPrograms, ...enginePrograms },
+  ...{ ...oldPrograms, ...nodePrograms, ...clientPrograms },
+};
 
 /** Path of the program, on PATH or unpacked; null if it is neither. */
 export function found(name) {
@@ -182,6 +194,15 @@ async function unpackNode(temporary, name, version) {
   await run('npm', ['pack', '--silent', `${source}@${version}`, '--pack-destination', temporary]);
   await run('tar', ['-xzf', join(temporary, `${source}-${version}.tgz`), '-C', temporary]);
   install(join(temporary, 'package'), name);
+}
+
+/** Both programs are linked statically. */
+async function unpackClients(temporary) {
+  const folder = join(temporary, 'clients');
+  const places = ['--prefix', folder, '--root-prefix', join(temporary, 'cache')];
+  const source = ['--override-channels', '--channel', 'conda-forge', '--no-deps'];
+  await run('micromamba', ['create', '--yes', ...places, ...source, 'traefik', 'cni']);
+  install(folder, 'clients');
 }
 
 async function fetchNatsRelease(temporary) {
