@@ -18,7 +18,7 @@ export const finished = runMain(main);
 
 async function main(): Promise<void> {
   const json = process.argv.includes('--json');
-  const program = await makeProgram();
+  const program = await makeProgram(process.argv[2]);
   refuseByThrowing(program, json);
 
   try {

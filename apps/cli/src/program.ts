@@ -25,7 +25,8 @@ import { registerStoreCommands } from './store-commands';
 import { registerServiceCommands } from './service-commands';
 import { registerSimulateCommands } from './simulate-commands';
 
-export async function makeProgram(): Promise<Command> {
+/** With the name of a command, leaves out the groups of commands after its own: defining all takes a tenth of a short call. */
+export async function makeProgram(wanted?: string): Promise<Command> {
   const program = new Command('skein')
     .description('Overlay networks for container hosts.')
     .option('-v, --version', 'print the version, commit and data format; with --json as JSON')
@@ -37,19 +38,26 @@ export async function makeProgram(): Promise<Command> {
       '\nThe address and token of the gateway come from SKEIN_URL and SKEIN_TOKEN, or from .skein/client.json in this folder or a parent folder.',
     );
   const { registerLocalCommands } = await import('./local/commands');
-  registerLocalCommands(program);
-  networks(program);
-  endpoints(program);
-  registerServiceCommands(program);
-  hosts(program);
-  registerTokenCommands(program);
-  registerAgentCommands(program);
-  registerCniCommands(program);
-  registerDockerCommands(program);
-  history(program);
-  registerOperatorCommands(program);
-  registerStoreCommands(program);
-  machine(program);
+  const groups = [
+    registerLocalCommands,
+    networks,
+    endpoints,
+    registerServiceCommands,
+    hosts,
+    registerTokenCommands,
+    registerAgentCommands,
+    registerCniCommands,
+    registerDockerCommands,
+    history,
+    registerOperatorCommands,
+    registerStoreCommands,
+    // Last, since help and completion need all commands.
+    machine,
+  ];
+  for (const register of groups) {
+    register(program);
+    if (program.commands.some((command) => command.name() === wanted)) break;
+  }
   return program;
 }
 

@@ -13,6 +13,13 @@ describe('skein help', () => {
     expect(helpText(program, [])).toMatch(/^Usage: skein[^]*network[^]*^Topics:\n {2}networks /m);
   });
 
+  it.each(['help', 'completion', 'names-for', '--help', 'netwrok'])(
+    'knows all commands if the first word is %s',
+    async (word) => {
+      expect((await makeProgram(word)).commands).toHaveLength(program.commands.length);
+    },
+  );
+
   it('explains a topic and describes the commands to continue with', () => {
     const text = helpText(program, ['tokens']);
     expect(text).toContain('token list\n      list tokens and when each was last used\n');
