@@ -37,7 +37,7 @@ import { NameserversFile } from './names/nameservers-file';
 import { NetlinkWatch } from './netlink-watch';
 import { hasIpv6, probeSockets } from './overlay-probes';
 import type { Runtimes } from './runtimes/runtimes';
-import { tunnelFaults, Underlay } from './underlay';
+import { tunnelCheck, Underlay } from './underlay';
 
 export type AgentStatus = ReplyOf<typeof agentStatusContract>;
 
@@ -117,7 +117,7 @@ export class HostAgent {
       onRepair: (repair) => this.#reportRepair(repair),
       onTaken: () => this.#runtimes.shareChanged(),
       onProgrammed: () => this.#guard.refresh(),
-      hostFaults: () => tunnelFaults(vtep),
+      hostFaults: tunnelCheck(vtep),
       onGuardMended: () => this.#guard.reopen(),
       logger,
     });

@@ -5,7 +5,7 @@ import type { AgentFault } from '@skein/contracts';
 import { address, formatAddress } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { overheadBytes } from '@skein/share';
-import { every, systemTime } from '@skein/time';
+import { every, systemTime, type Time } from '@skein/time';
 import { hostRoutes, linkMtuOf } from '@skein/vxlan-iproute';
 
 export interface UnderlayOptions {
@@ -26,6 +26,11 @@ const largestMtu = 65_535;
 const measuredEveryMs = 5_000;
 /** Routes change seldom, and each change is a commit. */
 const routesEveryMs = 30_000;
+/**
+ * How long the tunnel address counts as present after it was found. Each heartbeat and each confirmed change asks for it, and the
+ * search lists all links of the host, of which a container engine has one for each container.
+ */
+const foundAddressMs = 2_000;
 
 export class Underlay {
   readonly #options: UnderlayOptions;
@@ -87,16 +92,25 @@ export class Underlay {
 }
 
 /**
- * A fault if no link that is up has the tunnel address: the kernel then drops all overlay packets that this host sends.
- * `addressesNow` returns the addresses of links that are up.
+ * Returns a check that reports a fault if no link that is up has the tunnel address: the kernel then drops all overlay packets that this
+ * host sends. `addressesNow` returns the addresses of links that are up.
  */
-export function tunnelFaults(
+export function tunnelCheck(
   vtep: string,
   addressesNow: () => readonly string[] = ownAddresses,
-): AgentFault[] {
-  if (addressesNow().includes(formatAddress(address(vtep)))) return [];
-  const message = `no link that is up has the tunnel address ${vtep}`;
-  return [{ code: 'tunnel_address_missing', message }];
+  time: Pick<Time, 'monotonicMs'> = systemTime,
+): () => AgentFault[] {
+  const wanted = formatAddress(address(vtep));
+  let foundAt = -Infinity;
+  return () => {
+    if (time.monotonicMs() - foundAt < foundAddressMs) return [];
+    if (addressesNow().includes(wanted)) {
+      foundAt = time.monotonicMs();
+      return [];
+    }
+    const message = `no link that is up has the tunnel address ${vtep}`;
+    return [{ code: 'tunnel_address_missing', message }];
+  };
 }
 
 function ownAddresses(): string[] {
