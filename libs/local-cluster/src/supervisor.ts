@@ -232,7 +232,9 @@ export class Supervisor {
     const services = others.filter((process) => !managers.includes(process));
     await Promise.all(engines.map((process) => process.kill()));
     await Promise.all(services.map((process) => process.stop()));
-    await Promise.all(managers.map((process) => process.stop()));
+    // etcd's leader would wait for seconds to hand over to a member that stops too. It has all that it answered on disk.
+    const isOnEtcd = this.#layout.store === ownEtcd;
+    await Promise.all(managers.map((process) => (isOnEtcd ? process.kill() : process.stop())));
     await nats?.stop();
   }
 
