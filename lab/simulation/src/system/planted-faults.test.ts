@@ -8,8 +8,13 @@ const maxSeeds = 30;
 /** Long enough for a busy machine. */
 const timeoutMs = 300_000;
 
-async function findsWithin(planted: PlantedSystemFault): Promise<string | undefined> {
-  for (let seed = 1; seed <= maxSeeds; seed += 1) {
+/** Tries the seeds from 1 to `maxSeeds`, `firstSeed` first. */
+async function findsWithin(
+  planted: PlantedSystemFault,
+  firstSeed: number,
+): Promise<string | undefined> {
+  const all = Array.from({ length: maxSeeds }, (_, at) => at + 1);
+  for (const seed of new Set([firstSeed, ...all])) {
     const { violations } = await simulateSystem(seed, { planted });
     if (violations[0] !== undefined) return violations[0].rule;
   }
@@ -17,9 +22,13 @@ async function findsWithin(planted: PlantedSystemFault): Promise<string | undefi
 }
 
 describe('planted faults of the whole system', () => {
-  it.each(['ipam-not-fenced', 'registry-not-fenced'] as const)(
+  // These seeds show the faults, until the simulation changes. If the test is slow, look for new ones with `simulate system --plant`.
+  it.each([
+    ['ipam-not-fenced', 7],
+    ['registry-not-fenced', 18],
+  ] as const)(
     'finds %s',
-    async (planted) => expect(await findsWithin(planted)).toBe('P2'),
+    async (planted, firstSeed) => expect(await findsWithin(planted, firstSeed)).toBe('P2'),
     timeoutMs,
   );
 });
