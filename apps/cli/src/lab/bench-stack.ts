@@ -1,20 +1,18 @@
 // skein bench addresses and resync: measures a whole cluster, and prints results, goals and the CPU time of each process.
 
-import { dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { addressGroups, benchAddresses, benchResync, type StackReport } from '@skein/bench';
 import { Output } from '../output/output';
 import { counted } from '../output/units';
 import { cells, machineLine, type BenchOptions } from './bench';
-import { provided } from './provided';
+import { pathWithEtcd } from './provided';
 
 export async function benchStack(
   what: 'addresses' | 'resync',
   options: BenchOptions,
 ): Promise<void> {
   const { home, json, store, quick = false, profile } = options;
-  // Each process finds etcd there, even if it was only unpacked for this.
-  const path =
-    store === undefined ? options.path : `${options.path}:${dirname(await provided(store, home))}`;
+  const path = store === undefined ? options.path : await pathWithEtcd(options.path, home);
   const out = new Output(json);
   const parts = {
     home,

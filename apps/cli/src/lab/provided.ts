@@ -2,7 +2,7 @@
 // machine.
 
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
 
@@ -16,4 +16,9 @@ export async function provided(name: string, home: string): Promise<string> {
     const { stderr } = thrown as { stderr?: string };
     throw new SkeinError('unavailable', stderr?.trim() ?? String(thrown), { cause: thrown });
   }
+}
+
+/** A PATH on which a cluster finds etcd, even if it was only unpacked for this. */
+export async function pathWithEtcd(path: string, home: string): Promise<string> {
+  return `${path}:${dirname(await provided('etcd', home))}`;
 }

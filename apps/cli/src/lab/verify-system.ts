@@ -4,13 +4,13 @@
 import { runChaos, type ChaosReport, type Proof } from '@skein/chaos';
 import pc from 'picocolors';
 import type { Output } from '../output/output';
-import { provided } from './provided';
+import { pathWithEtcd } from './provided';
 import { runProof, type ProofOptions, type ProofRun } from './verify-run';
 
 export async function verifySystem(options: ProofOptions, store?: 'etcd'): Promise<void> {
-  if (store === 'etcd') await provided('etcd', options.home);
+  const path = store === 'etcd' ? await pathWithEtcd(options.path, options.home) : options.path;
   const chaos = (run: ProofRun) => runChaos({ ...run, store, fault: run.detail });
-  return runProof('faults', options, chaos, reportText);
+  return runProof('faults', { ...options, path }, chaos, reportText);
 }
 
 function reportText(out: Output, report: ChaosReport): string {
