@@ -9,6 +9,7 @@ import { readCommitted, type Committed } from './committed';
 import { historyFaults } from './history-audit';
 import { kernelFaults } from './kernel-audit';
 import type { Ledger } from './ledger';
+import { loggedAround } from './logs';
 import { counted, type LossChecker } from './loss';
 import { hostIds, networks } from './plan';
 import type { Prober } from './prober';
@@ -73,7 +74,6 @@ export async function finalProofs(options: AuditOptions): Promise<Proof[]> {
   const name = (id: string) => ledger.find(id)?.name ?? id;
   const duplicates = found.store.filter((each) => isDuplicate(each.split(':')[0] ?? ''));
   const others = found.store.filter((each) => !duplicates.includes(each));
-  const sent = counted.reduce((sum, kind) => sum + (loss.classes.get(kind)?.sent ?? 0), 0);
   const lives = committed?.endpoints.length ?? 0;
   return [
     proof('the cluster recovers when faults stop', `${hostIds.length} hosts, three managers`, [
@@ -125,12 +125,17 @@ export async function finalProofs(options: AuditOptions): Promise<Proof[]> {
         ),
       ],
     ),
-    proof(
-      'live containers on undisturbed hosts lose no ping',
-      `${sent} pings that had to arrive`,
-      loss.losses,
-    ),
+    lossProof(loss, world),
   ];
+}
+
+function lossProof({ classes, losses, firstLossAt }: LossChecker, { dataDir }: World): Proof {
+  const sent = counted.reduce((sum, kind) => sum + (classes.get(kind)?.sent ?? 0), 0);
+  const name = 'live containers on undisturbed hosts lose no ping';
+  const result = proof(name, `${sent} pings that had to arrive`, losses);
+  if (firstLossAt === undefined) return result;
+  const logged = ['logged around the first loss:', ...loggedAround(dataDir, firstLossAt)];
+  return { ...result, against: [...result.against, ...logged] };
 }
 
 const count = (ledger: Ledger, what: string): number => ledger.outcomes.get(what) ?? 0;

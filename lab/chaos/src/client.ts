@@ -129,12 +129,13 @@ export class Client {
     { network, taken, sentAt }: { network: string; taken: Taken | undefined; sentAt: number },
   ): Promise<void> {
     const { ledger, prober, sandboxes } = this.options;
-    const { id, networkId, addresses, name, host, behind, faults = [] } = body;
+    const { id, networkId, addresses, name, host, revision, behind, faults = [] } = body;
     const answeredAt = nowMs();
     // If the host was rebooted since the request, the sandbox is gone and the endpoint is detached again.
     const isThere = taken !== undefined && sandboxes.has(taken);
     const sandbox = isThere ? taken.name : undefined;
-    const endpoint = { id, networkId, network, name, host, addresses, sandbox, sentAt, answeredAt };
+    const answered = { id, networkId, name, host, addresses, revision };
+    const endpoint = { ...answered, network, sandbox, sentAt, answeredAt };
     const isUsable = (faults as { endpointId: string }[]).every((one) => one.endpointId !== id);
     const held = ledger.attached(endpoint, behind, isUsable, hostIds);
     ledger.count('attach ok');

@@ -15,11 +15,17 @@ export interface AttachedEndpoint {
   /** As answered, with prefix lengths. */
   readonly addresses: readonly string[];
   readonly sandbox: string | undefined;
+  /** Of the commit that created it. */
+  readonly revision: number;
   readonly sentAt: number;
   readonly answeredAt: number;
 }
 
 export interface Held extends AttachedEndpoint {
+  /** The hosts that have programmed its revision, if they were in its network then. */
+  readonly confirmedBy: readonly string[];
+  /** False if the answer said that its own host could not plug it in. */
+  readonly isUsable: boolean;
   /** The time since when each host is known to have programmed the endpoint. */
   readonly promised: Map<string, number>;
   /** When its detach was first sent; absent while it should exist. */
@@ -72,7 +78,13 @@ export class Ledger {
     hosts: readonly string[],
   ): Held {
     const endedAt = Number.POSITIVE_INFINITY;
-    const held: Held = { ...endpoint, promised: new Map(), isGone: false, endedAt };
+    const confirmedBy = hosts.filter(
+      (host) =>
+        !behind.includes(host) &&
+        this.faultHistory.isSteady(host, endpoint.sentAt, endpoint.answeredAt),
+    );
+    const known = { confirmedBy, isUsable, promised: new Map<string, number>() };
+    const held: Held = { ...endpoint, ...known, isGone: false, endedAt };
     const reboots = this.#reboots.get(endpoint.host) ?? [];
     if (overlaps(reboots, endpoint.sentAt, endpoint.answeredAt)) {
       held.mayBeGone = `${endpoint.host} was rebooted meanwhile`;
@@ -82,21 +94,23 @@ export class Ledger {
     this.held.push(held);
     this.#byId.set(held.id, held);
     this.attachedAt.push(endpoint.answeredAt);
-    if (isUsable && !isOver(held)) this.#promise(held, behind, hosts);
+    this.#promise(held);
     return held;
   }
 
-  /** A host that has programmed this attach has also programmed all earlier ones on the network. */
-  #promise(latest: Held, behind: readonly string[], hosts: readonly string[]): void {
-    const { sentAt, answeredAt, network } = latest;
-    const peers = this.held.filter(
-      (one) => one.network === network && one.answeredAt <= answeredAt && !isOver(one),
-    );
-    const taking = new Set(peers.map(({ host }) => host));
-    for (const host of hosts) {
-      if (!taking.has(host) || behind.includes(host)) continue;
-      if (!this.faultHistory.isSteady(host, sentAt, answeredAt)) continue;
-      for (const one of peers) if (!one.promised.has(host)) one.promised.set(host, answeredAt);
+  /**
+   * A host that has programmed an attach has also programmed all that were committed before it on the network. Answers may arrive in
+   * another order, so those of later commits are looked at again.
+   */
+  #promise({ network, revision, answeredAt }: Held): void {
+    const live = this.held.filter((one) => one.network === network && one.isUsable && !isOver(one));
+    for (const attach of live.filter((one) => one.revision >= revision)) {
+      const covered = live.filter((one) => one.revision <= attach.revision);
+      const members = new Set(covered.map(({ host }) => host));
+      for (const host of attach.confirmedBy.filter((each) => members.has(each))) {
+        if (!this.faultHistory.isSteady(host, attach.answeredAt, answeredAt)) continue;
+        for (const { promised } of covered) if (!promised.has(host)) promised.set(host, answeredAt);
+      }
     }
   }
 

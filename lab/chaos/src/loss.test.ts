@@ -16,7 +16,8 @@ function endpointOn(host: string, change: Partial<AttachedEndpoint> = {}): Attac
   const at = nowMs();
   const addresses = [`10.81.1.${number}/28`];
   const who = { id: `e${number}`, name: `n${number}`, networkId: 'n', network: 'small', host };
-  return { ...who, addresses, sandbox: `s${number}`, sentAt: at, answeredAt: at, ...change };
+  const when = { revision: number, sentAt: at, answeredAt: at };
+  return { ...who, ...when, addresses, sandbox: `s${number}`, ...change };
 }
 
 function judged(arrange: (faultHistory: FaultHistory, ledger: Ledger) => void, outcome: Outcome) {
@@ -58,6 +59,40 @@ describe('a ping between live containers', () => {
   it('must be answered only by the holder of the address', () => {
     expect(judged(() => undefined, 'other')).toEqual({ lost: 0, wrong: 1 });
     expect(judged(() => undefined, 'twice')).toEqual({ lost: 0, wrong: 1 });
+  });
+});
+
+describe('the hosts that must have an endpoint', () => {
+  /** The answers arrive in this order. Returns the hosts for each. */
+  function promised(
+    ...answers: { host: string; revision: number; behind?: string[]; isUsable?: boolean }[]
+  ): string[] {
+    const ledger = new Ledger(new FaultHistory([]));
+    return answers
+      .map(({ host, revision, behind = [], isUsable = true }) =>
+        ledger.attached(endpointOn(host, { revision }), behind, isUsable, hosts),
+      )
+      .map((held) => [...held.promised.keys()].sort().join(' '));
+  }
+
+  it('are all hosts of the network, in whichever order the answers arrive', () => {
+    const [first, second] = [
+      { host: 'h1', revision: 1 },
+      { host: 'h2', revision: 2 },
+    ];
+    expect(promised(first, second)).toEqual(['h1 h2', 'h1 h2']);
+    expect(promised(second, first)).toEqual(['h1 h2', 'h1 h2']);
+  });
+
+  it('include a host that was behind only after it has confirmed a later commit', () => {
+    const slow = { host: 'h1', revision: 2, behind: ['h1'] };
+    expect(promised(slow, { host: 'h2', revision: 1 })).toEqual(['h2', 'h2']);
+    expect(promised(slow, { host: 'h2', revision: 3 })).toEqual(['h1 h2', 'h1 h2']);
+  });
+
+  it('are none if its own host could not plug it in', () => {
+    const failed = { host: 'h1', revision: 1, isUsable: false };
+    expect(promised(failed, { host: 'h2', revision: 2 })).toEqual(['', 'h2']);
   });
 });
 

@@ -36,6 +36,8 @@ export const counted: readonly PairClass[] = [
 export class LossChecker {
   readonly classes = new Map<PairClass, ClassCount>();
   readonly losses: string[] = [];
+  /** When the first of the lost pings was sent. */
+  firstLossAt: number | undefined;
   readonly wrongAnswers: string[] = [];
   /** Wrong answers at hosts that need not know the current rows yet. */
   strayAnswers = 0;
@@ -89,7 +91,12 @@ export class LossChecker {
     if (outcome === 'other' || outcome === 'twice') {
       if (kind === 'without a promise') this.strayAnswers += 1;
       else this.wrongAnswers.push(`${pair}: answered ${outcome} ${by ?? ''} (${when})`);
-    } else if (counted.includes(kind)) this.losses.push(`${pair}: ${outcome} (${when})`);
+    } else if (counted.includes(kind)) {
+      const newer = from.answeredAt > to.answeredAt ? from : to;
+      const age = `${sentAt - newer.answeredAt} ms after the attach of ${newer.name}`;
+      this.losses.push(`${pair}: ${outcome} (${when}, ${age})`);
+      this.firstLossAt = Math.min(this.firstLossAt ?? sentAt, sentAt);
+    }
   }
 
   #classOf(from: Held, to: Held, address: string, sentAt: number): PairClass {

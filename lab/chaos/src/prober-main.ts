@@ -85,6 +85,11 @@ class Prober {
       const holder = { sandbox: sandbox.name, endpoint: holding.endpoint, since: nowMs() };
       this.#holders.set(`${holding.network} ${address}`, holder);
     }
+    // P6 holds from the moment of the answer, so the first pings do not wait for the next period.
+    for (const { from, own, to, other } of this.#pairs()) {
+      if (from !== sandbox && to !== sandbox) continue;
+      for (const address of other.addresses) this.#ask(from, own, to, other, address);
+    }
   }
 
   #release(sandbox: Sandbox | undefined): void {
