@@ -4,7 +4,7 @@ import { IprouteKernel } from '@skein/vxlan-iproute';
 import { desiredOf, plan, repairsOf, settled, type OverlayShare } from '@skein/vxlan';
 
 export interface HostRequest {
-  readonly verb: 'program' | 'plan' | 'compare';
+  readonly verb: 'program' | 'repair' | 'plan' | 'compare';
   readonly share: OverlayShare;
   readonly alsoSandboxes?: readonly string[];
 }
@@ -33,7 +33,8 @@ async function answer({ verb, share, alsoSandboxes }: HostRequest): Promise<Host
   // `compare` plans against the state of a correctly programmed kernel instead of the observed one.
   const changes = plan(desired, verb === 'compare' ? settled(desired) : observed);
   const planned = performance.now();
-  const faults = verb === 'program' ? await kernel.apply(changes) : [];
+  const isRepair = verb === 'repair';
+  const faults = verb === 'program' || isRepair ? await kernel.apply(changes, { isRepair }) : [];
   return {
     changes: changes.map(({ kind, action, reason }) => `${kind} ${action}: ${reason}`),
     repairs: repairsOf(changes, new Set()).map(({ kind, count }) => `${kind} ${count}`),

@@ -130,7 +130,7 @@ async function drifts(host: Host, share: OverlayShare) {
   const observed: Record<string, unknown> = {};
   for (const [name, script] of steps) {
     sh(script);
-    const repaired = await host.ask('program', share, ['/run/netns/a']);
+    const repaired = await host.ask('repair', share, ['/run/netns/a']);
     const after = await host.ask('plan', share, ['/run/netns/a']);
     observed[name] = {
       repairs: repaired.repairs,
@@ -172,6 +172,19 @@ async function freshPort(host: Host, share: OverlayShare, id: string) {
   const [{ state, ifindex }] = JSON.parse(port) as [{ state: string; ifindex: number }];
   const [{ ifindex: other }] = JSON.parse(inside) as [{ ifindex: number }];
   return { faults, state, sameIndex: ifindex === other };
+}
+
+/** Plugs in a port while `ip`, `bridge` and `nft` run in the network's namespace. Then repairs an older port, which they have seen too. */
+async function runningPrograms(host: Host, endpoints: OverlayShare['endpoints']) {
+  const running = () => sh('ip netns pids sk-h1-100').split('\n').toSorted();
+  const before = running();
+  const share = shareOf([...endpoints, endpoint(4, 'web', 'h1', 'd'), endpoint(3, 'web', 'h2')]);
+  const plugged = await host.ask('program', share);
+  const after = running();
+  sh('ip -n a link del eth0');
+  const repaired = await host.ask('repair', share, ['/run/netns/a']);
+  const faults = [...plugged.faults, ...repaired.faults];
+  return { before, after, faults, way: roundTrip('a', 'd', '10.1.0.4', 8) };
 }
 
 async function observe() {
@@ -220,6 +233,8 @@ async function observe() {
 
   const e = endpoint(9, 'web', 'h1', 'd');
   observed['fresh port'] = await freshPort(h1, shareOf([a, bSeen, e]), e.id);
+  await h1.ask('program', onH1);
+  observed['running programs'] = await runningPrograms(h1, onH1.endpoints);
   await h1.ask('program', onH1);
 
   observed['detour'] = await detour(h1, onH1);

@@ -12,6 +12,7 @@ interface Observations {
   readonly twins: Record<string, string>;
   readonly 'twin gone': { faults: string[]; namespaces: string; d: string };
   readonly 'fresh port': { faults: string[]; state: string; sameIndex: boolean };
+  readonly 'running programs': { before: string[]; after: string[]; faults: string[]; way: string };
   readonly detour: { made: string[]; repairs: string[]; repaired: string[] } | null;
   readonly drifts: Record<
     string,
@@ -52,6 +53,12 @@ describeWherePossible(await lackingNamespaces(), 'an overlay on the real kernel'
       version6: 'b 1403',
       back: 'a 9',
     });
+  });
+
+  it('connects a sandbox with the programs that already run, and repairs a port that they remember', () => {
+    const { before, after, faults, way } = observed['running programs'];
+    expect(before).toHaveLength(3);
+    expect({ after, faults, way }).toEqual({ after: before, faults: [], way: 'd 9' });
   });
 
   it('answers for remote neighbors without flooding', () => {

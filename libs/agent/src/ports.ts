@@ -28,11 +28,12 @@ export interface Kernel {
   observeSandboxes(paths: Iterable<string>): Promise<Map<string, ObservedSandbox | 'missing'>>;
   /**
    * Executes a plan in order. Returns the changes that failed; all others are made. Calls `onGround` when a network's
-   * namespace, bridge and gateway addresses exist, and continues with the rest meanwhile.
+   * namespace, bridge and gateway addresses exist, and continues with the rest meanwhile. `isRepair`: the plan
+   * repairs drift.
    */
   apply(
     changes: readonly Change[],
-    options?: { readonly onGround?: (netns: string) => void },
+    options?: { readonly onGround?: (netns: string) => void; readonly isRepair?: boolean },
   ): Promise<readonly KernelFault[]>;
 }
 

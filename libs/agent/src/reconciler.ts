@@ -212,7 +212,7 @@ export class Reconciler {
     const known = this.#due;
     this.#settled = null;
     this.#letGo(changes);
-    const faults = changes.length === 0 ? [] : await kernel.apply(changes);
+    const faults = changes.length === 0 ? [] : await kernel.apply(changes, { isRepair: true });
     this.#conclude(desired, observed, faults);
     if (!isWhole) this.#rounds.advance();
     this.#looksLeft = Math.max(0, this.#looksLeft - 1);

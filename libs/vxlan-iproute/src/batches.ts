@@ -77,6 +77,8 @@ function assertToken(token: string): void {
  * less than 1 MB together.
  */
 const maxPlaces = 8;
+/** The rules of about ten ports. At its prompt nft takes 2 ms for each KB, so a process of its own is faster for more. */
+const maxPromptCharacters = 12_000;
 
 export class Batches {
   /** By namespace, then by tool. The most recently used namespace is last. */
@@ -111,8 +113,9 @@ export class Batches {
   async nft(place: ExistingPlace, script: string, isWhole: boolean): Promise<string | null> {
     const line = script.trim().split('\n').join('; ');
     if (line === '') return null;
-    // Scripts of many lines are read from a file, not at a prompt.
-    const known = isWhole ? undefined : this.#known('nft', place);
+    // Long scripts are read from a file, not at a prompt.
+    const isLong = isWhole || line.length > maxPromptCharacters;
+    const known = isLong ? undefined : this.#known('nft', place);
     if (known !== undefined) {
       const { isDone, said } = await known.run(`${line}\n`, 1);
       if (isDone) return said.trim() === '' ? null : said.trim();

@@ -35,6 +35,8 @@ export interface KernelSettings {
 export interface ApplyOptions {
   /** Called when a network's namespace, bridge and gateway addresses exist, while the other changes continue. */
   readonly onGround?: (netns: string) => void;
+  /** The plan repairs drift, so a missing device may have existed before. */
+  readonly isRepair?: boolean;
 }
 
 interface Applying extends ApplyOptions {
@@ -113,14 +115,15 @@ export class IprouteKernel extends KernelReader {
   async #applyTo(
     netns: string,
     changes: readonly NetworkChange[],
-    { heard, faults, onGround }: Applying,
+    { heard, faults, onGround, isRepair = false }: Applying,
   ): Promise<void> {
     const path = this.pathOf(netns);
     const inside = { at: 'existing', path } as const;
     const { rules, devices } = parted(changes);
     const lines = networkLines(devices, path);
     // Running processes remember devices by index and keep the namespace alive, so end them before either is replaced.
-    if (this.#keepsDevices(inside, changes)) this.#batches.keep(inside, toolsFor(lines, rules));
+    if (this.#keepsDevices(inside, changes, isRepair))
+      this.#batches.keep(inside, toolsFor(lines, rules));
     else await this.#batches.end(inside);
     const removal = changes.find(({ kind, action }) => kind === 'namespace' && action === 'remove');
     if (removal !== undefined) return this.#remove(netns, removal, faults);
@@ -155,8 +158,12 @@ export class IprouteKernel extends KernelReader {
     report((await this.#batches.run('ip', inside, lines.withdrawn)).faults, faults);
   }
 
-  /** Whether only forwarding entries and ports of container engines change. */
-  #keepsDevices(inside: ExistingPlace, changes: readonly NetworkChange[]): boolean {
+  /** Whether only forwarding entries change, and ports come or go. */
+  #keepsDevices(
+    inside: ExistingPlace,
+    changes: readonly NetworkChange[],
+    isRepair: boolean,
+  ): boolean {
     return changes.every((change) => {
       switch (change.kind) {
         case 'neighbor':
@@ -167,8 +174,7 @@ export class IprouteKernel extends KernelReader {
         case 'port':
           return !this.#batches.hasMet(inside, change.veth);
         case 'veth':
-          if (change.action === 'remove') return true;
-          return change.sandbox === null && !change.replaces;
+          return change.action === 'remove' || !(change.replaces || isRepair);
         default:
           return false;
       }
