@@ -9,8 +9,8 @@ export type RaftInput =
    * only.
    */
   | { readonly kind: 'tick'; readonly nowMs?: number }
-  /** A peer's message, decoded. Messages may be lost, repeated, reordered and late. */
-  | { readonly kind: 'receive'; readonly message: RaftMessage }
+  /** A peer's message, decoded. Messages may be lost, repeated, reordered and late. `nowMs` is as for a tick. */
+  | { readonly kind: 'receive'; readonly message: RaftMessage; readonly nowMs?: number }
   /** Commands to append, in order. Each gets one ProposalOutcome in the same step. */
   | { readonly kind: 'propose'; readonly proposals: readonly Proposal[] }
   /**

@@ -49,10 +49,10 @@ export class RaftNode {
   recovery: OwnRecovery | null;
   private readonly startsNew: boolean;
 
-  /** Ticks since the start, and the driver's clock at the last tick that had it. */
+  /** Ticks since the start, and the driver's clock at the last input that had it. */
   ticks = 0;
   nowMs: number | null = null;
-  /** The clock at the first tick after the last message from the leader. Only with leases. */
+  /** The first reading of the clock after the last message from the leader. Only with leases. */
   private heardMs: number | null = null;
   /** With leases, a restarted member doesn't know which leader's lease it has confirmed. */
   private isLeaderAssumed: boolean;
@@ -163,11 +163,15 @@ export class RaftNode {
     return this.nowMs - this.heardMs <= leaseMs * 1.1;
   }
 
-  /** Called once a tick; the core has no other source of time. */
   tick(nowMs: number | undefined): void {
     this.ticks += 1;
     this.electionElapsed += 1;
     this.heartbeatElapsed += 1;
+    this.readClock(nowMs);
+  }
+
+  /** Ticks and messages bring the driver's clock; the core has no other source of time. */
+  readClock(nowMs: number | undefined): void {
     if (nowMs === undefined || this.config.leaseMs === undefined) return;
     this.nowMs = Math.max(this.nowMs ?? nowMs, nowMs);
     this.heardMs ??= this.nowMs;

@@ -77,7 +77,10 @@ function dispatch(node: RaftNode, input: RaftInput): void {
     case 'tick':
       return tick(node, input.nowMs);
     case 'receive':
-      return receive(node, input.message);
+      node.readClock(input.nowMs);
+      receive(node, input.message);
+      // A leader's lease counts from its message. From the next tick it would end after the successor has asked for votes.
+      return node.readClock(input.nowMs);
     case 'propose':
       return propose(node, input.proposals);
     case 'readIndex':

@@ -223,7 +223,7 @@ export class ReplicaCore {
 
   receive(message: RaftMessage): void {
     this.parts.contacts.heard(message);
-    this.input({ kind: 'receive', message });
+    this.input({ kind: 'receive', message, nowMs: this.ports.clock.nowMs() });
   }
 
   heard(notice: ReplicaNotice): void {

@@ -3,8 +3,8 @@
 import { expect, it } from '@jest/globals';
 import { TestCluster, tickMs, type TestReplica } from './fixture';
 
-function clusterWithLongestTimeouts(priority = 50): TestCluster {
-  const cluster = new TestCluster(['r1', 'r2', 'r3'], { random: () => 0.99, priority });
+function clusterWithLongestTimeouts(priority = 50, leaseMs?: number): TestCluster {
+  const cluster = new TestCluster(['r1', 'r2', 'r3'], { random: () => 0.99, priority, leaseMs });
   cluster.pass(40 * tickMs, ['r2']);
   expect(cluster.leader().id).toBe('r2');
   return cluster;
@@ -31,6 +31,16 @@ it.each([
     expect(ticksToCampaign(cluster, cluster.of(id))).toBe(ticks);
   },
 );
+
+it('elects the successor at its first request, although the other voter ticks later and there are leases', () => {
+  const cluster = clusterWithLongestTimeouts(50, 9 * tickMs);
+  cluster.of('r2').crash();
+  cluster.of('r1').core.input({ kind: 'unreachable', peer: 'r2' });
+  cluster.pass(10 * tickMs);
+  expect(cluster.of('r1').core.isLeading).toBe(false);
+  cluster.pass(tickMs, ['r1']);
+  expect(cluster.of('r1').core.isLeading).toBe(true);
+});
 
 it('waits the whole timeout again once the leader is heard', () => {
   const cluster = clusterWithLongestTimeouts();

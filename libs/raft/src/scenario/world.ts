@@ -212,7 +212,8 @@ export class ScenarioWorld {
 
   deliver(flight: Flight): void {
     if (this.isVerbose) this.say(`${flight.to} < ${flight.from} ${formatMessage(flight.message)}`);
-    this.step(flight.to, { kind: 'receive', message: flight.message });
+    const { to, message } = flight;
+    this.step(to, { kind: 'receive', message, nowMs: this.member(to).nowMs });
   }
 
   /** Delivers all messages, including those sent meanwhile. Slow disks stay slow. */
