@@ -1,5 +1,5 @@
 // Bundles programs with the packages that they use. Code that several of them use, or that is loaded on demand, goes into chunks.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { build } from 'rolldown';
 import { trimPackages, unusedPackages, withoutSideEffects } from './trim-packages.mjs';
 import { buildInfo } from '../setup/build-info.mjs';
@@ -8,6 +8,14 @@ const root = new URL('../..', import.meta.url).pathname;
 const manifest = JSON.parse(readFileSync(`${root}package.json`, 'utf8'));
 /** Each program loads this first, so that errors while it is loading are reported too. */
 const crashReport = `${root}libs/telemetry/src/crash-report/install.ts`;
+
+function introOf({ isEntry, name }) {
+  if (!isEntry) return '';
+  const loader = "require = require('./code-cache.js').requireOf(__filename, require);";
+  // Errors of a worker are reported to the thread that started it.
+  const hasReport = name !== 'crash-report' && !name.endsWith('-worker');
+  return hasReport ? `${loader}require('./crash-report.js');` : loader;
+}
 
 /**
  * Stay packages, and are the dependencies of the npm package: native addons; what loads files of its own at run time; and
@@ -35,8 +43,7 @@ export async function bundlePrograms(entryPoints, folder) {
       format: 'cjs',
       strict: true,
       dynamicImportInCjs: false,
-      intro: ({ isEntry, name }) =>
-        isEntry && name !== 'crash-report' ? "require('./crash-report.js');" : '',
+      intro: introOf,
       chunkFileNames: 'chunks/[name]-[hash].js',
       // Source text stays in each process' memory, and one character outside of ASCII doubles its size. Names are kept.
       minify: { compress: false, mangle: false, codegen: { asciiOnly: true } },
@@ -46,5 +53,23 @@ export async function bundlePrograms(entryPoints, folder) {
     },
   });
   writeFileSync(`${folder}/package.json`, '{ "type": "commonjs" }\n');
+  await bundleCodeCache(folder);
   return output.filter(({ type }) => type === 'chunk');
+}
+
+/** Bundled by itself: it loads the chunks, so it can't have any. */
+async function bundleCodeCache(folder) {
+  await build({
+    cwd: root,
+    input: `${root}libs/code-cache/src/index.ts`,
+    platform: 'node',
+    transform: { target: 'node20' },
+    output: { file: `${folder}/code-cache.js`, format: 'cjs', strict: true, comments: false },
+  });
+  mkdirSync(`${folder}/code-cache`, { recursive: true });
+  // npm packs no empty folder.
+  writeFileSync(
+    `${folder}/code-cache/README`,
+    'Compiled code for a faster start. Safe to delete.\n',
+  );
 }

@@ -25,6 +25,29 @@ const replacements = [
   [/\/zod\/v4\/locales\/index\.js$/, "export { default as en } from './en.js';"],
 ];
 
+/** Work of packages whose result is never used: file, code, and code that behaves the same. */
+const shortcuts = [
+  // For Nest's own loggers, which Skein replaces. The first formatter of a process takes 60 ms and 8 MiB.
+  [
+    /\/@nestjs\/common\/services\/(console-)?logger\.service\.js$/,
+    /(?<=const dateTimeFormatter = )new Intl\.DateTimeFormat\([^)]*\)/,
+    '{ format: (time) => $&.format(time) }',
+  ],
+  // An error with a stack for each answered request. nats.js 3.5 no longer creates it, but needs Node 22.
+  [
+    /\/@nats-io\/nats-core\/lib\/request\.js$/,
+    /(?<=this\.deferred\.resolve\(msg\);\s+\}\s+)this\.cancel\(\);/,
+    'this.mux.cancel(this);',
+  ],
+];
+
+function withShortcut(code, id) {
+  const [, slow, fast] = shortcuts.find(([file]) => file.test(id));
+  if (!slow.test(code)) throw new Error(`${id} has changed: update tools/build/trim-packages.mjs`);
+  // Lines stay where they are, so the source map does too.
+  return { code: code.replace(slow, fast), map: null };
+}
+
 export const trimPackages = (root) => ({
   name: 'trim-packages',
   // Node gets RxJS as CommonJS, of which a bundler can leave nothing out.
@@ -39,4 +62,5 @@ export const trimPackages = (root) => ({
     filter: { id: replacements.map(([file]) => file) },
     handler: (id) => replacements.find(([file]) => file.test(id))[1],
   },
+  transform: { filter: { id: shortcuts.map(([file]) => file) }, handler: withShortcut },
 });
