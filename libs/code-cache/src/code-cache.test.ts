@@ -64,7 +64,7 @@ beforeEach(() => {
 
 function run(command: string, flags: readonly string[] = []): string {
   const args = [...flags, join(dist, 'program.js'), command];
-  return execFileSync(process.execPath, args, { encoding: 'utf8' }).trim();
+  return execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 }).trim();
 }
 
 function sharedIn(place: string): string {
