@@ -40,7 +40,6 @@ const copy = (place, wanted = () => true) => {
 // The same files as in the npm package.
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const left = new Set(readFileSync(join(root, 'dist/chunks/.npmignore'), 'utf8').trim().split('\n'));
-// Without the folder of the code cache, so that no program changes an installation.
 const isLeft = (name) =>
   ['.npmignore', 'code-cache'].includes(name) || left.has(name) || name.endsWith('.map');
 const places = manifest.files.filter((place) => !place.startsWith('!'));

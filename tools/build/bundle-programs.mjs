@@ -66,10 +66,6 @@ async function bundleCodeCache(folder) {
     transform: { target: 'node20' },
     output: { file: `${folder}/code-cache.js`, format: 'cjs', strict: true, comments: false },
   });
+  // Releases leave this folder out, so that no program changes an installation.
   mkdirSync(`${folder}/code-cache`, { recursive: true });
-  // npm packs no empty folder.
-  writeFileSync(
-    `${folder}/code-cache/README`,
-    'Compiled code for a faster start. Safe to delete.\n',
-  );
 }
