@@ -1,5 +1,6 @@
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
+import inputOutput from './tools/lint/input-output.mjs';
 
 // A pure core takes time, chance and the outside world from its input, never by itself.
 const cores = [
@@ -137,6 +138,22 @@ export default tseslint.config(
         },
       ],
     },
+  },
+  {
+    files: ['{apps,libs}/*/src/**/*.ts'],
+    ignores: ['**/*.test.ts', '**/testing/**', 'apps/dashboard/**'],
+    plugins: { skein: inputOutput },
+    rules: { 'skein/one-reader': 'error', 'skein/one-writer': 'error' },
+  },
+  {
+    // The reader itself, and libraries that read only binary files of their own.
+    files: ['libs/{files,code-cache,raft-sqlite}/src/**/*.ts'],
+    rules: { 'skein/one-reader': 'off' },
+  },
+  {
+    // The writer itself, which also asks questions.
+    files: ['libs/terminal/src/writer.ts', 'apps/cli/src/output/colors.ts'],
+    rules: { 'skein/one-reader': 'off', 'skein/one-writer': 'off' },
   },
   {
     // Tests may borrow the records and played worlds of other projects.

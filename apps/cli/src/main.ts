@@ -1,13 +1,14 @@
 // The `skein` command. Parses the command line, runs the command, and converts errors to messages and exit codes.
 
 import { runMain } from '@skein/telemetry';
+import { stdout } from '@skein/terminal';
 import { CommanderError } from 'commander';
 import { isUsageFault, refuseByThrowing } from './output/usage';
 import { makeProgram } from './program';
 
 const usageExit = 2;
 
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+stdout.on('error', (error: NodeJS.ErrnoException) => {
   // The reader of the output has exited, for example `head`.
   if (error.code === 'EPIPE') process.exit(0);
   throw error;

@@ -1,5 +1,6 @@
 // Defines all commands with their arguments and help. The implementation of a command is loaded when it runs, so that help is fast.
 
+import { stdout } from '@skein/terminal';
 import { Argument, Command } from 'commander';
 import {
   count,
@@ -377,7 +378,7 @@ function machine(program: Command): void {
     .addHelpText('after', '\nExamples:\n  skein help networks\n  skein help network create')
     .action(async (words: string[]) => {
       const { helpText } = await import('./help/print-help');
-      process.stdout.write(helpText(program, words));
+      stdout.write(helpText(program, words));
     });
   program
     .command('completion')
@@ -388,7 +389,7 @@ function machine(program: Command): void {
     .addHelpText('after', '\nExamples:\n  source <(skein completion bash)')
     .action(async (shell: 'bash' | 'zsh' | 'fish') => {
       const { completionScript } = await import('./commands/completion');
-      process.stdout.write(completionScript(program, shell));
+      stdout.write(completionScript(program, shell));
     });
   program
     .command('names-for [words...]', { hidden: true })

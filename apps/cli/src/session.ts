@@ -1,6 +1,7 @@
 // The gateway's client and the output for a command.
 
 import { SkeinError } from '@skein/errors';
+import { stderr } from '@skein/terminal';
 import { Api } from './client/api';
 import { findGateway } from './client/address';
 import { Output } from './output/output';
@@ -17,21 +18,11 @@ export function openSession(json: boolean): Session {
 /** Asks for confirmation before a destructive operation. Without a terminal, `--yes` is required. */
 export async function demandConsent(question: string, yes: boolean): Promise<boolean> {
   if (yes) return true;
-  if (!process.stdin.isTTY || !process.stderr.isTTY) {
+  if (!process.stdin.isTTY || !stderr.isTerminal) {
     const message = `Cannot ask for confirmation without a terminal; add --yes (${question})`;
     throw new SkeinError('invalid_request', message, { field: 'yes' });
   }
-  const agreed = await confirm(question);
-  if (!agreed) process.stderr.write('canceled, nothing was changed\n');
+  const agreed = /^y(es)?$/i.test((await stderr.ask(`${question} [y/N] `)).trim());
+  if (!agreed) stderr.write('canceled, nothing was changed\n');
   return agreed;
-}
-
-async function confirm(question: string): Promise<boolean> {
-  const { createInterface } = await import('node:readline/promises');
-  const prompt = createInterface({ input: process.stdin, output: process.stderr });
-  try {
-    return /^y(es)?$/i.test((await prompt.question(`${question} [y/N] `)).trim());
-  } finally {
-    prompt.close();
-  }
 }

@@ -3,8 +3,8 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
-import pc from 'picocolors';
 import { followEvents } from './client/event-stream';
+import { colors } from './output/colors';
 import { Output } from './output/output';
 import { time } from './output/table';
 import type { Session } from './session';
@@ -69,13 +69,13 @@ class WatchedOutput extends Output {
 
   fail(thrown: unknown): void {
     const { code, message } = SkeinError.from(thrown);
-    this.#print(this.json ? JSON.stringify({ error: { code, message } }) : pc.red(message));
+    this.#print(this.json ? JSON.stringify({ error: { code, message } }) : colors.red(message));
   }
 
   #print(text: string): void {
     if (text === this.#last) return;
     this.#last = text;
     if (this.json) this.line(text);
-    else this.screen(`${pc.dim(time(Date.now()) ?? '')}\n${text}`);
+    else this.screen(`${colors.dim(time(Date.now()) ?? '')}\n${text}`);
   }
 }

@@ -1,7 +1,6 @@
 // The etcd API of this replica, if it is turned on.
 
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import {
   accessRecordSchema,
   backupContract,
@@ -11,6 +10,7 @@ import {
   type Role,
 } from '@skein/contracts';
 import type { EtcdApi, MemberAddress, MemberState } from '@skein/etcd-api';
+import { readCertificates, readKeyPair } from '@skein/files';
 import type { Messenger } from '@skein/messaging';
 import type { ServiceLogger } from '@skein/service-boot';
 import { readAt } from '@skein/store-server';
@@ -56,14 +56,17 @@ export class EtcdEndpoint {
         messenger.request(backupContract, request, { instance: config.replicaId }),
       roleOf: config.etcdAuth === 'off' ? null : (token) => this.roleOf(token),
     });
-    const tls =
-      etcdTlsCert === undefined || etcdTlsKey === undefined
-        ? undefined
-        : {
-            cert: readFileSync(etcdTlsCert),
-            key: readFileSync(etcdTlsKey),
-            ...(etcdTlsClientCa === undefined ? {} : { clientCa: readFileSync(etcdTlsClientCa) }),
-          };
+    const pair = readKeyPair(
+      [etcdTlsCert, 'SKEIN_ETCD_TLS_CERT'],
+      [etcdTlsKey, 'SKEIN_ETCD_TLS_KEY'],
+    );
+    const tls = pair && {
+      cert: Buffer.from(pair.cert),
+      key: Buffer.from(pair.key),
+      ...(etcdTlsClientCa === undefined
+        ? {}
+        : { clientCa: Buffer.from(readCertificates(etcdTlsClientCa, 'SKEIN_ETCD_TLS_CLIENT_CA')) }),
+    };
     const port = await this.api.listen({ address, port: etcdPort ?? 0, fd: etcdFd, tls });
     const host = address.includes(':') ? `[${address}]` : address;
     this.url = config.etcdUrl ?? `${tls === undefined ? 'http' : 'https'}://${host}:${port}`;

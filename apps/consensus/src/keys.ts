@@ -8,14 +8,13 @@ import {
   fsyncSync,
   mkdirSync,
   openSync,
-  readFileSync,
   renameSync,
   rmSync,
   statSync,
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { decodeText, plainValue } from '@skein/text';
+import { readKey } from '@skein/files';
 
 export const keyFileName = 'raft-log.key';
 const keyBytes = 32;
@@ -70,7 +69,7 @@ export class KeyFile {
 
 function read(path: string): Uint8Array {
   if ((statSync(path).mode & 0o077) !== 0) chmodSync(path, 0o600);
-  return decodeKey(plainValue(decodeText(readFileSync(path))));
+  return readKey(path, 'SKEIN_KEY_FILE');
 }
 
 export function decodeKey(text: string): Uint8Array {

@@ -1,6 +1,5 @@
 // Composition root of the gateway: creates its parts and connects them.
 
-import { readFileSync } from 'node:fs';
 import {
   Catch,
   Inject,
@@ -19,6 +18,7 @@ import {
   parseErrorHelp,
   subjectPrefix,
 } from '@skein/contracts';
+import { readOwnFile } from '@skein/files';
 import { RequestBatcher, type Messenger } from '@skein/messaging';
 import type { PrometheusMeter } from '@skein/telemetry';
 import type { OpenedStore, ServiceLogger } from '@skein/service-boot';
@@ -119,7 +119,7 @@ function makeParts(config: GatewayConfig, parts: GatewayParts): EdgeParts {
 /** docs/errors.md is beside dist/, in a checkout and in an image. Without it, the error page shows only the codes. */
 function readErrorHelp() {
   try {
-    return parseErrorHelp(readFileSync(new URL('../docs/errors.md', import.meta.url), 'utf8'));
+    return parseErrorHelp(readOwnFile(new URL('../docs/errors.md', import.meta.url)));
   } catch {
     return [];
   }

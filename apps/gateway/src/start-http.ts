@@ -2,15 +2,14 @@
 // because its gateway runs in a network namespace that cannot reach the machine's loopback interface.
 
 import { randomUUID } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import type { IncomingMessage, Server } from 'node:http';
 import type { ListenOptions } from 'node:net';
 import type { DynamicModule } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
+import { readKeyPair } from '@skein/files';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { nestLogger, type ServiceLogger } from '@skein/service-boot';
-import { decodeText } from '@skein/text';
 import type { GatewayConfig } from './gateway.config';
 import { GatewayModule } from './gateway.module';
 import { problemContentType, toProblem, toSkeinError } from './http/problem';
@@ -88,18 +87,9 @@ async function closeGently(server: Server, application: NestFastifyApplication):
 
 /** HTTPS with both files, HTTP with neither. */
 function serverOf({ tlsCert, tlsKey }: Pick<GatewayConfig, 'tlsCert' | 'tlsKey'>) {
-  if (tlsCert === undefined && tlsKey === undefined) return { http: serverOptions };
-  if (tlsCert === undefined || tlsKey === undefined) {
-    throw new Error('SKEIN_TLS_CERT and SKEIN_TLS_KEY must be set together');
-  }
-  return {
-    https: {
-      ...serverOptions,
-      cert: decodeText(readFileSync(tlsCert)),
-      key: decodeText(readFileSync(tlsKey)),
-      minVersion: 'TLSv1.2' as const,
-    },
-  };
+  const pair = readKeyPair([tlsCert, 'SKEIN_TLS_CERT'], [tlsKey, 'SKEIN_TLS_KEY']);
+  if (pair === undefined) return { http: serverOptions };
+  return { https: { ...serverOptions, ...pair, minVersion: 'TLSv1.2' as const } };
 }
 
 function listenOptions(config: ListenConfig): ListenOptions & { fd?: number } {

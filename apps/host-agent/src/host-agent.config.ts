@@ -1,7 +1,7 @@
 // Settings of the agent, read from environment variables: `hostId` is SKEIN_HOST_ID.
 
-import { readFileSync } from 'node:fs';
 import { idSchema, nameSchema } from '@skein/contracts';
+import { readOwnFile } from '@skein/files';
 import { parseAddress } from '@skein/ip';
 import { commaList, oneOf, wholeNumber } from '@skein/service-boot';
 import * as z from 'zod';
@@ -38,7 +38,7 @@ export const hostAgentConfigSchema = z.object({
     .string()
     .min(1)
     .max(64)
-    .default(() => readFileSync(bootIdFile, 'utf8').trim()),
+    .default(() => readOwnFile(bootIdFile).trim()),
   /** Default: the MTU of the link with the tunnel endpoint. */
   underlayMtu: wholeNumber({ min: 576, max: 65_535 }).optional(),
   /** File with the host's own name servers, which get the queries for external names. */

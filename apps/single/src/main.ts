@@ -11,6 +11,7 @@ import {
   type StartedService,
   type StartService,
 } from '@skein/service-boot';
+import { stderr } from '@skein/terminal';
 import { partNames, singleConfigSchema, type PartName } from './single.config';
 
 const { common, parts } = readConfigurationOrExit();
@@ -39,7 +40,7 @@ function readConfigurationOrExit() {
     return { common: parseConfiguration(commonSchema, process.env), parts: own };
   } catch (thrown) {
     if (!(thrown instanceof ConfigurationError)) throw thrown;
-    process.stderr.write(`${thrown.message}\n`);
+    stderr.line(thrown.message);
     process.exit(2);
   }
 }

@@ -1,11 +1,12 @@
 // One process of the cluster, with its log file: started, checked for readiness, stopped or killed.
 
 import { spawn, type ChildProcess } from 'node:child_process';
-import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
 import { engineAnswers } from '@skein/docker-engines';
+import { readOwnFile } from '@skein/files';
 import { fileMode } from './private-files';
 import type { ProcessSpec } from './service-list';
 
@@ -40,7 +41,7 @@ export class ServiceProcess {
   get programPid(): number | null {
     const { engine } = this.spec;
     if (engine === undefined || this.#child === null) return this.pid;
-    const pid = existsSync(engine.pidFile) ? Number(readFileSync(engine.pidFile, 'utf8')) : 0;
+    const pid = existsSync(engine.pidFile) ? Number(readOwnFile(engine.pidFile)) : 0;
     return pid > 0 ? pid : this.pid;
   }
 
@@ -165,7 +166,7 @@ function killNow(pid: number): void {
 
 /** The last line of a log, or the error in it, to show to the user. */
 function lastWords(log: string): string {
-  const line = readFileSync(log, 'utf8').trim().split('\n').at(-1) ?? '';
+  const line = readOwnFile(log).trim().split('\n').at(-1) ?? '';
   const words = faultIn(line) ?? line;
   return words === '' ? '' : ` (${words.slice(0, 300)})`;
 }

@@ -1,9 +1,9 @@
 // `client.json` in the state folder tells the command line which local cluster to use. It is derived from the running
 // clusters, so starting or stopping one doesn't break the others.
 
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { decodeText } from '@skein/text';
+import { isMissingFile, readJson } from '@skein/files';
 import { stateFolder } from '@skein/installation';
 import { readLayout } from './layout';
 import { isAlive, listRuns, runsDir, type RunRecord } from './run-record';
@@ -40,11 +40,11 @@ export function updateClientFile(home: string): void {
 /** True if there is no file, or if it contains the credentials of a local cluster. */
 function isOurs(path: string, runs: string): boolean {
   try {
-    const client = JSON.parse(decodeText(readFileSync(path))) as { natsCreds?: unknown } | null;
+    const client = readJson(path) as { natsCreds?: unknown } | null;
     const creds = String(client?.natsCreds);
     // The clone may have been moved since.
     return creds.startsWith(`${runs}/`) || creds.includes('/.skein/run/');
   } catch (thrown) {
-    return (thrown as NodeJS.ErrnoException).code === 'ENOENT';
+    return isMissingFile(thrown);
   }
 }

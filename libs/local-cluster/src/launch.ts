@@ -2,11 +2,12 @@
 // or cancelled start leaves no process.
 
 import { spawn, type ChildProcess } from 'node:child_process';
-import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
 import { cgroupJanitor } from '@skein/docker-engines';
+import { readOwnFile } from '@skein/files';
 import { outsideMembers } from './etcd';
 import { Watchdog } from './watchdog';
 import { ownEtcd, type LocalLayout } from './layout';
@@ -164,7 +165,7 @@ async function gone(marks: readonly records.ProcessMark[]): Promise<void> {
 async function onlyChildOf(pid: number): Promise<number> {
   for (;;) {
     const path = `/proc/${pid}/task/${pid}/children`;
-    const children = existsSync(path) ? readFileSync(path, 'utf8').trim() : '';
+    const children = existsSync(path) ? readOwnFile(path).trim() : '';
     if (children !== '') return Number(children.split(' ')[0]);
     if (records.startTicksOf(pid) === null) return new Promise<never>(() => undefined);
     await delay(5);
@@ -214,7 +215,7 @@ function supervisorReady(
 function endedEarly(how: string, dataDir: string, userNamespace: boolean): string {
   if (how === 'SIGKILL') return 'The cluster was killed while it was starting';
   const log = join(dataDir, 'logs', 'supervisor.log');
-  const text = existsSync(log) ? readFileSync(log, 'utf8').trim() : '';
+  const text = existsSync(log) ? readOwnFile(log).trim() : '';
   const words = text.split('\n').slice(-3).join('; ');
   const hint = userNamespace
     ? ' Without root, user namespaces must be enabled (kernel.unprivileged_userns_clone, kernel.apparmor_restrict_unprivileged_userns).'

@@ -2,9 +2,10 @@
 // several can use the same addresses.
 
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAuthorityKeys, type AuthorityKeys } from '@skein/authority';
+import { readOwnFile } from '@skein/files';
 
 export interface LocalHost {
   readonly id: string;
@@ -221,5 +222,5 @@ export type EarlierLayout = Omit<LocalLayout, 'authority' | 'joinSecrets'> &
 /** Null if no cluster was ever started there. */
 export function readLayout(dataDir: string): LocalLayout | null {
   const path = join(dataDir, 'layout.json');
-  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as LocalLayout) : null;
+  return existsSync(path) ? (JSON.parse(readOwnFile(path)) as LocalLayout) : null;
 }

@@ -1,6 +1,6 @@
 // Memory of a process as reported by the kernel.
 
-import { readFileSync } from 'node:fs';
+import { readOwnFile } from '@skein/files';
 
 export interface Memory {
   readonly residentKib: number;
@@ -11,7 +11,7 @@ export interface Memory {
 export function memoryOf(pid: number | null): Memory {
   if (pid === null) return { residentKib: 0, proportionalKib: 0 };
   try {
-    const text = readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8');
+    const text = readOwnFile(`/proc/${pid}/smaps_rollup`);
     const field = (name: string) =>
       Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1] ?? 0);
     return { residentKib: field('Rss'), proportionalKib: field('Pss') };

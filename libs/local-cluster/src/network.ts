@@ -7,13 +7,13 @@ import {
   lstatSync,
   mkdirSync,
   readdirSync,
-  readFileSync,
   readlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
+import { readOwnFile } from '@skein/files';
 import { type LocalLayout, placesOf, underlayAddress, underlayPrefixLength } from './layout';
 import { agentNetnsPrefix, netnsOfHost } from './service-list';
 
@@ -103,7 +103,7 @@ export class Network {
     if (names.length === 0) return;
     const lines = names.map(({ host, address }) => `${address} ${host}\n`).join('');
     const file = '/run/skein-hosts';
-    writeFileSync(file, `${readFileSync('/etc/hosts', 'utf8').trimEnd()}\n${lines}`);
+    writeFileSync(file, `${readOwnFile('/etc/hosts').trimEnd()}\n${lines}`);
     await stage('name the store', this.programs.mount, ['--bind', file, '/etc/hosts']);
   }
 

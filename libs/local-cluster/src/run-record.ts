@@ -1,8 +1,9 @@
 // The record of a running cluster on disk, with which later commands find it and clean up after it.
 
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
+import { readOwnFile } from '@skein/files';
 import { stateFolder } from '@skein/installation';
 import { ensurePrivateFolder, writePrivateFile } from './private-files';
 
@@ -31,7 +32,7 @@ export interface ProcessMark {
 /** Field 22 of /proc/<pid>/stat. Null if the process doesn't exist. */
 export function startTicksOf(pid: number): string | null {
   try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+    const stat = readOwnFile(`/proc/${pid}/stat`);
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return fields[0] === 'Z' ? null : (fields[19] ?? null);
   } catch {
@@ -70,7 +71,7 @@ export function writeRecord(record: RunRecord): void {
 
 export function readRecord(dataDir: string): RunRecord | null {
   if (!existsSync(recordFile(dataDir))) return null;
-  return JSON.parse(readFileSync(recordFile(dataDir), 'utf8')) as RunRecord;
+  return JSON.parse(readOwnFile(recordFile(dataDir))) as RunRecord;
 }
 
 export function removeRecord(dataDir: string): void {

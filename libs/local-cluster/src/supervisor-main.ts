@@ -1,8 +1,9 @@
 // The program of the supervisor. File descriptor 3 is the IPC channel to the process that started the cluster; 4 and
 // 5 are the listening sockets of the gateway and NATS, bound outside, and 6 that of the etcd API, if it is on.
 
-import { readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { SkeinError } from '@skein/errors';
+import { readOwnFile } from '@skein/files';
 import { Supervisor, type SupervisorConfig } from './supervisor';
 
 interface MainConfig extends SupervisorConfig {
@@ -12,7 +13,7 @@ interface MainConfig extends SupervisorConfig {
   readonly ephemeral: boolean;
 }
 
-const config = JSON.parse(readFileSync(process.argv[2] as string, 'utf8')) as MainConfig;
+const config = JSON.parse(readOwnFile(process.argv[2] as string)) as MainConfig;
 let adopted = false;
 let ending = false;
 

@@ -9,6 +9,7 @@ process.umask(0o077);
 
 const [socket = '', host = '', port = ''] = process.argv.slice(2);
 
+/* eslint-disable skein/one-reader -- Nothing is read: the input closes when the parent process ends. */
 process.stdin.on('close', () => {
   rmSync(socket, { force: true });
   process.exit(0);

@@ -1,11 +1,10 @@
 // Opens the connection to NATS and reports changes of its status. The first connect is retried until a timeout, later ones without a limit.
 
-import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { connect, errors, type NatsConnection, type TlsOptions } from '@nats-io/transport-node';
 import { SkeinError, withRetry } from '@skein/contracts';
-import { decodeText } from '@skein/text';
+import { readCertificates } from '@skein/files';
 import { Deadline } from './deadline';
 import type { Logger } from './logger';
 import { signIn } from './sign-in';
@@ -89,7 +88,7 @@ function tlsOptions(caFile: string): TlsOptions {
   const options = {
     /** Read for each connection, since the file may have been renewed. */
     get ca() {
-      return decodeText(readFileSync(caFile));
+      return readCertificates(caFile, 'SKEIN_NATS_CA');
     },
     checkServerIdentity(this: CheckedConnection, name: string, certificate: PeerCertificate) {
       const address = this.servername ? undefined : this.socket?.remoteAddress;

@@ -1,9 +1,8 @@
 // Credentials of a NATS user: a user JWT with its permissions, and the key that proves its identity. The text format is that of the
 // `.creds` files of the NATS tools.
 
-import { readFileSync } from 'node:fs';
 import { SkeinError } from '@skein/contracts';
-import { decodeText } from '@skein/text';
+import { readText } from '@skein/files';
 
 export interface NatsCredentials {
   /** Called for each connection, so that renewed credentials are used from the next one on. */
@@ -17,7 +16,7 @@ const part = /-{3,}\s*BEGIN[^\n]*-{3,}\s*\n([^]*?)\n\s*-{3,}\s*END/gi;
 /** Throws `invalid_request` with the file's name if the file can't be read or contains no credentials. */
 export function readCredentials(path: string): NatsCredentials {
   try {
-    return parseCredentials(decodeText(readFileSync(path)));
+    return parseCredentials(readText(path));
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new SkeinError('invalid_request', `NATS credentials file ${path}: ${reason}`, { cause });

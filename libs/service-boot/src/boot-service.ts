@@ -14,6 +14,7 @@ import {
   type NatsCredentials,
   type ServiceListing,
 } from '@skein/messaging';
+import { stderr } from '@skein/terminal';
 import type { z } from 'zod';
 import {
   commonSchema,
@@ -236,7 +237,7 @@ function readConfigurationOrEnd<S extends z.ZodObject>(schema: S): ReadConfigura
     return readConfiguration(schema, process.env);
   } catch (thrown) {
     if (!(thrown instanceof ConfigurationError)) throw thrown;
-    process.stderr.write(`${thrown.message}\n`);
+    stderr.line(thrown.message);
     process.exit(2);
   }
 }

@@ -1,6 +1,6 @@
 // The address and settings of an external etcd, as users give them, as options of a connection.
 
-import { readFileSync } from 'node:fs';
+import { readCertificates, readKeyPair, readPassword } from '@skein/files';
 import { parseEtcdAddress } from '@skein/text';
 import type { EtcdConnectionOptions } from './connection';
 
@@ -20,12 +20,15 @@ export function etcdAccess(
 ): EtcdConnectionOptions & { readonly prefix: string } {
   const { storeCa, storeCert, storeKey, storeUser, storePassword, storePasswordFile } = access;
   const { members, isSecure, prefix } = parseEtcdAddress(address);
-  const read = (path: string | undefined) => (path === undefined ? undefined : readFileSync(path));
-  const tls = { ca: read(storeCa), cert: read(storeCert), key: read(storeKey) };
+  const ca = storeCa === undefined ? undefined : readCertificates(storeCa, 'SKEIN_STORE_CA');
+  const pair = readKeyPair([storeCert, 'SKEIN_STORE_CERT'], [storeKey, 'SKEIN_STORE_KEY']);
+  const bytesOf = (text: string | undefined) =>
+    text === undefined ? undefined : Buffer.from(text);
+  const tls = { ca: bytesOf(ca), cert: bytesOf(pair?.cert), key: bytesOf(pair?.key) };
   const password =
-    read(storePasswordFile)
-      ?.toString()
-      .replace(/[\r\n]+$/, '') ?? storePassword;
+    storePasswordFile === undefined
+      ? storePassword
+      : readPassword(storePasswordFile, 'SKEIN_STORE_PASSWORD_FILE');
   return {
     members,
     prefix,

@@ -1,10 +1,10 @@
 // Finds the gateway's address and token for a command: SKEIN_URL and SKEIN_TOKEN, else the first `.skein/client.json` in this folder or a
 // parent folder, else the `client.json` that `up` and `demo` of this copy of Skein write.
 
-import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { decodeText, plainValue } from '@skein/text';
+import { fileError, isMissingFile, readJson } from '@skein/files';
+import { plainValue } from '@skein/text';
 import { stateFolder } from '@skein/installation';
 
 export interface GatewayAddress {
@@ -73,21 +73,24 @@ function findClientFile(folder: string, home: string | undefined): ClientFile | 
 /** Undefined only if the file does not exist. If an unreadable file were ignored, the command might use another cluster. */
 function readClientFile(path: string): ClientFile | undefined {
   try {
-    const content = JSON.parse(decodeText(readFileSync(path))) as Record<string, unknown> | null;
-    return { path, url: textOf(content, 'url'), token: textOf(content, 'token') };
+    const content = readJson(path) as Record<string, unknown> | null;
+    return { path, url: textOf(path, content, 'url'), token: textOf(path, content, 'token') };
   } catch (cause) {
-    const { code, message } = cause as NodeJS.ErrnoException;
-    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
-    throw new SkeinError('invalid_request', `Cannot read ${path}: ${message}`, {
+    if (isMissingFile(cause)) return undefined;
+    throw new SkeinError('invalid_request', (cause as Error).message, {
       facts: { hint: 'Correct the file or delete it, or set both SKEIN_URL and SKEIN_TOKEN.' },
       cause,
     });
   }
 }
 
-function textOf(content: Record<string, unknown> | null, name: string): string | undefined {
+function textOf(
+  path: string,
+  content: Record<string, unknown> | null,
+  name: string,
+): string | undefined {
   const value = content?.[name];
   if (typeof value === 'string') return given(value);
   if (content !== null && typeof content === 'object' && value === undefined) return undefined;
-  throw new TypeError(`expected a JSON object with the string '${name}'`);
+  throw fileError(path, undefined, `must be a JSON object with the string '${name}'`);
 }

@@ -1,7 +1,7 @@
 // skein address show, skein address audit, skein explain
 
 import type { Holding } from '@skein/contracts';
-import pc from 'picocolors';
+import { colors } from '../output/colors';
 import { parseMoment } from '../output/moment';
 import { time } from '../output/table';
 import type { Session } from '../session';
@@ -27,7 +27,7 @@ export async function show(
     const when = at === undefined ? 'now' : `at ${at}`;
     const holders = out.table(head, found.holders.map(row), `${address} is not allocated ${when}`);
     if (found.past.length === 0) return holders;
-    return `${holders}\n\n${pc.bold('before')}\n${out.table(head, found.past.map(row), '')}`;
+    return `${holders}\n\n${colors.bold('before')}\n${out.table(head, found.past.map(row), '')}`;
   });
 }
 
@@ -49,7 +49,7 @@ export async function audit(
     const silent =
       found.silent.length === 0
         ? ''
-        : `\n${pc.yellow(`no answer from ${found.silent.join(', ')}`)}`;
+        : `\n${colors.yellow(`no answer from ${found.silent.join(', ')}`)}`;
     const rows = found.findings.map((each) => [
       each.kind,
       each.subject,
@@ -74,9 +74,13 @@ export async function explain({ api, out }: Session, network: string, from: stri
   const found = await out.progress('asking all hosts on the path', asked);
   out.show(found, () => {
     const steps = found.steps.map((each, at) => {
-      const mark = each.ok ? pc.green('✔') : each.isUnknown ? pc.yellow('?') : pc.red('✘');
-      const look = at === found.firstWrong ? pc.red('   ← look here first') : '';
-      return `${mark} ${pc.bold(each.step)}${look}\n    ${each.detail}`;
+      const mark = each.ok
+        ? colors.green('✔')
+        : each.isUnknown
+          ? colors.yellow('?')
+          : colors.red('✘');
+      const look = at === found.firstWrong ? colors.red('   ← look here first') : '';
+      return `${mark} ${colors.bold(each.step)}${look}\n    ${each.detail}`;
     });
     return `${steps.join('\n')}\n\n${verdictText(found)} at revision ${found.revision}`;
   });
@@ -91,8 +95,8 @@ interface Verdict {
 }
 
 export function verdictText({ ok, isUnknown, steps, firstWrong = -1 }: Verdict): string {
-  if (ok) return pc.green('the path is complete');
+  if (ok) return colors.green('the path is complete');
   const at = steps[firstWrong]?.step;
-  if (isUnknown === true) return pc.yellow(`no fault found, but the state of ${at} is unknown`);
-  return pc.red(`the path is broken at ${at}`);
+  if (isUnknown === true) return colors.yellow(`no fault found, but the state of ${at} is unknown`);
+  return colors.red(`the path is broken at ${at}`);
 }

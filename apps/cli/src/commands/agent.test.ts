@@ -1,5 +1,6 @@
 // Changes of `agent install` and `uninstall` to a root folder: installation, repetition, and complete removal.
 
+import { rootCertificates } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import {
   existsSync,
@@ -31,7 +32,7 @@ beforeEach(() => {
   root = join(folder, 'root');
   mkdirSync(root);
   writeFileSync(join(folder, 'join.creds'), 'creds\n');
-  writeFileSync(join(folder, 'ca.pem'), 'authority\n');
+  writeFileSync(join(folder, 'ca.pem'), rootCertificates[0] ?? '');
   writeFileSync(
     join(folder, 'agent.env'),
     "SKEIN_GOSSIP_KEYS='a2V5'\nSKEIN_JOIN_TOKEN=skein-join-x-y\nSKEIN_VTEP=192.0.2.99\n",

@@ -8,7 +8,6 @@ import {
   lstatSync,
   mkdirSync,
   readdirSync,
-  readFileSync,
   readlinkSync,
   renameSync,
   rmdirSync,
@@ -19,7 +18,8 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { idSchema, joinTokenPattern } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { decodeText, plainValue } from '@skein/text';
+import { readCertificates, readOwnFile, readText } from '@skein/files';
+import { plainValue } from '@skein/text';
 import { parseAddress } from '@skein/ip';
 import { resolverAddress } from '@skein/names';
 import { Output } from '../output/output';
@@ -169,11 +169,13 @@ function filesOf(options: InstallOptions): InstalledFile[] {
     natsUrls: nats,
     hasAuthority: ca !== undefined,
     hasDocker: docker,
-    settings: settings === undefined ? '' : read('settings', settings),
+    settings: settings === undefined ? '' : readText(settings, 'settings'),
   };
   return [
-    { path: credsPath, mode: 0o600, text: read('creds', creds) },
-    ...(ca === undefined ? [] : [{ path: authorityPath, mode: 0o644, text: read('ca', ca) }]),
+    { path: credsPath, mode: 0o600, text: readText(creds, 'creds') },
+    ...(ca === undefined
+      ? []
+      : [{ path: authorityPath, mode: 0o644, text: readCertificates(ca, 'ca') }]),
     { path: settingsPath, mode: 0o600, text: settingsText(choices) },
     ...(token === undefined ? [] : [{ path: joinTokenPath, mode: 0o600, text: `${token}\n` }]),
     ...(existsSync(join(options.root, packagedUnitPath)) ? [] : unitFiles(home)),
@@ -181,7 +183,7 @@ function filesOf(options: InstallOptions): InstalledFile[] {
 }
 
 function unitFiles(home: string): InstalledFile[] {
-  const template = read('home', join(home, 'deploy/systemd/skein-agent.service'));
+  const template = readOwnFile(join(home, 'deploy/systemd/skein-agent.service'));
   const text = unitText(template, { home: resolve(home), node: process.execPath });
   return [
     { path: unitPath, mode: 0o644, text },
@@ -193,21 +195,13 @@ function refuse(field: string, message: string): never {
   throw new SkeinError('invalid_request', `Field '${field}': ${message}`, { field });
 }
 
-function read(field: string, path: string): string {
-  try {
-    return decodeText(readFileSync(path));
-  } catch (thrown) {
-    return refuse(field, thrown instanceof Error ? thrown.message : String(thrown));
-  }
-}
-
 function foundIn(root: string): Found {
   return (path) => {
     const full = join(root, path);
     const stat = lstatSync(full, { throwIfNoEntry: false });
     if (stat === undefined) return null;
     if (stat.isSymbolicLink()) return { link: readlinkSync(full), text: '' };
-    return { text: readFileSync(full, 'utf8') };
+    return { text: readOwnFile(full) };
   };
 }
 

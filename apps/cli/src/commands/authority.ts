@@ -1,10 +1,10 @@
 // skein authority create: writes the keys of a cluster's authority on NATS, and everything signed with them, as files on this machine. Uses
 // no network.
 
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { decodeText } from '@skein/text';
+import { readJson } from '@skein/files';
 import { parseAddress } from '@skein/ip';
 import { Output } from '../output/output';
 import { counted } from '../output/units';
@@ -32,7 +32,7 @@ export async function create(folder: string, options: CreateOptions): Promise<vo
   const keysPath = join(dir, 'keys.json');
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   const isNew = !existsSync(keysPath);
-  const known = isNew ? {} : (JSON.parse(decodeText(readFileSync(keysPath))) as Partial<Keys>);
+  const known = isNew ? {} : (readJson(keysPath) as Partial<Keys>);
   const nowMs = Date.now();
   const keys = await makeKeys(known, renew, nowMs);
   // Written first, because credentials signed with lost keys could never be renewed.

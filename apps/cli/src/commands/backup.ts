@@ -1,9 +1,9 @@
 // skein cluster backup: writes the whole store to a temporary file, and renames it after verification.
 
-import { once } from 'node:events';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { SkeinError } from '@skein/errors';
 import type { HttpReply } from '@skein/gateway-client';
+import { stdout } from '@skein/terminal';
 import { BackupReader, type Backup } from '../client/backup-reader';
 import { formatBytes } from '../output/units';
 import type { Session } from '../session';
@@ -21,9 +21,7 @@ export async function backup(
   const query = { replica: options.replica };
   const reply = await api.open('/v1/cluster/backup', query, control.signal, '*/*');
   if (file === '-') {
-    await receive(session, reply.parts, control, async (bytes) => {
-      if (!process.stdout.write(bytes)) await once(process.stdout, 'drain');
-    });
+    await receive(session, reply.parts, control, (bytes) => stdout.data(bytes));
     return;
   }
   const path = file ?? nameOf(reply);

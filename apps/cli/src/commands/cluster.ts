@@ -2,8 +2,8 @@
 
 import type { Alarm, ClusterConfiguration, ClusterStatus, MemberStatus } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import pc from 'picocolors';
 import { localManagers } from '../local/managers';
+import { colors } from '../output/colors';
 import { fields, time, type Cell } from '../output/table';
 import { counted, formatBytes, parseBytes } from '../output/units';
 import type { Session } from '../session';
@@ -28,7 +28,7 @@ export async function status(session: Session, { watch, local }: StatusOptions) 
   await repeat(secondsOf(watch), async () => {
     const seen = await look().catch((thrown: unknown) => {
       const { code, message } = SkeinError.from(thrown);
-      return { value: { error: { code, message } }, text: () => pc.red(message), isIll: true };
+      return { value: { error: { code, message } }, text: () => colors.red(message), isIll: true };
     });
     if (out.json) out.line(JSON.stringify(seen.value));
     else out.screen(`${time(Date.now())}\n${seen.text()}`);
@@ -57,8 +57,8 @@ function summary(cluster: ClusterStatus, quorum: string): string {
   const { leaderId, term, commitIndex, appliedIndex, lastIndex, epoch, protocolVersion } = cluster;
   return fields([
     ['cluster', cluster.clusterId],
-    ['leader', `${leaderId ?? pc.red('none')}, term ${term}`],
-    ['quorum', /no more|lost/.test(quorum) ? pc.yellow(quorum) : quorum],
+    ['leader', `${leaderId ?? colors.red('none')}, term ${term}`],
+    ['quorum', /no more|lost/.test(quorum) ? colors.yellow(quorum) : quorum],
     ['log', `last ${lastIndex}, committed ${commitIndex}, applied ${appliedIndex}`],
     ['revision', revisionText(cluster)],
     [
@@ -90,7 +90,7 @@ function storeText({ keys, bytes, quotaBytes = 0 }: StoreSize): string | undefin
 
 function jointText(configuration: ClusterConfiguration | undefined): string | undefined {
   if (configuration === undefined || configuration.outgoing.length === 0) return undefined;
-  return pc.yellow(
+  return colors.yellow(
     `voters ${configuration.outgoing.join(', ')} are being replaced by ${configuration.voters.join(', ')}`,
   );
 }
@@ -98,7 +98,7 @@ function jointText(configuration: ClusterConfiguration | undefined): string | un
 function alarmsText(alarms: Alarm[] | undefined): string | undefined {
   if (alarms === undefined) return undefined;
   if (alarms.length === 0) return 'none';
-  return pc.red(alarms.map(alarmText).join(', '));
+  return colors.red(alarms.map(alarmText).join(', '));
 }
 
 function alarmText({ alarm, replica }: Alarm): string {
@@ -143,11 +143,11 @@ interface Health {
 }
 
 export function stateText(member: Health): string {
-  if (member.isLocked === true) return pc.yellow('locked');
-  if (member.isRecovering === true) return pc.yellow('recovering');
-  if ((member.pendingSnapshotIndex ?? 0) > 0) return pc.yellow('receiving snapshot');
-  if (member.isInstalling === true) return pc.yellow('installing snapshot');
-  return member.healthy === false ? pc.red('unreachable') : pc.green('healthy');
+  if (member.isLocked === true) return colors.yellow('locked');
+  if (member.isRecovering === true) return colors.yellow('recovering');
+  if ((member.pendingSnapshotIndex ?? 0) > 0) return colors.yellow('receiving snapshot');
+  if (member.isInstalling === true) return colors.yellow('installing snapshot');
+  return member.healthy === false ? colors.red('unreachable') : colors.green('healthy');
 }
 
 interface AbsentReplica {
@@ -202,7 +202,7 @@ const replicaHead = [
 function replicaRow(replica: ClusterStatus | AbsentReplica): Cell[] {
   if ('error' in replica) {
     const state = replica.error.code === 'member_not_found' ? 'not a member' : 'unreachable';
-    return [replica.replicaId, ...Array<Cell>(11).fill(undefined), pc.red(state)];
+    return [replica.replicaId, ...Array<Cell>(11).fill(undefined), colors.red(state)];
   }
   const { replicaId, role, leaderId, term, lastIndex, commitIndex, appliedIndex } = replica;
   return [
@@ -298,7 +298,7 @@ async function warnOfUse({ api, out }: Session, quotaBytes: number): Promise<voi
   const { bytes } = await api.get('/v1/cluster/alarms');
   if (bytes < quotaBytes) return;
   out.note(
-    `${pc.yellow('warning:')} the store already has ${formatBytes(bytes)}: the next write fails with no_space and ` +
+    `${colors.yellow('warning:')} the store already has ${formatBytes(bytes)}: the next write fails with no_space and ` +
       'raises the alarm nospace; reads and deletes still work. Delete keys and compact (skein kv compact <revision>), ' +
       'or raise the quota, then run: skein cluster alarms clear nospace',
   );

@@ -1,8 +1,9 @@
 // skein cni install: writes the CNI plugin, and a configuration that names the network.
 
-import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
+import { readOwnFile } from '@skein/files';
 import { plainValue } from '@skein/text';
 import { Output } from '../output/output';
 
@@ -30,7 +31,7 @@ export function installCni(options: CniOptions): void {
     refuse('name', 'must begin with a letter or digit and contain only letters, digits, _ . -');
   }
   if (!/^\/[\w./-]+$/.test(calls)) refuse('calls', 'must be an absolute path');
-  const template = readFileSync(join(home, 'deploy/cni/skein'), 'utf8');
+  const template = readOwnFile(join(home, 'deploy/cni/skein'));
   const script = { mode: 0o755, text: template.replace('/var/lib/skein-agent/cni', calls) };
   const plugins = [
     {
@@ -49,7 +50,7 @@ export function installCni(options: CniOptions): void {
     },
   ];
   const steps = files.map(({ path, text }) => {
-    const isSame = existsSync(path) && readFileSync(path, 'utf8') === text;
+    const isSame = existsSync(path) && readOwnFile(path) === text;
     return { path, action: isSame ? 'keep' : existsSync(path) ? 'replace' : 'write' };
   });
   if (!dryRun) for (const file of files) put(file);

@@ -2,8 +2,8 @@
 
 import type { Alarm } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import pc from 'picocolors';
 import { Api } from '../client/api';
+import { colors } from '../output/colors';
 import { all } from '../output/units';
 import type { Session } from '../session';
 import { checkEngines } from './engine-checks';
@@ -11,7 +11,7 @@ import type { Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
 
-const marks = { ok: pc.green('✔'), warning: pc.yellow('!'), broken: pc.red('✘') };
+const marks = { ok: colors.green('✔'), warning: colors.yellow('!'), broken: colors.red('✘') };
 
 export async function doctor(session: Session) {
   const findings: Finding[] = [];
@@ -26,7 +26,7 @@ export async function doctor(session: Session) {
   const ok = findings.every(({ state }) => state !== 'broken');
   session.out.show({ ok, findings }, () =>
     findings
-      .map(({ check, state, detail }) => `${marks[state]} ${pc.bold(check)}: ${detail}`)
+      .map(({ check, state, detail }) => `${marks[state]} ${colors.bold(check)}: ${detail}`)
       .join('\n'),
   );
   if (!ok) process.exitCode = 5;

@@ -2,7 +2,7 @@
 
 import type { EndpointSpec, EndpointView } from '@skein/contracts';
 import type { AttachedEndpoint } from '@skein/gateway-client';
-import pc from 'picocolors';
+import { colors } from '../output/colors';
 import { fields, time } from '../output/table';
 import { demandConsent, type Session } from '../session';
 
@@ -50,13 +50,13 @@ export async function attach({ api, out }: Session, network: string, options: At
   out.show(made, describe);
   for (const fault of made.faults ?? []) {
     out.note(
-      `${pc.yellow('warning:')} ${host} failed to create the interface: ${fault.message} (${fault.code})`,
+      `${colors.yellow('warning:')} ${host} failed to create the interface: ${fault.message} (${fault.code})`,
     );
   }
   for (const { host: other, message, code } of made.hostFaults ?? []) {
     if (other === made.host && made.faults !== undefined) continue;
     out.note(
-      `${pc.yellow('warning:')} ${other} failed to program network ${made.network}: ${message} (${code})`,
+      `${colors.yellow('warning:')} ${other} failed to program network ${made.network}: ${message} (${code})`,
     );
   }
 }
@@ -133,7 +133,7 @@ function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
     ['programmed', endpoint.behind && programmedText(endpoint.behind)],
     ...(endpoint.faults ?? []).map(({ message, code }): [string, string] => [
       'fault',
-      pc.red(`${message} (${code})`),
+      colors.red(`${message} (${code})`),
     ]),
   ]);
 }
@@ -146,11 +146,11 @@ function containerText({ container }: EndpointView, length?: number): string | u
 }
 
 function behindText(behind: readonly string[]): string {
-  return behind.length === 0 ? '' : `, ${pc.yellow('not yet removed on')} ${behind.join(', ')}`;
+  return behind.length === 0 ? '' : `, ${colors.yellow('not yet removed on')} ${behind.join(', ')}`;
 }
 
 function stateText(state: string): string {
-  return state === 'live' ? pc.green(state) : pc.yellow(state);
+  return state === 'live' ? colors.green(state) : colors.yellow(state);
 }
 
 function programmedText(behind: readonly string[]): string {

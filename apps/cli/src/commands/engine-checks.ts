@@ -2,9 +2,10 @@
 // answers it. A machine without an agent needs neither.
 
 import { execFile } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { swarmDriver } from '@skein/contracts';
+import { readOwnFile } from '@skein/files';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { dockerSocket, pluginSocket, stateDir } from './agent-files';
@@ -110,7 +111,7 @@ async function cni({ cniPlugins, cniConfigurations: folder }: EnginePlaces): Pro
   const configuration = readdirSync(folder)
     .map((name) => join(folder, name))
     .filter((path) => path.endsWith('.conflist'))
-    .map((path) => ({ path, text: readFileSync(path, 'utf8') }))
+    .map((path) => ({ path, text: readOwnFile(path) }))
     .find(({ text }) => /"type" *: *"skein"/.test(text));
   if (configuration === undefined) return [];
   const check = 'CNI';

@@ -1,9 +1,10 @@
 // skein events: past and new events.
 
 import type { eventsContract, ReplyOf } from '@skein/contracts';
-import pc from 'picocolors';
 import type { StreamedEvent } from '@skein/gateway-client';
+import { stdout } from '@skein/terminal';
 import { followEvents } from '../client/event-stream';
+import { colors } from '../output/colors';
 import { time } from '../output/table';
 import type { Session } from '../session';
 
@@ -49,7 +50,7 @@ async function follow({ api, out }: Session, { from, prefix }: EventsOptions) {
 
 /** One line for each event, also as JSON. */
 function print(json: boolean, event: StreamedEvent): void {
-  process.stdout.write(`${json ? JSON.stringify(event) : eventLine(event)}\n`);
+  stdout.line(json ? JSON.stringify(event) : eventLine(event));
 }
 
 export function eventLine(event: StreamedEvent): string {
@@ -59,8 +60,8 @@ export function eventLine(event: StreamedEvent): string {
   const { revision: _revision, at: _at, ...body } = told;
   const facts = Object.entries(body)
     .filter(([, value]) => value !== null && value !== undefined)
-    .map(([name, value]) => `${pc.dim(`${name}=`)}${scalar(value)}`);
-  return `${revision}  ${pc.dim(at)}  ${pc.bold(event.type)}  ${facts.join(' ')}`.trimEnd();
+    .map(([name, value]) => `${colors.dim(`${name}=`)}${scalar(value)}`);
+  return `${revision}  ${colors.dim(at)}  ${colors.bold(event.type)}  ${facts.join(' ')}`.trimEnd();
 }
 
 function scalar(value: unknown): string {

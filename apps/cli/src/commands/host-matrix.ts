@@ -1,7 +1,7 @@
 // skein host matrix: which hosts reach each other over the overlay.
 
 import type { HostFault, reachabilityContract, ReplyOf } from '@skein/contracts';
-import pc from 'picocolors';
+import { colors } from '../output/colors';
 import type { Session } from '../session';
 
 type Matrix = ReplyOf<typeof reachabilityContract>;
@@ -14,10 +14,10 @@ interface NamedHost {
 }
 
 const colours: Readonly<Record<string, (text: string) => string>> = {
-  ok: pc.green,
-  damaged: pc.red,
-  small: pc.yellow,
-  none: pc.red,
+  ok: colors.green,
+  damaged: colors.red,
+  small: colors.yellow,
+  none: colors.red,
 };
 
 export async function matrix({ api, out }: Session) {
@@ -38,10 +38,10 @@ export async function matrix({ api, out }: Session) {
 }
 
 function cell(from: NamedHost, to: NamedHost, pair: Pair | undefined): string {
-  if (from.id === to.id) return pc.dim('–');
-  if (pair === undefined) return pc.dim('·');
+  if (from.id === to.id) return colors.dim('–');
+  if (pair === undefined) return colors.dim('·');
   const time = pair.rttMs === undefined ? '' : ` ${pair.rttMs.toFixed(1)} ms`;
-  return (colours[pair.state] ?? pc.red)(`${pair.state}${time}`);
+  return (colours[pair.state] ?? colors.red)(`${pair.state}${time}`);
 }
 
 const troubles: Readonly<Record<string, string>> = {

@@ -1,7 +1,8 @@
 // skein host …
 
 import type { HostFault, HostHoldings, HostView } from '@skein/contracts';
-import pc from 'picocolors';
+import { stderr } from '@skein/terminal';
+import { colors } from '../output/colors';
 import { fields, time } from '../output/table';
 import { counted, formatDuration } from '../output/units';
 import { demandConsent, type Session } from '../session';
@@ -49,7 +50,7 @@ export async function show({ api, out }: Session, host: string) {
       ['revision', found.revision],
       ...(found.faults ?? []).map((fault): [string, string] => [
         'fault',
-        pc.red(hostFaultText(fault)),
+        colors.red(hostFaultText(fault)),
       ]),
     ]),
   );
@@ -86,11 +87,11 @@ export async function remove(
     out.show(preview, () => holdingsText(out, preview, 'the host has no endpoints'));
     return;
   }
-  const isAsked = options.yes !== true && process.stdin.isTTY && process.stderr.isTTY;
+  const isAsked = options.yes !== true && process.stdin.isTTY && stderr.isTerminal;
   if (isAsked) {
     const { preview } = await api.delete('/v1/hosts/{host}', { host, dryRun: true });
-    process.stderr.write(`${holdingsText(out, preview, 'the host has no endpoints')}\n`);
-    process.stderr.write(
+    stderr.line(holdingsText(out, preview, 'the host has no endpoints'));
+    stderr.write(
       'Containers still running on it keep using these addresses: make sure that the host is off.\n',
     );
   }
@@ -163,11 +164,13 @@ export async function networks({ api, out }: Session, host: string) {
 /** Undefined: the line is omitted. */
 function blockedText(from: readonly string[] | undefined): string | undefined {
   if (from === undefined) return undefined;
-  return pc.yellow(`from ${from.join(', ')}: only TCP works, so VXLAN (UDP) may be blocked too`);
+  return colors.yellow(
+    `from ${from.join(', ')}: only TCP works, so VXLAN (UDP) may be blocked too`,
+  );
 }
 
 function stateText({ state, isDraining }: HostView): string {
-  const text = state === 'up' ? pc.green(state) : pc.red(state);
+  const text = state === 'up' ? colors.green(state) : colors.red(state);
   return isDraining === true ? `${text}, drained` : text;
 }
 
@@ -179,7 +182,7 @@ function opinionsText(opinions: HostView['opinions']): string | undefined {
     ...(dead.length === 0 ? [] : [`dead: ${dead.join(', ')}`]),
   ];
   const text = [`alive: ${alive}`, ...doubts].join('; ');
-  return doubts.length === 0 ? text : pc.yellow(text);
+  return doubts.length === 0 ? text : colors.yellow(text);
 }
 
 /** `epoch` is the host's current one. A lease of an earlier boot has another. */

@@ -3,7 +3,7 @@
 import { createParser } from 'eventsource-parser';
 import type { RevisionEvents, StoreEvent } from '@skein/contracts';
 import { isDenied, SkeinError } from '@skein/errors';
-import pc from 'picocolors';
+import { colors } from '../output/colors';
 import { time, type Cell } from '../output/table';
 import type { Session } from '../session';
 
@@ -40,7 +40,7 @@ export async function history({ api, out }: Session, key: string, options: Histo
       compactRevision > 0 ? `revisions up to ${compactRevision} have been compacted` : '',
       from === undefined ? '' : `… more: continue with --from ${from}`,
     ].filter((note) => note !== '');
-    return [shown, ...notes.map((note) => pc.dim(note))].join('\n');
+    return [shown, ...notes.map((note) => colors.dim(note))].join('\n');
   });
   if (revisions.length === 0) process.exitCode = 3;
 }
@@ -107,7 +107,7 @@ async function follow(
       if (id !== undefined) place.next = Number(id) + 1;
       if (event === 'opened') {
         if (!place.hasOpened)
-          out.note(pc.dim(`watching from revision ${place.next ?? body.revision + 1}`));
+          out.note(colors.dim(`watching from revision ${place.next ?? body.revision + 1}`));
         place.hasOpened = true;
         place.next ??= body.revision + 1;
       } else if (event === 'compacted') {
@@ -133,7 +133,7 @@ async function follow(
 
 function print(out: Session['out'], event: string, body: RevisionEvents): void {
   if (out.json) return out.line(JSON.stringify(event === 'progress' ? { progress: body } : body));
-  if (event === 'progress') return out.line(pc.dim(`${body.revision}  no changes`));
+  if (event === 'progress') return out.line(colors.dim(`${body.revision}  no changes`));
   for (const each of body.events) out.line(eventText(body, each));
 }
 
@@ -141,9 +141,9 @@ export function eventText(
   { revision, at }: RevisionEvents,
   { type, kv, previous }: StoreEvent,
 ): string {
-  const head = `${revision}  ${pc.dim(time(at) ?? '')}`;
-  const before = previous === undefined ? '' : pc.dim(`  (was ${previous.value})`);
-  if (type === 'delete') return `${head}  ${pc.red('delete')}  ${kv.key}${before}`;
-  const lease = kv.lease === undefined ? '' : pc.dim(`  lease ${kv.lease}`);
-  return `${head}  ${pc.green('put')}  ${kv.key} = ${kv.value}${lease}${before}`;
+  const head = `${revision}  ${colors.dim(time(at) ?? '')}`;
+  const before = previous === undefined ? '' : colors.dim(`  (was ${previous.value})`);
+  if (type === 'delete') return `${head}  ${colors.red('delete')}  ${kv.key}${before}`;
+  const lease = kv.lease === undefined ? '' : colors.dim(`  lease ${kv.lease}`);
+  return `${head}  ${colors.green('put')}  ${kv.key} = ${kv.value}${lease}${before}`;
 }

@@ -1,12 +1,12 @@
 // Input of skein kv from files and standard input: text, or a transaction as JSON.
 
-import { readFileSync } from 'node:fs';
 import { SkeinError } from '@skein/errors';
+import { readBytes } from '@skein/files';
 import { decodeText, plainValue } from '@skein/text';
 
 /** Reads standard input if the file is undefined or `-`. */
 export function readInput(file: string | undefined): string {
-  return valueText(readBytes(file), nameOf(file));
+  return valueText(readBytes(file ?? '-', 'file'), nameOf(file));
 }
 
 /** Values are text. Invalid UTF-8 is refused instead of replaced. */
@@ -53,18 +53,6 @@ function exampleOf([part, index]: readonly string[]): string {
     return `Examples of operations: ${examplePut}, ${exampleRange}, {"type":"delete","key":"k"}`;
   const whole = `"compare":[${exampleCompare}],"success":[${examplePut}],"failure":[${exampleRange}]`;
   return `Example of a transaction: {${whole}}`;
-}
-
-/** Reads standard input if the file is undefined or `-`. */
-export function readBytes(file: string | undefined): Uint8Array {
-  try {
-    return readFileSync(file === undefined || file === '-' ? 0 : file);
-  } catch (cause) {
-    throw new SkeinError('invalid_request', `Cannot read ${nameOf(file)}`, {
-      field: 'file',
-      cause,
-    });
-  }
 }
 
 function nameOf(file: string | undefined): string {

@@ -2,9 +2,10 @@
 
 import type { KeyValue, OperationResult, ReplyOf, transactionContract } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
+import { readBytes } from '@skein/files';
 import { counted, parseDuration } from '../output/units';
 import { demandConsent, type Session } from '../session';
-import { hintOnShape, parseTransaction, readBytes, readInput } from './kv-input';
+import { hintOnShape, parseTransaction, readInput } from './kv-input';
 import { parseCompare, parseOperation } from './txn-text';
 
 /** Skein's own state. Services do not expect changes by users. */
@@ -37,10 +38,16 @@ export async function get({ api, out }: Session, key: string, options: GetOption
       : { maxStalenessMs: parseDuration(maxStaleness, 'max-staleness') };
   const found = await api.get('/v1/kv', { ...span, ...rest, ...bound });
   const isOne = prefix !== true && options.rangeEnd === undefined;
+  if (found.kvs.length === 0 && options.countOnly !== true) process.exitCode = 3;
+  if (options.countOnly === true) return out.show(found, () => String(found.count));
+  if (options.keysOnly === true)
+    return out.showData(found, found.kvs.map((kv) => kv.key).join('\n'));
+  if (isOne)
+    return out.showData(
+      found,
+      found.kvs[0]?.value ?? `key not found at revision ${found.revision}`,
+    );
   out.show(found, () => {
-    if (options.countOnly === true) return String(found.count);
-    if (options.keysOnly === true) return found.kvs.map((kv) => kv.key).join('\n');
-    if (isOne) return found.kvs[0]?.value ?? `key not found at revision ${found.revision}`;
     const rows = found.kvs.map((kv) => [kv.key, kv.modRevision, kv.version, kv.lease, kv.value]);
     const shown = out.table(
       ['key', 'revision', 'version', 'lease', 'value'],
@@ -49,7 +56,6 @@ export async function get({ api, out }: Session, key: string, options: GetOption
     );
     return found.more ? `${shown}\n… ${found.kvs.length} of ${found.count} keys` : shown;
   });
-  if (found.kvs.length === 0 && options.countOnly !== true) process.exitCode = 3;
 }
 
 export interface PutOptions {
@@ -179,7 +185,7 @@ export async function txn(
 }
 
 function readTransaction(file: string | undefined): unknown {
-  const bytes = readBytes(file);
+  const bytes = readBytes(file ?? '-', 'file');
   try {
     return parseTransaction(bytes, file);
   } catch (thrown) {

@@ -1,5 +1,6 @@
 // skein names-for: prints names of the cluster for shell completion. Never prints errors, and has a short timeout.
 
+import { stdout } from '@skein/terminal';
 import type { Argument, Command } from 'commander';
 import { Api } from '../client/api';
 import { findGateway } from '../client/address';
@@ -123,5 +124,5 @@ export async function printNames(program: Command, words: readonly string[]): Pr
   const api = new Api(findGateway(process.env, process.cwd()));
   const left = Math.max(1, limitMs - process.uptime() * 1_000);
   const names = await namesOf(api, sought, Math.floor(left));
-  process.stdout.write(names.map((name) => `${name}\n`).join(''), () => process.exit());
+  stdout.write(names.map((name) => `${name}\n`).join(''), () => process.exit());
 }

@@ -1,6 +1,5 @@
 // skein cluster recover, unlock, rotate-key: operations on single replicas. They need the gateway and NATS, but no leader.
 
-import { readFileSync } from 'node:fs';
 import type {
   ClusterStatus,
   recoverContract,
@@ -9,7 +8,8 @@ import type {
   unlockContract,
 } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { decodeText, plainValue } from '@skein/text';
+import { readText } from '@skein/files';
+import { plainValue } from '@skein/text';
 import { localManagers } from '../local/managers';
 import { fields } from '../output/table';
 import { counted } from '../output/units';
@@ -204,7 +204,7 @@ async function everyReplica({ api }: Session): Promise<string[]> {
  * (`-`) or from SKEIN_KEY.
  */
 export function keyFrom(file: string | undefined, field: string): string {
-  const text = file === undefined ? process.env['SKEIN_KEY'] : readKey(file, field);
+  const text = file === undefined ? process.env['SKEIN_KEY'] : readText(file, field);
   const key = plainValue(text ?? '');
   if (/^[A-Za-z0-9+/]{43}=$/.test(key)) return key;
   throw new SkeinError(
@@ -214,12 +214,4 @@ export function keyFrom(file: string | undefined, field: string): string {
       : 'Invalid key: expected 32 bytes in base64',
     { field },
   );
-}
-
-function readKey(file: string, field: string): string {
-  try {
-    return decodeText(readFileSync(file === '-' ? 0 : file));
-  } catch (cause) {
-    throw new SkeinError('invalid_request', `Cannot read '${file}'`, { field, cause });
-  }
 }

@@ -1,9 +1,10 @@
 // skein cluster restore: creates data directories from a backup, for the local cluster of this clone or for one replica of another cluster.
 // Works only on files of this machine, while the gateway and managers are stopped.
 
-import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
+import { readOwnFile } from '@skein/files';
 import { commandName } from '@skein/installation';
 import { isAlive, listRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
 import { localName } from '../local/cluster';
@@ -140,7 +141,7 @@ function localTarget(home: string): Target {
       facts: { hint: `Create a local cluster with ${commandName(home)} up.` },
     });
   }
-  const layout = JSON.parse(readFileSync(path, 'utf8')) as LocalLayout;
+  const layout = JSON.parse(readOwnFile(path)) as LocalLayout;
   return {
     clusterId: layout.clusterId,
     members: layout.managers,

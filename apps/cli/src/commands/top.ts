@@ -3,6 +3,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
+import { stdout } from '@skein/terminal';
 import type { Api } from '../client/api';
 import type { StreamedEvent } from '@skein/gateway-client';
 import { followEvents, type FollowOptions } from '../client/event-stream';
@@ -32,7 +33,7 @@ const defaultSize = { columns: 100, rows: 40 };
 export async function top(session: Session, { once = false }: TopOptions) {
   if (once) return showOnce(session);
   if (session.out.json) return showLines(session);
-  if (!process.stdout.isTTY || !process.stdin.isTTY) {
+  if (!stdout.isTerminal || !process.stdin.isTTY) {
     throw new SkeinError(
       'invalid_request',
       'top requires a terminal; without one, use --once or --json',
@@ -52,7 +53,7 @@ async function showOnce({ api, out }: Session) {
   if (view.failure !== null) throw new SkeinError('unavailable', view.failure);
   const { events } = await recent(api, view);
   out.show({ ...view, events }, () => {
-    const { columns = defaultSize.columns } = process.stdout;
+    const { columns = defaultSize.columns } = stdout;
     const size = { columns, rows: defaultSize.rows };
     return frame(view, { ...size, ...atStart, events: events.map(plainLine) })
       .slice(0, -1)

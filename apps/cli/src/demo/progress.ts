@@ -1,6 +1,7 @@
 // Progress on standard error: a spinner with details on a terminal, otherwise one line for each step.
 
-import pc from 'picocolors';
+import { stderr } from '@skein/terminal';
+import { createColors } from '../output/colors';
 
 export interface Task {
   detail(text: string): void;
@@ -15,29 +16,30 @@ export interface Progress {
 
 const frames = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'];
 
-export function createProgress(output: NodeJS.WriteStream = process.stderr): Progress {
-  const isTerminal = output.isTTY === true;
-  const colors = pc.createColors(isTerminal && pc.isColorSupported);
-  const clear = () => (isTerminal ? '\r\x1b[K' : '');
+export function createProgress(): Progress {
+  const { isTerminal } = stderr;
+  const colors = createColors(isTerminal);
+  const print = (text: string): void => {
+    stderr.replaceLine('');
+    stderr.line(text);
+  };
 
   return {
-    note: (text) => output.write(`${clear()}  ${colors.dim(text)}\n`),
+    note: (text) => print(`  ${colors.dim(text)}`),
     begin(title) {
       const started = performance.now();
       let detail = '';
       let frame = 0;
       const draw = () => {
         const line = `${frames[frame++ % frames.length]} ${title}${detail === '' ? '' : `: ${detail}`}`;
-        output.write(`${clear()}${line.slice(0, (output.columns ?? 100) - 1)}`);
+        stderr.replaceLine(line.slice(0, (stderr.columns ?? 100) - 1));
       };
       const timer = isTerminal ? setInterval(draw, 80) : null;
       timer?.unref();
       const end = (mark: string, text: string) => {
         if (timer !== null) clearInterval(timer);
         const seconds = ((performance.now() - started) / 1000).toFixed(1);
-        output.write(
-          `${clear()}${mark} ${colors.bold(title)} ${colors.dim(`${seconds} s`)}\n    ${text}\n`,
-        );
+        print(`${mark} ${colors.bold(title)} ${colors.dim(`${seconds} s`)}\n    ${text}`);
       };
       return {
         detail: (text) => void (detail = text),

@@ -13,6 +13,7 @@ import {
   ownEtcd,
   runsDir,
 } from '@skein/local-cluster';
+import { stdout } from '@skein/terminal';
 import { pageLink } from '../local/page-link';
 import { portNotes } from '../local/port-notes';
 import { targetNote } from '../local/target-note';
@@ -194,8 +195,8 @@ async function runSteps(stage: Stage, progress: Progress): Promise<StepReport[]>
 }
 
 function print(report: DemoReport, options: DemoOptions): void {
-  if (options.json) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
-  else process.stdout.write(`\n${summaryLines(report).join('\n')}\n`);
+  if (options.json) stdout.line(JSON.stringify(report, null, 2));
+  else stdout.line(`\n${summaryLines(report).join('\n')}`);
 }
 
 async function stayUp(

@@ -1,8 +1,10 @@
 // skein bench all: the table of performance goals, from a new run or from the JSON of an earlier one. Can write it into a Markdown page.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { benchAll, goalGroups, type AllReport, type GoalRow } from '@skein/bench';
 import { SkeinError } from '@skein/errors';
+import { readText } from '@skein/files';
+import { stderr } from '@skein/terminal';
 import { Output } from '../output/output';
 import { machineLine, ratioText, spread, type BenchOptions } from './bench';
 import { provided } from './provided';
@@ -20,12 +22,12 @@ export async function benchAllCommand(options: BenchAllOptions): Promise<void> {
   const { from, write } = options;
   const out = new Output(options.json);
   // Fails before the run, which takes minutes.
-  if (write !== undefined) aroundTable(read(write, 'write'));
+  if (write !== undefined) aroundTable(readText(write, 'write'));
   const report = from === undefined ? await run(options) : reportIn(from);
   out.show(report, ({ rows }) => {
     return `${out.table(head, rows.map(cellsOf), 'nothing was measured')}\n\n${footOf(report)}`;
   });
-  if (write !== undefined) writeFileSync(write, withTable(read(write, 'write'), report));
+  if (write !== undefined) writeFileSync(write, withTable(readText(write, 'write'), report));
 }
 
 async function run(options: BenchAllOptions): Promise<AllReport> {
@@ -38,21 +40,12 @@ async function run(options: BenchAllOptions): Promise<AllReport> {
           (thrown: unknown) => ({ program: null, reason: SkeinError.from(thrown).message }),
         )
       : { program: null };
-  const progress = (text: string): void => void process.stderr.write(`${text}\n`);
+  const progress = (text: string): void => stderr.line(text);
   return benchAll({ home, path, quick, only, etcd, progress });
 }
 
-function read(file: string, field: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (cause) {
-    const message = `Cannot read ${file} (${(cause as NodeJS.ErrnoException).code})`;
-    throw new SkeinError('invalid_request', message, { field, cause });
-  }
-}
-
 function reportIn(file: string): AllReport {
-  const text = read(file, 'from');
+  const text = readText(file, 'from');
   try {
     const report = JSON.parse(text) as { what?: unknown };
     if (report.what === 'all') return report as AllReport;

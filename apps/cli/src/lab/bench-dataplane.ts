@@ -3,6 +3,7 @@
 
 import { resolve } from 'node:path';
 import { benchDataplane, dataplaneGroups, type DataplaneReport, tcpPairs } from '@skein/bench';
+import { stderr } from '@skein/terminal';
 import { Output } from '../output/output';
 import { machineLine, number, spread, type BenchOptions } from './bench';
 import { demandSwarm, limitTable } from './bench-docker';
@@ -18,7 +19,7 @@ export async function benchDataplaneCommand(options: BenchOptions): Promise<void
     seconds: options.duration ?? 1,
     only: options.only ?? dataplaneGroups,
     withSwarm: vs === 'swarm',
-    progress: (text) => void process.stderr.write(`${text}\n`),
+    progress: (text) => stderr.line(text),
     ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
   });
   out.show(report, (shown) => textOf(shown, out));

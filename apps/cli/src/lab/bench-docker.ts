@@ -2,6 +2,7 @@
 
 import { benchDocker, dockerGroups, type DockerReport, type LimitRow } from '@skein/bench';
 import { SkeinError } from '@skein/errors';
+import { stderr } from '@skein/terminal';
 import { Output } from '../output/output';
 import { cells, machineLine, ratioText, spread, type BenchOptions } from './bench';
 
@@ -20,7 +21,7 @@ export async function benchDockerCommand(options: BenchDockerOptions): Promise<v
     containers: options.containers ?? (quick ? 9 : 100),
     only: options.only ?? dockerGroups,
     withSwarm: vs === 'swarm',
-    progress: (text) => void process.stderr.write(`${text}\n`),
+    progress: (text) => stderr.line(text),
   });
   out.show(report, (shown) => textOf(shown, out));
   if (report.missed > 0) process.exitCode = 1;

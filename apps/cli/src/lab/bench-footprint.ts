@@ -1,13 +1,14 @@
 // skein bench footprint: what a local cluster costs without load, in total and by process.
 
 import { benchFootprint, type FootprintReport } from '@skein/bench';
+import { stderr } from '@skein/terminal';
 import { Output } from '../output/output';
 import { machineLine, number, spread, type BenchOptions } from './bench';
 
 export async function benchFootprintCommand(options: BenchOptions): Promise<void> {
   const { home, path, json, quick = false } = options;
   const out = new Output(json);
-  const progress = (text: string): void => void process.stderr.write(`${text}\n`);
+  const progress = (text: string): void => stderr.line(text);
   out.show(await benchFootprint({ home, path, quick, progress }), (shown) => textOf(shown, out));
 }
 

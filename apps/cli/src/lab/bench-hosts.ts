@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { hostCountsOf, runInWorld, type HostsReport } from '@skein/bench';
+import { stderr } from '@skein/terminal';
 import { Output } from '../output/output';
 import { machineLine, number, type BenchOptions } from './bench';
 
@@ -17,7 +18,7 @@ export async function benchHostsCommand(options: BenchHostsOptions): Promise<voi
     path,
     quick,
     sizes: hostCountsOf(options.hosts ?? (quick ? '20' : '100,1000')),
-    progress: (text) => void process.stderr.write(`${text}\n`),
+    progress: (text) => stderr.line(text),
     ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
   });
   out.show(report, (shown) => textOf(shown, out));

@@ -1,6 +1,7 @@
 // skein bench kills: attaches while services are killed. Fails if an attach failed or was slow.
 
 import { benchKills, killTargets, type KillRow, type KillsReport } from '@skein/bench';
+import { stderr } from '@skein/terminal';
 import { Output } from '../output/output';
 import { machineLine, number, type BenchOptions } from './bench';
 
@@ -12,7 +13,7 @@ export async function benchKillsCommand(options: BenchOptions): Promise<void> {
     path,
     only,
     kills: options.kills ?? (quick ? 1 : 5),
-    progress: (text) => void process.stderr.write(`${text}\n`),
+    progress: (text) => stderr.line(text),
   });
   out.show(report, (shown) => textOf(shown, out));
   if (report.rows.some(({ failed, slow }) => failed + slow > 0)) process.exitCode = 1;

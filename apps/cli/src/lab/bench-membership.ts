@@ -1,6 +1,7 @@
 // skein bench membership: how fast a killed agent is marked as down, and whether a paused one stays up, optionally compared with serf.
 
 import { benchMembership, type MembershipReport } from '@skein/bench';
+import { stderr } from '@skein/terminal';
 import { Output } from '../output/output';
 import { cells, machineLine } from './bench';
 import { provided } from './provided';
@@ -27,7 +28,7 @@ export async function benchMembershipCommand(options: BenchMembershipOptions): P
     kills: options.kills ?? (quick ? 2 : 8),
     pauseMs: options.pause ?? (preset === 'lan' ? 2_500 : 1_000),
     serf: vs === 'serf' ? await provided('serf', home) : null,
-    progress: (text) => void process.stderr.write(`${text}\n`),
+    progress: (text) => stderr.line(text),
   });
   out.show(report, (shown) => textOf(shown, vs, out));
   if (report.missed > 0) process.exitCode = 1;

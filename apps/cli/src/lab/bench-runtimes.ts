@@ -1,6 +1,7 @@
 // skein bench runtimes: how long containers of each runtime take to start, compared with the runtime's own bridge.
 
 import { benchRuntimes, type RuntimesReport } from '@skein/bench';
+import { stderr } from '@skein/terminal';
 import { Output } from '../output/output';
 import { cells, machineLine, type BenchOptions } from './bench';
 
@@ -11,7 +12,7 @@ export async function benchRuntimesCommand(options: BenchOptions): Promise<void>
     home,
     path,
     rounds: options.rounds ?? (quick ? 2 : 20),
-    progress: (text) => void process.stderr.write(`${text}\n`),
+    progress: (text) => stderr.line(text),
   });
   out.show(report, (shown) => textOf(shown, out));
   if (report.missed > 0) process.exitCode = 1;

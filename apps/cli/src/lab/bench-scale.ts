@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { benchScale, sizesOf, type ScaleReport } from '@skein/bench';
+import { stderr } from '@skein/terminal';
 import { Output } from '../output/output';
 import { machineLine, number } from './bench';
 
@@ -22,7 +23,7 @@ export async function benchScaleCommand(options: BenchScaleOptions): Promise<voi
     home,
     path,
     sizes,
-    progress: (text) => void process.stderr.write(`${text}\n`),
+    progress: (text) => stderr.line(text),
     ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
   });
   out.show(report, (shown) => textOf(shown, out));

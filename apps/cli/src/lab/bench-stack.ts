@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { addressGroups, benchAddresses, benchResync, type StackReport } from '@skein/bench';
+import { stderr } from '@skein/terminal';
 import { Output } from '../output/output';
 import { counted } from '../output/units';
 import { cells, machineLine, type BenchOptions } from './bench';
@@ -17,7 +18,7 @@ export async function benchStack(
   const parts = {
     home,
     path,
-    progress: (text: string): void => void process.stderr.write(`${text}\n`),
+    progress: (text: string): void => stderr.line(text),
     ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
   };
   const rounds = options.rounds ?? (quick ? 1 : 3);

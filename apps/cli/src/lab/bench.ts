@@ -10,7 +10,8 @@ import {
   runInWorld,
 } from '@skein/bench';
 import { SkeinError } from '@skein/errors';
-import pc from 'picocolors';
+import { stderr } from '@skein/terminal';
+import { colors } from '../output/colors';
 import { Output } from '../output/output';
 import type { Cell } from '../output/table';
 import { provided } from './provided';
@@ -46,7 +47,7 @@ export async function benchStore(options: BenchOptions): Promise<void> {
     kills: options.kills,
     keys: options.keys,
   });
-  const progress = (text: string): void => void process.stderr.write(`${text}\n`);
+  const progress = (text: string): void => stderr.line(text);
   const report = await runInWorld({
     home,
     path,
@@ -102,7 +103,7 @@ export function machineLine(machine: BenchReport['machine']): string {
 
 export function cells(row: FigureRow, before: FigureRow | undefined, hasPeer: boolean): Cell[] {
   const title = before?.figure === row.figure ? ' ' : row.title;
-  const verdict = row.met === null ? ' ' : row.met ? pc.green('✔ met') : pc.red('✘ missed');
+  const verdict = row.met === null ? ' ' : row.met ? colors.green('✔ met') : colors.red('✘ missed');
   return [
     title,
     row.measure,

@@ -18,7 +18,8 @@ import {
   type LifeguardScale,
   type Percentiles,
 } from '@skein/simulation';
-import pc from 'picocolors';
+import { stdout } from '@skein/terminal';
+import { colors } from '../output/colors';
 import { Output } from '../output/output';
 import type { Cell } from '../output/table';
 
@@ -61,9 +62,10 @@ export async function simulateLifeguard(what: string, options: LifeguardOptions)
 
 /** Runs in the worker process. */
 export async function lifeguardPart(): Promise<void> {
+  // eslint-disable-next-line skein/one-reader -- The parent process writes these lines.
   for await (const line of createInterface({ input: process.stdin })) {
     const outcome = await runLifeguard(JSON.parse(line) as LifeguardRun);
-    process.stdout.write(`${JSON.stringify(outcome)}\n`);
+    stdout.line(JSON.stringify(outcome));
   }
 }
 
@@ -142,17 +144,17 @@ function textOf(out: Output, { seed, scale, runs, seconds, rows, goals }: Report
   return [
     `${runs} runs of ${memberCount} members, seed ${seed}, ${seeds} a setting; ${minutes} min each, ` +
       `C ${concurrencies.join(' ')}, D ${stallsMs.join(' ')} ms, I ${intervalsMs.join(' ')} ms; ${seconds} s`,
-    `\n${pc.bold('False positives')}: deaths declared of members that never stalled; FP-: those declared at such members`,
+    `\n${colors.bold('False positives')}: deaths declared of members that never stalled; FP-: those declared at such members`,
     falsePositives(out, rows),
-    `\n${pc.bold('False positives by concurrency')} (FP/FP-; the paper's sums run from about 900 at 1 to 80,000 at 32, Lifeguard's from 18 to 1,200)`,
+    `\n${colors.bold('False positives by concurrency')} (FP/FP-; the paper's sums run from about 900 at 1 to 80,000 at 32, Lifeguard's from 18 to 1,200)`,
     byConcurrency(out, rows, concurrencies),
-    `\n${pc.bold('Messages and bytes')}`,
+    `\n${colors.bold('Messages and bytes')}`,
     traffic(out, rows),
-    `\n${pc.bold('Detection')} of members stalled for 32.8 s, in seconds (median / 99 % / 99.9 %); due are 5 · log10 N of suspicion after the first failed probe`,
+    `\n${colors.bold('Detection')} of members stalled for 32.8 s, in seconds (median / 99 % / 99.9 %); due are 5 · log10 N of suspicion after the first failed probe`,
     detection(out, rows),
     '',
     ...goals.map(({ goal, share: found, met }) => {
-      const mark = met === null ? pc.dim('–') : met ? pc.green('✔') : pc.red('✘');
+      const mark = met === null ? colors.dim('–') : met ? colors.green('✔') : colors.red('✘');
       return `${mark} ${goal}: ${percent(found)}`;
     }),
   ].join('\n');

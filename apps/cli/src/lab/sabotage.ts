@@ -2,12 +2,14 @@
 // no test protects the rule.
 
 import { spawn } from 'node:child_process';
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import pc from 'picocolors';
+import { readJson, readOwnFile } from '@skein/files';
 import * as z from 'zod';
+import { colors } from '../output/colors';
 import { Output } from '../output/output';
 
 const sabotageSchema = z.strictObject({
@@ -48,7 +50,9 @@ export async function sabotage(options: { home: string; only?: string[]; json: b
     for (const each of chosen) {
       outcomes.push(await out.progress(each.rule, testWith(copy, each)));
       const { outcome, id, by } = outcomes.at(-1) as Outcome;
-      out.note(`${outcome === 'caught' ? pc.green('✔') : pc.red('✘')} ${id} ${outcome}: ${by}`);
+      out.note(
+        `${outcome === 'caught' ? colors.green('✔') : colors.red('✘')} ${id} ${outcome}: ${by}`,
+      );
     }
     report(out, outcomes);
   } finally {
@@ -74,7 +78,7 @@ export async function readSabotages(folder: string): Promise<Sabotage[]> {
   const lists = files.filter((name) => name.endsWith('.json')).toSorted();
   const read = await Promise.all(
     lists.map(async (name) => {
-      const text = JSON.parse(await readFile(join(folder, name), 'utf8')) as unknown;
+      const text = readJson(join(folder, name));
       const parsed = z.array(sabotageSchema).safeParse(text);
       if (parsed.success)
         return parsed.data.map((each) => ({ ...each, list: basename(name, '.json') }));
@@ -125,7 +129,7 @@ async function demandHealthy(
 async function testWith(copy: string, each: Sabotage): Promise<Outcome> {
   const { id, rule } = each;
   const target = join(copy, each.file);
-  const original = await readFile(target, 'utf8').catch(() => '');
+  const original = existsSync(target) ? readOwnFile(target) : '';
   const broken = breakText(original, each);
   if (broken === undefined) {
     return {

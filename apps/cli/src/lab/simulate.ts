@@ -6,7 +6,8 @@ import { availableParallelism } from 'node:os';
 import { createInterface } from 'node:readline';
 import { SkeinError } from '@skein/errors';
 import { simulators, type SeedResult, type Simulator } from '@skein/simulation';
-import pc from 'picocolors';
+import { stderr, stdout } from '@skein/terminal';
+import { colors } from '../output/colors';
 import { Output } from '../output/output';
 import { fields } from '../output/table';
 import { counted } from '../output/units';
@@ -70,7 +71,7 @@ export async function simulate(what: string, options: SimulateOptions): Promise<
 
 /** Prints the events of a seed before it is run again for the report. */
 async function trace(what: string, seed: number, plant: string | undefined): Promise<void> {
-  const onTrace = (line: string): void => void process.stdout.write(`${line}\n`);
+  const onTrace = (line: string): void => stdout.line(line);
   await simulatorOf(what).run(seed, {
     onTrace,
     ...(plant === undefined ? {} : { planted: plant }),
@@ -89,7 +90,7 @@ export async function simulatePart(
     const result = await run(seed, plant === undefined ? {} : { planted: plant });
     const { steps, faults, faultsByKind, simulatedMs, violations } = result;
     const told: SeedResult = { seed, steps, faults, faultsByKind, simulatedMs, violations };
-    process.stdout.write(`${JSON.stringify(told)}\n`);
+    stdout.line(JSON.stringify(told));
   }
 }
 
@@ -137,13 +138,15 @@ function reportText(
     ['simulated time', `${hours.toFixed(2)} h in ${seconds.toFixed(1)} s`],
     [
       'violations',
-      totals.failures === 0 ? pc.green('none') : pc.red(`in ${counted(totals.failures, 'seed')}`),
+      totals.failures === 0
+        ? colors.green('none')
+        : colors.red(`in ${counted(totals.failures, 'seed')}`),
     ],
   ]);
   const shown = totals.failed.toSorted((one, other) => one.seed - other.seed).slice(0, maxShown);
   const failures = shown.map((result) => {
     const reason = JSON.stringify(result.violations[0]).slice(0, 400);
-    return `${pc.red('✘')} seed ${result.seed}: ${reason}\n    ${repeatCommand(what, result.seed, plant)}`;
+    return `${colors.red('✘')} seed ${result.seed}: ${reason}\n    ${repeatCommand(what, result.seed, plant)}`;
   });
   return [summary, ...failures].join('\n');
 }
@@ -223,16 +226,15 @@ async function runPart(part: Work, each: (result: SeedResult) => void): Promise<
 }
 
 function meter(count: number, out: Output): { step(totals: Totals): void; end(): void } {
-  const { stderr } = process;
-  if (!stderr.isTTY || out.json) return { step: () => undefined, end: () => undefined };
+  if (!stderr.isTerminal || out.json) return { step: () => undefined, end: () => undefined };
   let drawn = 0;
   return {
     step: ({ seeds, failures }) => {
       if (performance.now() - drawn < 100) return;
       drawn = performance.now();
-      const bad = failures === 0 ? '' : pc.red(`, ${failures} failed`);
-      stderr.write(`\r\x1b[K${seeds} of ${count} seeds${bad}`);
+      const bad = failures === 0 ? '' : colors.red(`, ${failures} failed`);
+      stderr.replaceLine(`${seeds} of ${count} seeds${bad}`);
     },
-    end: () => void stderr.write('\r\x1b[K'),
+    end: () => stderr.replaceLine(''),
   };
 }

@@ -2,7 +2,7 @@
 // document. The implementation is in lab/fuzz.
 
 import { verifyGateway, type Finding, type GatewayReport, type Proof } from '@skein/fuzz';
-import pc from 'picocolors';
+import { colors } from '../output/colors';
 import type { Output } from '../output/output';
 import { counted } from '../output/units';
 import { runProof, type ProofOptions } from './verify-run';
@@ -27,23 +27,25 @@ function reportText(out: Output, report: GatewayReport): string {
     ...findings.map(findingText),
     proofs.map(proofText).join('\n'),
     report.passed
-      ? pc.green(`✔ ${report.requests} requests, 0 unexpected answers (seed ${seed}, ${seconds} s)`)
-      : pc.red(
+      ? colors.green(
+          `✔ ${report.requests} requests, 0 unexpected answers (seed ${seed}, ${seconds} s)`,
+        )
+      : colors.red(
           `✘ ${findings.length} kinds of unexpected answers; repeat with --seed ${seed} --seconds ${seconds}`,
         ),
   ].join('\n\n');
 }
 
 function findingText({ operation, kind, fault, times, index, curl, answer }: Finding): string {
-  const where = pc.dim(`(${kind}, request ${index}, ${counted(times, 'time')})`);
+  const where = colors.dim(`(${kind}, request ${index}, ${counted(times, 'time')})`);
   return [
-    `${pc.red('✘')} ${operation}: ${fault} ${where}`,
+    `${colors.red('✘')} ${operation}: ${fault} ${where}`,
     `  ${curl}`,
-    pc.dim(`  ${answer}`),
+    colors.dim(`  ${answer}`),
   ].join('\n');
 }
 
 function proofText({ name, held, against }: Proof): string {
-  const mark = held ? pc.green('✔') : pc.red('✘');
+  const mark = held ? colors.green('✔') : colors.red('✘');
   return [`${mark} ${name}`, ...against.map((each) => `    ${each}`)].join('\n');
 }

@@ -4,7 +4,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { searchPath } from '@skein/local-cluster';
-import pc from 'picocolors';
+import { stderr } from '@skein/terminal';
+import { colors } from '../output/colors';
 import { Output } from '../output/output';
 
 export interface ProofOptions {
@@ -43,7 +44,7 @@ export async function runProof<Report extends { readonly passed: boolean }>(
     throw new SkeinError('unavailable', 'dist/ is not built; run ./skein setup');
   const out = new Output(json);
   // Also with --json, since standard error is for users.
-  const note = (text: string) => void process.stderr.write(`${text}\n`);
+  const note = (text: string) => stderr.line(text);
   const seed = options.seed ?? Math.floor(Math.random() * maxSeed);
   const calling = new AbortController();
   const onSignal = (signal: NodeJS.Signals): void =>
@@ -55,15 +56,15 @@ export async function runProof<Report extends { readonly passed: boolean }>(
     note(text);
   };
   try {
-    note(pc.dim(`seed ${seed}, ${seconds} s of ${of}`));
+    note(colors.dim(`seed ${seed}, ${seconds} s of ${of}`));
     const report = await run({
       home,
       path: searchPath(home, path),
       seconds,
       seed,
       signal: calling.signal,
-      step: (text) => log(`${pc.cyan('●')} ${text}`),
-      detail: (text) => log(`  ${pc.dim(text)}`),
+      step: (text) => log(`${colors.cyan('●')} ${text}`),
+      detail: (text) => log(`  ${colors.dim(text)}`),
       at: (done, total, detail) => bar.at(done, total, detail),
     });
     bar.end();

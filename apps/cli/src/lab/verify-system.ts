@@ -2,7 +2,7 @@
 // and the report. The implementation is in lab/chaos.
 
 import { runChaos, type ChaosReport, type Proof } from '@skein/chaos';
-import pc from 'picocolors';
+import { colors } from '../output/colors';
 import type { Output } from '../output/output';
 import { pathWithEtcd } from './provided';
 import { runProof, type ProofOptions, type ProofRun } from './verify-run';
@@ -30,8 +30,8 @@ function reportText(out: Output, report: ChaosReport): string {
     silenceText(out, report.silence),
     ...report.proofs.map(proofText),
     report.passed
-      ? pc.green(`✔ all checks passed (seed ${report.seed}, ${report.seconds} s)`)
-      : pc.red(`✘ a check failed; repeat with --seed ${report.seed}`),
+      ? colors.green(`✔ all checks passed (seed ${report.seed}, ${report.seconds} s)`)
+      : colors.red(`✘ a check failed; repeat with --seed ${report.seed}`),
   ].join('\n\n');
 }
 
@@ -43,7 +43,7 @@ function silenceText(out: Output, { fromMs, ms, told }: ChaosReport['silence']):
 }
 
 function proofText({ name, held, evidence, against }: Proof): string {
-  const mark = held ? pc.green('✔') : pc.red('✘');
+  const mark = held ? colors.green('✔') : colors.red('✘');
   const lines = against.map((each) => `    ${each}`);
-  return [`${mark} ${name}`, `  ${pc.dim(evidence)}`, ...lines].join('\n');
+  return [`${mark} ${name}`, `  ${colors.dim(evidence)}`, ...lines].join('\n');
 }

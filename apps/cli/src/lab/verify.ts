@@ -4,8 +4,10 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { stripVTControlCharacters } from 'node:util';
 import { SkeinError } from '@skein/errors';
-import pc from 'picocolors';
+import { stderr } from '@skein/terminal';
+import { colors } from '../output/colors';
 import { Output } from '../output/output';
 import { provided } from './provided';
 
@@ -143,14 +145,14 @@ async function runTests(tests: TestRun): Promise<void> {
   const code = await run(tests, (line) => {
     const measured = figuresIn(line);
     if (measured !== undefined) figures.push(measured);
-    process.stderr.write(`${line}\n`);
+    stderr.line(stripVTControlCharacters(line));
   });
   const passed = code === 0;
   out.show({ passed, ...tests.facts, figures }, () => {
     const rows = figures.flatMap(({ figures: of, ...rest }) =>
       Object.entries(rest).map(([name, value]) => [String(of), name, String(value)]),
     );
-    const verdict = passed ? pc.green('✔ all checks passed') : pc.red('✘ a check failed');
+    const verdict = passed ? colors.green('✔ all checks passed') : colors.red('✘ a check failed');
     return `${out.table(['proof', 'figure', 'value'], rows, 'nothing was measured')}\n\n${verdict}`;
   });
   if (!passed) process.exitCode = 1;

@@ -16,6 +16,7 @@ import {
   tracingIn,
   type TracingSettings,
 } from '@skein/local-cluster';
+import { stdout } from '@skein/terminal';
 import { createProgress, type Progress } from '../demo/progress';
 import { table } from '../output/table';
 import { counted } from '../output/units';
@@ -165,9 +166,7 @@ export async function down(options: { home: string; purge: boolean }): Promise<v
     ...ended.map((name) => `stopped ${name}`),
     ...removed.map((dir) => `cleaned up after ${dir.split('/').at(-1)}`),
   ];
-  process.stdout.write(
-    `${parts.length === 0 ? 'no local cluster is running' : parts.join('\n')}${purged}\n`,
-  );
+  stdout.line(`${parts.length === 0 ? 'no local cluster is running' : parts.join('\n')}${purged}`);
 }
 
 export async function status(options: { home: string; json: boolean }): Promise<void> {
@@ -181,15 +180,13 @@ export async function status(options: { home: string; json: boolean }): Promise<
     cluster?.detach();
   }
   if (options.json) {
-    process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
+    stdout.line(JSON.stringify(runs, null, 2));
     return;
   }
   if (runs.length === 0)
-    process.stdout.write(
-      `no local cluster is running; start one with ${commandName(options.home)} up\n`,
-    );
+    stdout.line(`no local cluster is running; start one with ${commandName(options.home)} up`);
   for (const run of runs) {
-    process.stdout.write(`${run.name}  ${run.url}  data ${run.dataDir}\n`);
+    stdout.line(`${run.name}  ${run.url}  data ${run.dataDir}`);
     const head = ['process', 'state', 'pid', 'restarts', 'memory'];
     const rows = run.processes.map((one) => [
       one.name,
@@ -198,8 +195,7 @@ export async function status(options: { home: string; json: boolean }): Promise<
       one.restarts,
       `${Math.round(one.residentKib / 1024)} MiB`,
     ]);
-    process.stdout.write(`${table(head, rows, process.stdout.columns)}\n`);
-    if (run.containers.length > 0)
-      process.stdout.write(`containers: ${run.containers.join(', ')}\n`);
+    stdout.line(table(head, rows, stdout.columns));
+    if (run.containers.length > 0) stdout.line(`containers: ${run.containers.join(', ')}`);
   }
 }

@@ -10,6 +10,7 @@ import {
 } from '@skein/local-cluster';
 import { commandName } from '@skein/installation';
 import { resolverOf } from '@skein/names';
+import { stdout } from '@skein/terminal';
 import { Api } from '../client/api';
 import { Output } from '../output/output';
 
@@ -41,7 +42,7 @@ export async function addContainer(options: {
     const { containers } = await cluster.control.call('status', {});
     const { netns } = await cluster.control.call('addContainer', { name });
     if (host === undefined || network === undefined) {
-      process.stdout.write(`container ${name}: ${netns}\n`);
+      stdout.line(`container ${name}: ${netns}`);
       return;
     }
     const attached = await attach(cluster, { name, netns, host, network }).catch(
@@ -53,8 +54,8 @@ export async function addContainer(options: {
     );
     const { addresses, resolver } = attached;
     await cluster.control.call('setNameserver', { container: name, address: resolver });
-    process.stdout.write(`container ${name}: ${netns}\n`);
-    process.stdout.write(`attached to ${network} on ${host}: ${addresses.join(', ')}\n`);
+    stdout.line(`container ${name}: ${netns}`);
+    stdout.line(`attached to ${network} on ${host}: ${addresses.join(', ')}`);
   } finally {
     cluster.detach();
   }

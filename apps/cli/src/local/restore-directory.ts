@@ -1,18 +1,11 @@
 // Creates the data directories of replicas from a backup while the replicas are stopped. All directories of a restore contain the same
 // data, revision and epoch, so that the replicas agree from the start.
 
-import {
-  createReadStream,
-  existsSync,
-  lchownSync,
-  readdirSync,
-  readFileSync,
-  statSync,
-} from 'node:fs';
+import { existsSync, lchownSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BackupHeader } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { decodeText, plainValue } from '@skein/text';
+import { readKey, readPieces } from '@skein/files';
 import {
   createReplicaDirectory,
   logFileName,
@@ -45,8 +38,8 @@ export async function loadBackup(
   const loader = Store.loader();
   const reader = new BackupReader((bytes) => loader.push(bytes));
   try {
-    for await (const bytes of createReadStream(file)) {
-      reader.push(bytes as Uint8Array);
+    for await (const bytes of readPieces(file, 'file')) {
+      reader.push(bytes);
       onProgress(reader.size);
     }
     const { header, trailer } = reader.finish();
@@ -136,7 +129,7 @@ function encryptionOf(directory: string, key: Uint8Array | undefined) {
   if (key !== undefined) return { key };
   const file = join(directory, keyFileName);
   if (!existsSync(file)) return null;
-  return { key: new Uint8Array(Buffer.from(plainValue(decodeText(readFileSync(file))), 'base64')) };
+  return { key: readKey(file) };
 }
 
 function asSkeinError(thrown: unknown, place: string): SkeinError {

@@ -1,10 +1,11 @@
 // Prints the error of a command to standard error: the message, its code, the field and a hint. The exit code depends on the error code.
 
-import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { errorCodes, parseErrorHelp, SkeinError } from '@skein/errors';
+import { readOwnFile } from '@skein/files';
 import { withSources } from '@skein/telemetry';
-import pc from 'picocolors';
+import { stderr } from '@skein/terminal';
+import { colors } from './colors';
 import { time } from './table';
 
 /** Prints the error and returns the exit code. */
@@ -13,25 +14,29 @@ export function reportFailure(thrown: unknown, json: boolean): number {
   const text = json
     ? JSON.stringify({ error: error.toBody() }, null, 2)
     : failureText(error, remedyOf(error.code));
-  process.stderr.write(`${text}\n`);
+  stderr.line(text);
   if (!(thrown instanceof SkeinError) && process.env['SKEIN_DEBUG'] !== undefined) {
-    process.stderr.write(`${inspect(withSources(thrown))}\n`);
+    stderr.line(inspect(withSources(thrown)));
   }
   return errorCodes[error.code].exit;
 }
 
 /** `remedy` is the hint for the error code. The error's own fact `hint` has priority. */
 export function failureText(error: SkeinError, remedy: string | undefined): string {
-  const lines = [`${pc.red('error:')} ${error.message}`, `  ${pc.dim('code')}  ${error.code}`];
-  if (error.field !== undefined) lines.push(`  ${pc.dim('field')} ${error.field}`);
+  const lines = [
+    `${colors.red('error:')} ${error.message}`,
+    `  ${colors.dim('code')}  ${error.code}`,
+  ];
+  if (error.field !== undefined) lines.push(`  ${colors.dim('field')} ${error.field}`);
   for (const [name, value] of Object.entries(error.facts)) {
     if (typeof value === 'object' || ['faults', 'refused', 'hint'].includes(name)) continue;
-    lines.push(`  ${pc.dim(name)} ${factText(name, value)}`);
+    lines.push(`  ${colors.dim(name)} ${factText(name, value)}`);
   }
   const cause = firstCause(error);
-  if (cause !== '' && !error.message.includes(cause)) lines.push(`  ${pc.dim('cause')} ${cause}`);
+  if (cause !== '' && !error.message.includes(cause))
+    lines.push(`  ${colors.dim('cause')} ${cause}`);
   const hint = error.facts['hint'] ?? remedy;
-  if (hint !== undefined) lines.push(`  ${pc.dim('hint')}  ${String(hint)}`);
+  if (hint !== undefined) lines.push(`  ${colors.dim('hint')}  ${String(hint)}`);
   return lines.join('\n');
 }
 
@@ -52,7 +57,7 @@ function factText(name: string, value: unknown): string {
 function remedyOf(code: string): string | undefined {
   for (const place of ['../docs/errors.md', '../../docs/errors.md']) {
     try {
-      const markdown = readFileSync(new URL(place, import.meta.url), 'utf8');
+      const markdown = readOwnFile(new URL(place, import.meta.url));
       return parseErrorHelp(markdown).find((help) => help.code === code)?.remedy;
     } catch {
       continue;

@@ -1,5 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { SkeinError } from '@skein/errors';
+import { trusted } from '@skein/terminal';
 import { failureText } from './failure';
 import { fields, fitWidths, table } from './table';
 
@@ -45,7 +46,7 @@ describe('table', () => {
   });
 
   it.each([
-    ['\x1b[31mabcdefgh\x1b[39m', '\x1b[31mabcde\x1b[39m…'],
+    [trusted('\x1b[31mabcdefgh\x1b[39m'), trusted('\x1b[31mabcde\x1b[39m…')],
     ['東京都千代田区', '東京…'],
     ['😀😀😀😀', '😀😀…'],
   ])('truncates %j between characters, and ends its color', (cell, shown) => {

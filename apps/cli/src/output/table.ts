@@ -1,6 +1,7 @@
 // Tables without borders, not wider than the terminal. Columns that are too wide are truncated with `…`.
 
-import pc from 'picocolors';
+import { printableLine } from '@skein/terminal';
+import { colors } from './colors';
 import { truncate, widthOf } from './text-width';
 
 const gap = 2;
@@ -14,7 +15,7 @@ export function table(
   rows: readonly (readonly Cell[])[],
   columns: number | undefined,
 ): string {
-  const titles = head.map((title) => pc.bold(title.toUpperCase()));
+  const titles = head.map((title) => colors.bold(title.toUpperCase()));
   const lines = [titles, ...rows.flatMap(linesOf)];
   const natural = head.map((_, index) =>
     lines.reduce((widest, line) => Math.max(widest, widthOf(line[index] ?? '')), 0),
@@ -33,7 +34,7 @@ export function table(
 
 /** A row takes as many lines as its highest cell. */
 function linesOf(row: readonly Cell[]): string[][] {
-  const cells = row.map((cell) => cellText(cell).split('\n'));
+  const cells = row.map((cell) => cellText(cell).split('\n').map(printableLine));
   const length = Math.max(...cells.map((lines) => lines.length));
   return Array.from({ length }, (_, at) => cells.map((lines) => lines[at] ?? ''));
 }
@@ -56,7 +57,7 @@ export function fields(pairs: readonly (readonly [string, Cell])[]): string {
   const shown = pairs.filter(([, value]) => value !== undefined);
   const width = Math.max(...shown.map(([name]) => name.length));
   return shown
-    .map(([name, value]) => `${pc.bold(name.padEnd(width))}  ${cellText(value)}`)
+    .map(([name, value]) => `${colors.bold(name.padEnd(width))}  ${cellText(value)}`)
     .join('\n');
 }
 

@@ -1,10 +1,15 @@
 // Usage errors of the command-line parser: its own text by default, a normal error with `--json`.
 
+import { stderr, stdout } from '@skein/terminal';
 import { CommanderError, type Command } from 'commander';
 
 /** Makes the parser throw instead of exiting. `isQuiet` also suppresses its own message. */
 export function refuseByThrowing(command: Command, isQuiet: boolean): void {
   command.exitOverride();
+  command.configureOutput({
+    writeOut: (text) => stdout.write(text),
+    writeErr: (text) => stderr.write(text),
+  });
   if (isQuiet) command.configureOutput({ outputError: () => undefined });
   for (const child of command.commands) refuseByThrowing(child, isQuiet);
 }

@@ -1,7 +1,7 @@
 // Renders `skein top` as lines that fill the terminal. Pure: takes the view, the size and the scroll positions.
 
+import { colors } from '../output/colors';
 import { truncate, widthOf } from '../output/text-width';
-import pc from 'picocolors';
 import { marginText } from '../commands/quorum';
 import { formatBytes, formatDuration } from '../output/units';
 import type { TopView } from './cluster-poller';
@@ -30,7 +30,7 @@ type Line = readonly Span[];
 const wideColumns = 120;
 const minColumns = 20;
 const headLines = 4;
-const gutter: Span = { text: ' │ ', style: pc.dim };
+const gutter: Span = { text: ' │ ', style: colors.dim };
 
 export function frame(view: TopView, state: FrameState): string[] {
   const columns = Math.max(minColumns, state.columns);
@@ -45,28 +45,33 @@ export function frame(view: TopView, state: FrameState): string[] {
 
 function head({ cluster, at }: TopView): Line[] {
   const clock = new Date(at).toISOString().slice(11, 19);
-  if (cluster === null) return [[{ text: `skein top  ${clock}`, style: pc.bold }], [], [], []];
+  if (cluster === null) return [[{ text: `skein top  ${clock}`, style: colors.bold }], [], [], []];
   const { leaderId, term, revision, commitsPerSecond, quorum, bytes, members, alarms } = cluster;
   const rate = commitsPerSecond === null ? '–' : commitsPerSecond.toFixed(1);
-  const margin = quorum.spare < 0 ? pc.red : quorum.spare === 0 ? pc.yellow : pc.green;
+  const margin = quorum.spare < 0 ? colors.red : quorum.spare === 0 ? colors.yellow : colors.green;
   const ids = members.map((each, index): Span => {
     const disk = each.diskLatencyMs === undefined ? '' : ` ${each.diskLatencyMs.toFixed(1)} ms`;
     const lag = each.lag > 0 ? ` lag ${each.lag}` : '';
     const text = `${index === 0 ? '' : '   '}${each.id} ${each.healthy ? each.role : 'unreachable'}${lag}${disk}`;
-    return { text, style: each.healthy ? (each.role === 'leader' ? pc.cyan : plain) : pc.red };
+    return {
+      text,
+      style: each.healthy ? (each.role === 'leader' ? colors.cyan : plain) : colors.red,
+    };
   });
   return [
     [
-      { text: `skein top  ${clock}  `, style: pc.bold },
+      { text: `skein top  ${clock}  `, style: colors.bold },
       leaderId === null
-        ? { text: 'no leader', style: pc.red }
-        : { text: `leader ${leaderId}`, style: pc.cyan },
+        ? { text: 'no leader', style: colors.red }
+        : { text: `leader ${leaderId}`, style: colors.cyan },
       { text: `  term ${term}  revision ${revision}  ${rate} commits/s  ${formatBytes(bytes)}` },
     ],
     [
       { text: 'quorum  ' },
       { text: marginText(quorum), style: margin },
-      ...(alarms.length === 0 ? [] : [{ text: `  alarm: ${alarms.join(', ')}`, style: pc.red }]),
+      ...(alarms.length === 0
+        ? []
+        : [{ text: `  alarm: ${alarms.join(', ')}`, style: colors.red }]),
     ],
     [{ text: 'members ' }, ...ids],
     [],
@@ -74,8 +79,8 @@ function head({ cluster, at }: TopView): Line[] {
 }
 
 function foot({ failure }: TopView): Span {
-  if (failure !== null) return { text: failure, style: pc.red };
-  return { text: 'q quit   tab next pane   ↑↓ scroll   ← → first, last', style: pc.dim };
+  if (failure !== null) return { text: failure, style: colors.red };
+  return { text: 'q quit   tab next pane   ↑↓ scroll   ← → first, last', style: colors.dim };
 }
 
 const plain: Style = (text) => text;
@@ -94,7 +99,7 @@ function hostList({ hosts, at }: TopView, { focus }: FrameState): List {
     title: [heading(`${title}`, focus === 'hosts'), { text: `  ${up}/${hosts.length} up` }],
     rows: hosts.map((host) => {
       const shown = host.isDraining && host.state === 'up' ? 'draining' : host.state;
-      const style = host.state !== 'up' ? pc.red : host.isDraining ? pc.yellow : plain;
+      const style = host.state !== 'up' ? colors.red : host.isDraining ? colors.yellow : plain;
       const since = formatDuration(wholeSeconds(at - host.since));
       const { name, endpoints, repairs } = host;
       return [{ text: row(`  ${name}`, shown, String(endpoints), String(repairs), since), style }];
@@ -117,7 +122,7 @@ function networkList({ networks }: TopView, { focus }: FrameState): List {
       const isFull = typeof total === 'number' && typeof used === 'number' && used >= total * 0.9;
       const usage = used === undefined ? '…' : `${amount(used)}/${amount(total ?? 0)}`;
       const text = line(`  ${name}`, usage, String(endpoints), String(hosts));
-      return [{ text, style: isFull ? pc.yellow : plain }];
+      return [{ text, style: isFull ? colors.yellow : plain }];
     }),
   };
 }
@@ -128,7 +133,7 @@ const amount = (count: number | string): string =>
 
 const heading = (text: string, isFocused: boolean): Span => ({
   text: isFocused ? text.replace(/^ {2}/, '▸ ') : text,
-  style: isFocused ? (each) => pc.bold(pc.cyan(each)) : pc.bold,
+  style: isFocused ? (each) => colors.bold(colors.cyan(each)) : colors.bold,
 });
 
 /** Narrow layout with the panes below each other. Events get at least a third of the lines. */

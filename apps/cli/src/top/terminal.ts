@@ -1,12 +1,16 @@
 // The terminal of `skein top`: alternate screen, no cursor, raw keys. The terminal is restored however the program ends, except with kill
 // -9. Only changed lines are written, in a single write, to avoid flicker.
 
-import { writeSync } from 'node:fs';
+/* eslint-disable skein/one-reader -- Standard input is the keyboard here. */
 
-const enter = '\x1b[?1049h\x1b[?25l\x1b[H\x1b[2J';
-const leave = '\x1b[?25h\x1b[?1049l';
+import { stdout, trusted } from '@skein/terminal';
+
+const enter = trusted('\x1b[?1049h\x1b[?25l\x1b[H\x1b[2J');
+const leave = trusted('\x1b[?25h\x1b[?1049l');
+const clearScreen = trusted('\x1b[2J');
+const endOfLine = trusted('\x1b[0m\x1b[K');
 /** Terminals that support these sequences display everything between them at once. */
-const [begin, end] = ['\x1b[?2026h', '\x1b[?2026l'];
+const [begin, end] = [trusted('\x1b[?2026h'), trusted('\x1b[?2026l')];
 const exitCodes = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 export type Key = 'quit' | 'next' | 'previous' | 'up' | 'down' | 'first' | 'last';
@@ -38,13 +42,14 @@ export function keysIn(text: string): Key[] {
 export class Terminal {
   #shown: readonly string[] = [];
   #isOpen = false;
+  #stopResizing: (() => void) | undefined;
   readonly #close = (): void => this.close();
   readonly #onKeys = (bytes: Buffer): void => {
     for (const key of keysIn(bytes.toString())) this.onKey(key);
   };
   readonly #onResize = (): void => {
     this.#shown = [];
-    writeSync(1, '\x1b[2J');
+    stdout.write(clearScreen);
     this.onResize();
   };
 
@@ -54,7 +59,7 @@ export class Terminal {
   ) {}
 
   get size(): { columns: number; rows: number } {
-    const { columns = 80, rows = 24 } = process.stdout;
+    const { columns = 80, rows = 24 } = stdout;
     return { columns, rows };
   }
 
@@ -70,17 +75,17 @@ export class Terminal {
     process.stdin.setRawMode(true);
     process.stdin.on('data', this.#onKeys);
     process.stdin.resume();
-    process.stdout.on('resize', this.#onResize);
-    writeSync(1, enter);
+    this.#stopResizing = stdout.on('resize', this.#onResize);
+    stdout.write(enter);
   }
 
   draw(lines: readonly string[]): void {
     if (!this.#isOpen) return;
     const changed = lines.flatMap((line, index) =>
-      line === this.#shown[index] ? [] : [`\x1b[${index + 1};1H${line}\x1b[0m\x1b[K`],
+      line === this.#shown[index] ? [] : [trusted(`\x1b[${index + 1};1H`) + line + endOfLine],
     );
     this.#shown = lines;
-    if (changed.length > 0) process.stdout.write(`${begin}${changed.join('')}${end}`);
+    if (changed.length > 0) stdout.write(`${begin}${changed.join('')}${end}`);
   }
 
   close(): void {
@@ -90,7 +95,7 @@ export class Terminal {
     process.stdin.off('data', this.#onKeys);
     process.stdin.setRawMode(false);
     process.stdin.pause();
-    process.stdout.off('resize', this.#onResize);
-    writeSync(1, leave);
+    this.#stopResizing?.();
+    stdout.write(leave);
   }
 }

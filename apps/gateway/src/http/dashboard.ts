@@ -1,10 +1,12 @@
 // Serves the dashboard, which tools/build.mjs puts beside the program: one document with a strict content security policy, and
 // assets whose names contain a hash of their content. The page gets its data from /v1 with a token, like any other client.
 
-import { createReadStream, existsSync, readdirSync, readFileSync } from 'node:fs';
+// eslint-disable-next-line skein/one-reader -- The files of the page are sent as they were built.
+import { createReadStream, existsSync, readdirSync } from 'node:fs';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { SkeinError } from '@skein/contracts';
+import { readOwnFile } from '@skein/files';
 import type { FastifyInstance } from 'fastify';
 import { preferred } from './preference';
 
@@ -36,7 +38,7 @@ export function dashboardFolder(): string | undefined {
 }
 
 export function mountDashboard(scope: FastifyInstance, folder: string): void {
-  const document = readFileSync(`${folder}/index.html`, 'utf8');
+  const document = readOwnFile(`${folder}/index.html`);
   scope.get('/', (_request, reply) =>
     reply.headers(headers).type('text/html; charset=utf-8').send(document),
   );

@@ -9,7 +9,6 @@ import {
   mkdirSync,
   openSync,
   readdirSync,
-  readFileSync,
   rmSync,
   statSync,
   watch,
@@ -17,6 +16,7 @@ import {
   type FSWatcher,
 } from 'node:fs';
 import { join } from 'node:path';
+import { readOwnFile } from '@skein/files';
 import type { Logger } from '@skein/messaging';
 import { elapsed, every, type Time } from '@skein/time';
 
@@ -126,7 +126,7 @@ export class CallFolder {
     const isRunning = (): boolean => isRead(alivePipe);
     const isAwaited = (): boolean => isRunning() || !existsSync(call);
     try {
-      const text = readFileSync(call, 'utf8');
+      const text = readOwnFile(call);
       const { exitCode, body, onUnread } = await answerCall({ id, text, isAwaited, isRunning });
       const line = `${exitCode} ${body === undefined ? '' : JSON.stringify(body)}\n`;
       await writeLine(answerPipe, line, time);

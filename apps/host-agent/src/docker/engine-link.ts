@@ -1,8 +1,9 @@
 // Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: creates network objects for the
 // networks that the host may attach to, sends the names of containers to the registry, and releases endpoints without a container.
 
-import { readFileSync, readlinkSync, statfsSync, writeFileSync } from 'node:fs';
+import { readlinkSync, statfsSync, writeFileSync } from 'node:fs';
 import { describeOwnContract, swarmDriver, type Share } from '@skein/contracts';
+import { readOwnFile } from '@skein/files';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
 import { portLabels } from '../runtimes/published-ports';
@@ -298,7 +299,7 @@ export class EngineLink {
     const { pluginState, enrolment } = this.#options;
     const isInternal = ({ NetworkID: id }: (typeof attachments)[number]): boolean =>
       enrolment.find(pluginState.bindings.get(id)?.network ?? '')?.internal === true;
-    const text = readFileSync(path, 'utf8');
+    const text = readOwnFile(path);
     const next = withResolver(text, attachments.every(isInternal));
     // Written in place, because this file is mounted in the container.
     if (next !== text) writeFileSync(path, next);

@@ -1,8 +1,9 @@
 // The file that keeps the plugin's state when the agent restarts. Changes are appended. From time to time, the whole state is written to
 // a new file that replaces the old one, which is much more expensive.
 
-import { closeSync, mkdirSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, renameSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { readOwnFile } from '@skein/files';
 import type { Logger } from '@skein/messaging';
 import { PluginState, PluginStateJournal, readPluginState } from './plugin-core';
 
@@ -24,7 +25,7 @@ export class PluginStateFile {
   read(logger: Logger): PluginState {
     let text: string;
     try {
-      text = readFileSync(this.#path, 'utf8');
+      text = readOwnFile(this.#path);
     } catch {
       return new PluginState();
     }

@@ -1,10 +1,10 @@
 // The folder of a host's identity: its private key, which is created here and never sent, its latest credential, and the join token
 // that an operator may put there. Only the agent's user can read the files.
 
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createHostKey, publicKeyOf } from '@skein/authority';
-import { decodeText, plainValue } from '@skein/text';
+import { readValue } from '@skein/files';
 
 export class IdentityFolder {
   readonly seed: Uint8Array;
@@ -23,10 +23,7 @@ export class IdentityFolder {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const keyPath = join(folder, 'host.nk');
     if (!existsSync(keyPath)) writeFile(keyPath, new TextDecoder().decode(createHostKey().seed));
-    return new IdentityFolder(
-      folder,
-      new TextEncoder().encode(plainValue(decodeText(readFileSync(keyPath)))),
-    );
+    return new IdentityFolder(folder, new TextEncoder().encode(readValue(keyPath)));
   }
 
   get credential(): string | undefined {
@@ -45,7 +42,7 @@ export class IdentityFolder {
 
 function readIfThere(path: string): string | undefined {
   if (!existsSync(path)) return undefined;
-  const text = plainValue(decodeText(readFileSync(path)));
+  const text = readValue(path);
   return text === '' ? undefined : text;
 }
 

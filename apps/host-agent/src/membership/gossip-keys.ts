@@ -1,9 +1,9 @@
 // Reads the gossip keys from a file, and again whenever it changes, so that keys can be rotated while the agent runs.
 // An unreadable or invalid file changes nothing.
 
-import { readFileSync } from 'node:fs';
+import { readText } from '@skein/files';
 import type { Logger } from '@skein/messaging';
-import { decodeText, plainValue } from '@skein/text';
+import { plainValue } from '@skein/text';
 import { every, type Time } from '@skein/time';
 
 /** Base64 of 16, 24 or 32 bytes: AES-128, 192 or 256. */
@@ -41,7 +41,7 @@ export class GossipKeyFile {
   /** Throws RangeError if there is no key at the start. */
   start(): readonly string[] {
     const { path, time } = this.#options;
-    const text = decodeText(readFileSync(path));
+    const text = readText(path, 'SKEIN_GOSSIP_KEYS_FILE');
     const keys = gossipKeysOf(text);
     if (keys === null) throw new RangeError(`${path} holds no gossip keys`);
     this.#text = text;
@@ -56,7 +56,7 @@ export class GossipKeyFile {
   look(): void {
     const { path, logger, onKeys } = this.#options;
     try {
-      const text = decodeText(readFileSync(path));
+      const text = readText(path, 'SKEIN_GOSSIP_KEYS_FILE');
       if (text === this.#text) return;
       this.#text = text;
       const keys = gossipKeysOf(text);

@@ -1,8 +1,8 @@
 // The name servers in the host's resolv.conf. The file is checked every few seconds and read again if it has changed.
 
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
+import { readText } from '@skein/files';
 import { nameserversOf } from '@skein/names';
-import { decodeText } from '@skein/text';
 
 const checkEveryMs = 5_000;
 
@@ -24,7 +24,7 @@ export class NameserversFile {
     try {
       const { mtimeMs } = statSync(this.path);
       if (mtimeMs !== this.#changedAt) {
-        this.#servers = nameserversOf(decodeText(readFileSync(this.path)), this.own);
+        this.#servers = nameserversOf(readText(this.path, 'SKEIN_RESOLV_CONF'), this.own);
         this.#changedAt = mtimeMs;
       }
     } catch {

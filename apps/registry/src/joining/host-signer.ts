@@ -1,10 +1,9 @@
 // Random secrets, digests and signatures for hosts that join. Separate from the tokens and the store.
 
 import { createHash, randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { signHost } from '@skein/authority';
+import { readValue } from '@skein/files';
 import type { HostSigner } from '@skein/registry';
-import { decodeText, plainValue } from '@skein/text';
 import type { Time } from '@skein/time';
 import type { RegistryConfig } from '../registry.config';
 
@@ -17,7 +16,7 @@ export function hostSignerOf(
 ): HostSigner | undefined {
   const { hostSigningKey, natsAccount, credentialTtlMs: ttlMs } = config;
   if (hostSigningKey === undefined || natsAccount === undefined) return undefined;
-  const seed = plainValue(decodeText(readFileSync(hostSigningKey)));
+  const seed = readValue(hostSigningKey, 'SKEIN_HOST_SIGNING_KEY');
   const signing = { seed, account: natsAccount, ttlMs };
   return {
     newSecret: () => randomBytes(secretBytes).toString('base64url'),

@@ -1,9 +1,10 @@
 // Reports an unhandled error before the process ends: the message, its causes, and a stack with places in the source.
 // Without this, Node would print lines of the bundled program.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { dirname, relative, resolve } from 'node:path';
+import { readOwnFile } from '@skein/files';
 
 type Kind = 'exception' | 'rejection';
 
@@ -51,7 +52,7 @@ function readableStack(stack: string, maps: Map<string, SourceMap | undefined>):
 function mapOf(path: string): SourceMap | undefined {
   if (!existsSync(`${path}.map`)) return undefined;
   try {
-    return new SourceMap(JSON.parse(readFileSync(`${path}.map`, 'utf8')));
+    return new SourceMap(JSON.parse(readOwnFile(`${path}.map`)));
   } catch {
     return undefined;
   }

@@ -1,0 +1,26 @@
+// The colors of commands. Only these pass the writer: it shows any other escape sequence as text.
+
+import { forTerminal, trusted } from '@skein/terminal';
+import pc from 'picocolors';
+
+type Style = (text: string) => string;
+
+function passing(style: Style): Style {
+  return (text) => trusted(style(forTerminal(text)));
+}
+
+export function createColors(isWanted: boolean = true) {
+  const { bold, dim, red, green, yellow, cyan } = pc.createColors(
+    isWanted && !!pc.isColorSupported,
+  );
+  return {
+    bold: passing(bold),
+    dim: passing(dim),
+    red: passing(red),
+    green: passing(green),
+    yellow: passing(yellow),
+    cyan: passing(cyan),
+  };
+}
+
+export const colors = createColors();

@@ -1,0 +1,109 @@
+// Files that people hand in. `field` is the setting (`SKEIN_TLS_KEY`) or option (`key-file`) that names the file, for errors.
+// The path `-` is standard input. Errors never quote a file, since many hold secrets.
+
+import { createReadStream, readFileSync } from 'node:fs';
+import { SkeinError } from '@skein/errors';
+import { decodeText, plainValue } from '@skein/text';
+
+/** The error for a file that can't be used. `reason` continues the sentence "File 'a' …". */
+export function fileError(
+  path: string,
+  field: string | undefined,
+  reason: string,
+  cause?: unknown,
+): SkeinError {
+  const name = path === '-' ? 'Standard input' : `File '${path}'`;
+  // The log of a service shows only the message.
+  const setting = field?.startsWith('SKEIN_') === true ? `${field}: ` : '';
+  return new SkeinError('invalid_request', `${setting}${name} ${reason}`, {
+    ...(field === undefined ? {} : { field }),
+    cause,
+  });
+}
+
+const reasons: Readonly<Record<string, string>> = {
+  ENOENT: 'does not exist',
+  ENOTDIR: 'does not exist',
+  EISDIR: 'is a folder',
+  EACCES: 'cannot be read by this user',
+};
+
+function unreadable(path: string, field: string | undefined, cause: unknown): SkeinError {
+  const { code = '' } = cause as NodeJS.ErrnoException;
+  return fileError(path, field, reasons[code] ?? `cannot be read (${code})`, cause);
+}
+
+/** True for the error of a reader whose file does not exist. */
+export function isMissingFile(thrown: unknown): boolean {
+  const { code } = ((thrown as Error).cause ?? {}) as NodeJS.ErrnoException;
+  return code === 'ENOENT' || code === 'ENOTDIR';
+}
+
+/** For content that is stored as it is. */
+export function readBytes(path: string, field?: string): Uint8Array {
+  try {
+    return readFileSync(path === '-' ? 0 : path);
+  } catch (cause) {
+    throw unreadable(path, field, cause);
+  }
+}
+
+/** For large binary files. */
+export async function* readPieces(path: string, field?: string): AsyncGenerator<Uint8Array> {
+  try {
+    yield* path === '-' ? process.stdin : createReadStream(path);
+  } catch (cause) {
+    throw unreadable(path, field, cause);
+  }
+}
+
+/** UTF-8 or UTF-16, with or without a byte-order mark. All line ends become `\n`. Only comments may be in another encoding. */
+export function readText(path: string, field?: string): string {
+  const bytes = readBytes(path, field);
+  try {
+    return decodeText(bytes, { fatal: true });
+  } catch {
+    const text = decodeText(bytes);
+    const at = text.split('\n').findIndex((line) => /^(?!\s*[#;]).*\ufffd/s.test(line));
+    if (at < 0) return text;
+    throw fileError(path, field, `is not UTF-8 in line ${at + 1}; save it as UTF-8`);
+  }
+}
+
+/** A file with one key or token, without white space and quotes around it. Empty if the file is. */
+export function readValue(path: string, field?: string): string {
+  return plainValue(readText(path, field));
+}
+
+/** The only line of the file. Spaces and quotes are part of a password. */
+export function readPassword(path: string, field?: string): string {
+  const lines = readText(path, field).split('\n');
+  const [password, ...others] = lines.filter((line) => line.trim() !== '');
+  if (password === undefined) throw fileError(path, field, 'is empty');
+  if (others.length > 0 || password.includes('\ufffd')) {
+    throw fileError(path, field, 'must contain only the password, in one line of UTF-8');
+  }
+  return password;
+}
+
+/** 32 bytes in base64, the key of an encrypted log. */
+export function readKey(path: string, field?: string): Uint8Array {
+  const text = readValue(path, field);
+  const key = new Uint8Array(Buffer.from(text, 'base64'));
+  if (key.length === 32) return key;
+  const reason = 'is not a key of 32 bytes in base64, as from `openssl rand -base64 32`';
+  throw fileError(path, field, reason);
+}
+
+export function readJson(path: string, field?: string): unknown {
+  const text = readText(path, field);
+  if (text.trim() === '') throw fileError(path, field, 'is empty');
+  try {
+    return JSON.parse(text);
+  } catch (thrown) {
+    const position = /position (\d+)/.exec((thrown as Error).message)?.[1];
+    const line = text.slice(0, Number(position)).split('\n').length;
+    const place = position === undefined ? '' : ` in line ${line}`;
+    throw fileError(path, field, `is not valid JSON${place}`);
+  }
+}

@@ -1,0 +1,66 @@
+// Two ESLint rules: files are read through `@skein/files`, and text is printed through `@skein/terminal`.
+
+const modulePattern = (names) => `/^(node:)?(${names.replaceAll('/', '\\u002f')})$/`;
+const fs = modulePattern('fs|fs/promises');
+const from = (modules) =>
+  `:matches(ImportDeclaration, ExportNamedDeclaration)[source.value=${modules}][importKind!="type"]`;
+
+/** Ways to get a whole module, which would hide the functions that are used. */
+const wholeModule = (modules) => [
+  `${from(modules)} > :matches(ImportDefaultSpecifier, ImportNamespaceSpecifier)`,
+  `:matches(ImportExpression, ExportAllDeclaration)[source.value=${modules}]`,
+  `CallExpression[arguments.0.value=${modules}]`,
+];
+
+const imported = (modules, names) => [
+  `${from(modules)} > ImportSpecifier[imported.name=${names}]`,
+  `${from(modules)} > ExportSpecifier[local.name=${names}]`,
+];
+
+/** `process.name`, `globalThis.process['name']` and `const { name } = process`. */
+const ofProcess = (names) => [
+  `MemberExpression:matches([object.name="process"], [object.property.name="process"]):matches([property.name=${names}], [property.value=${names}])`,
+  `VariableDeclarator[init.name="process"] > ObjectPattern > Property[key.name=${names}]`,
+  ...imported(modulePattern('process'), names),
+];
+
+function forbid(selectors, message) {
+  return {
+    meta: { type: 'problem', schema: [], messages: { forbidden: message } },
+    create: (context) => ({
+      [selectors.join(', ')]: (node) => context.report({ node, messageId: 'forbidden' }),
+    }),
+  };
+}
+
+const readers = '/^(readFile|readFileSync|createReadStream|readLines|openAsBlob|promises)$/';
+const writers = '/^(write|writeSync|writeFile|writeFileSync|appendFileSync|createWriteStream)$/';
+
+export default {
+  rules: {
+    'one-reader': forbid(
+      [
+        ...imported(fs, readers),
+        ...wholeModule(fs),
+        `CallExpression > MemberExpression.callee[property.name=${readers}]`,
+        // Keys of a terminal are no file.
+        ...ofProcess('/^(stdin|loadEnvFile)$/').map(
+          (selector) => `${selector}:not([parent.property.name="isTTY"])`,
+        ),
+      ],
+      'Read files with @skein/files, which takes them as editors leave them and names the cause of an error.',
+    ),
+    'one-writer': forbid(
+      [
+        ...ofProcess('/^(stdout|stderr)$/'),
+        'MemberExpression[object.name="console"]',
+        'MemberExpression[object.name="globalThis"][property.name="console"]',
+        'VariableDeclarator[init.name="console"]',
+        `CallExpression[callee.name=${writers}][arguments.0.raw=/^[12]$/]`,
+        'Literal[value=/^\\u002fdev\\u002f(stdout|stderr|tty)$/]',
+        `${from(modulePattern('console|tty|picocolors'))}`,
+      ],
+      'Print with @skein/terminal, which shows escape sequences in names as text. Colors are in output/colors.ts.',
+    ),
+  },
+};
