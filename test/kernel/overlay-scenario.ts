@@ -253,8 +253,11 @@ async function observe() {
     ...endpoint(8, 'web', 'h1'),
     sandbox: { netns: '/run/netns/c', interface: 'lo' },
   };
+  const showC = 'ip -n c addr; ip -n c route';
+  const before = sh(showC);
   const partly = await reborn.ask('program', shareOf([a, bSeen, lost, taken]));
   observed['partly'] = { faults: partly.faults, way: roundTrip('a', 'b', '10.2.0.6', 8) };
+  observed['name taken'] = { before, after: sh(showC) };
 
   const nothing: OverlayShare = { hosts: [], networks: [], endpoints: [] };
   const gone = [await reborn.ask('program', nothing), await h2.ask('program', nothing)];

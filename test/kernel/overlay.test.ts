@@ -22,6 +22,7 @@ interface Observations {
   readonly 'other mtu': string[];
   readonly 'other mtu again': string[];
   readonly partly: { faults: string[]; way: string };
+  readonly 'name taken': { before: string; after: string };
   readonly gone: { faults: string[]; namespaces: string; links: string };
 }
 
@@ -131,6 +132,10 @@ describeWherePossible(await lackingNamespaces(), 'an overlay on the real kernel'
       true,
     );
     expect(observed.partly.way).toBe('b 9');
+  });
+
+  it("leaves a sandbox unchanged if the name of the endpoint's interface is taken", () => {
+    expect(observed['name taken'].after).toBe(observed['name taken'].before);
   });
 
   it('leaves nothing behind', () => {

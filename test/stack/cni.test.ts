@@ -18,7 +18,7 @@ const netns = new Map<string, string>();
 beforeAll(async () => {
   stack = await Stack.shared();
   await stack.call('POST', '/v1/networks', { name: 'pods', subnets: [{ cidr: '10.77.0.0/24' }] });
-  for (const name of ['cni-a', 'cni-b']) {
+  for (const name of ['cni-a', 'cni-b', 'cni-other']) {
     netns.set(name, (await stack.cluster.control.call('addContainer', { name })).netns);
   }
 }, 120_000);
@@ -130,6 +130,49 @@ it('says why a container cannot be connected, and leaves nothing behind', async 
   expect(gone).toMatchObject({ code: 100, details: 'sandbox_not_found' });
   expect(await addresses()).toEqual([]);
   expect(await cni('STATUS', '')).toEqual({ code: 0 });
+  expect(await cni('STATUS', '', { config: { network: 'none' } })).toMatchObject({
+    ...{ code: 50, details: 'network_not_found' },
+  });
+  const noAgent = { SKEIN_CNI_DIR: join(stack.cluster.record.dataDir, 'none') };
+  expect(await cni('STATUS', '', { env: noAgent })).toMatchObject({ code: 50 });
+}, 60_000);
+
+it('changes no interface of another program, and checks what the namespace really has', async () => {
+  const inOther = async (script: string): Promise<string> => {
+    const call = { container: 'cni-other', argv: ['sh', '-ec', script] };
+    const { code, stdout } = await stack.cluster.control.call('run', call);
+    expect(code).toBe(0);
+    return stdout;
+  };
+  await inOther('ip link add eth0 type veth peer name far');
+  const show = 'ip address; ip route';
+  const before = await inOther(show);
+  expect(await cni('ADD', 'cni-other')).toMatchObject({
+    ...{ code: 100, msg: expect.stringContaining('already has an interface eth0') },
+  });
+  expect(await inOther(show)).toBe(before);
+  expect(await addresses()).toEqual([]);
+
+  const mac = '02:00:00:00:77:77';
+  const added = await cni('ADD', 'cni-a', {
+    config: { args: { cni: { ips: ['10.77.0.77'], mac } } },
+  });
+  expect(added).toMatchObject({ interfaces: [{ mac }], ips: [{ address: '10.77.0.77/24' }] });
+  // The agent would repair the container's own namespace, so CHECK is given the other one.
+  const check = async (path = netns.get('cni-other') ?? ''): Promise<string | undefined> =>
+    (await cni('CHECK', 'cni-a', { env: { CNI_NETNS: path } })).msg;
+  for (const [script, fault] of [
+    ['true', expect.stringContaining(`not ${mac}`)],
+    [`ip link set eth0 address ${mac}`, 'eth0 is down'],
+    ['ip link set eth0 up', 'eth0 does not have the address 10.77.0.77/24'],
+    ['ip address add 10.77.0.77/24 dev eth0', undefined],
+    ['ip link del eth0', expect.stringContaining('has no interface eth0')],
+  ] as const) {
+    await inOther(script);
+    expect(await check()).toEqual(fault);
+  }
+  expect(await check('/run/netns/none')).toBe('/run/netns/none is not a network namespace');
+  expect(await cni('DEL', 'cni-a')).toEqual({ code: 0 });
 }, 60_000);
 
 it('reaches a reused address at once from peers that know its previous MAC', async () => {

@@ -117,7 +117,11 @@ function serveEndpoints({ messenger, domain }: RequestHandlers): Serving[] {
 function serveOwnEndpoints({ messenger, domain }: RequestHandlers): Serving[] {
   const { enrolments, ownEndpoints, queries } = domain;
   return [
-    messenger.serve(enrolmentContract, ({ host }, { deadline }) => enrolments.of(host, deadline)),
+    messenger.serve(enrolmentContract, ({ host, network }, { deadline }) =>
+      network === undefined
+        ? enrolments.of(host, deadline)
+        : enrolments.one(host, network, deadline),
+    ),
     messenger.serve(declareNetworkContract, (request, context) =>
       enrolments.declare(request, context),
     ),

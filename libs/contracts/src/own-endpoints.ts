@@ -47,7 +47,11 @@ export const enrolmentContract = defineContract({
   service,
   verb: 'enrolment',
   description: 'Lists the networks on which this host may have endpoints, by its labels.',
-  request: z.strictObject({ host: idSchema }),
+  request: z.strictObject({
+    host: idSchema,
+    /** Lists only this network, or fails with the reason why the host cannot use it. */
+    network: referenceSchema.optional(),
+  }),
   speaker,
   reply: z.object({
     networks: z.array(enrolledNetworkSchema),

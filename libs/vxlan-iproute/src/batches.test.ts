@@ -109,8 +109,8 @@ describe('networkLines', () => {
     };
     expect(text([change])).toEqual({
       '/run/netns/a': [
-        'link set dev lo up',
         `link add name eth0 address 02:00:00:00:00:05 mtu 1450 type veth peer name v0123456789ab mtu 1450 netns ${path}`,
+        'link set dev lo up',
         'addr replace 10.1.0.5/24 dev eth0',
         'addr replace fd00::5/64 dev eth0 nodad',
         'link set dev eth0 up',

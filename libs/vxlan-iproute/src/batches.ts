@@ -15,11 +15,15 @@ export interface BatchLine {
    * it.
    */
   readonly mayFail: boolean | RegExp;
+  /** In a sandbox: if this line fails, the other lines of its change are not run. */
+  readonly isRequired?: true;
 }
 
 export interface BatchFault {
   readonly change: Change;
   readonly message: string;
+  /** Index of the line. Absent if the whole batch failed. */
+  readonly at?: number;
 }
 
 /** The host's own namespace, or an existing one. */
@@ -182,9 +186,10 @@ async function runBatch(
   tool: 'ip' | 'bridge',
   place: Place,
   lines: readonly BatchLine[],
+  flags: readonly string[] = ['-force'],
 ): Promise<BatchOutcome> {
   if (lines.length === 0 && place.at !== 'new') return { entered: true, faults: [] };
-  const outcome = await runCommand(inPlace(place, [tool, '-force', '-batch', '-']), textOf(lines));
+  const outcome = await runCommand(inPlace(place, [tool, ...flags, '-batch', '-']), textOf(lines));
   if (outcome.exitCode === 0) return { entered: true, faults: [] };
   const failures = failedLines(outcome.stderr);
   if (failures.size === 0) {
@@ -193,6 +198,23 @@ async function runBatch(
     return { entered, faults: lines.map(({ change }) => ({ change, message })) };
   }
   return { entered: true, faults: faultsOf(lines, failures) };
+}
+
+/**
+ * Runs `ip` in a sandbox, which may have interfaces of other programs. It stops at each failure, so that the lines for an interface that
+ * could not be created do not change another one of that name.
+ */
+export async function runInSandbox(
+  path: string,
+  lines: readonly BatchLine[],
+): Promise<BatchOutcome> {
+  const { entered, faults } = await runBatch('ip', { at: 'existing', path }, lines, []);
+  const [{ at } = {}] = faults;
+  if (at === undefined) return { entered, faults };
+  const failed = lines[at];
+  const skipped = failed?.isRequired === true ? failed.change : undefined;
+  const rest = lines.slice(at + 1).filter(({ change }) => change !== skipped);
+  return { entered, faults: [...faults, ...(await runInSandbox(path, rest)).faults] };
 }
 
 /** The lines as the tool reads them. */
@@ -211,7 +233,7 @@ function faultsOf(
   for (const [number, message] of failures) {
     const failed = lines[number - 1];
     if (failed === undefined || isNone(message, failed.mayFail)) continue;
-    faults.push({ change: failed.change, message: `${message} (${failed.text})` });
+    faults.push({ change: failed.change, message: `${message} (${failed.text})`, at: number - 1 });
   }
   return faults;
 }

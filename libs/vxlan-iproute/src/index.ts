@@ -2,4 +2,5 @@
 
 export { holdAddress, linkMtuOf, releaseAddress } from './host-addresses';
 export { IprouteKernel, type ApplyOptions, type KernelSettings } from './kernel';
+export { readSandbox } from './kernel-reader';
 export { hostRoutes, maxHostRoutes, routesOf } from './routes';

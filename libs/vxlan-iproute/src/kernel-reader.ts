@@ -22,6 +22,14 @@ import { parseFilter } from './source-filter';
 const concurrency = 4;
 const listRules = ['nft', 'list', 'ruleset'];
 
+export async function readSandbox(path: string): Promise<ObservedSandbox | 'missing'> {
+  const read = await runCommand(
+    inPlace({ at: 'existing', path }, ['ip', '-j', '-d', '-batch', '-']),
+    'addr show\nroute show\n',
+  );
+  return read.exitCode === 0 ? parseSandbox(parseArrays(read.stdout)) : 'missing';
+}
+
 export class KernelReader {
   constructor(
     protected readonly namespaces: Namespaces,
@@ -65,12 +73,7 @@ export class KernelReader {
   ): Promise<Map<string, ObservedSandbox | 'missing'>> {
     const sandboxes = new Map<string, ObservedSandbox | 'missing'>();
     await forEachLimited(paths, concurrency, async (path) => {
-      const read = await runCommand(
-        inPlace({ at: 'existing', path }, ['ip', '-j', '-d', '-batch', '-']),
-        'addr show\nroute show\n',
-      );
-      const isThere = read.exitCode === 0;
-      sandboxes.set(path, isThere ? parseSandbox(parseArrays(read.stdout)) : 'missing');
+      sandboxes.set(path, await readSandbox(path));
     });
     return sandboxes;
   }

@@ -7,6 +7,7 @@ import {
   inPlace,
   programFailed,
   report,
+  runInSandbox,
   type BatchLine,
   type ExistingPlace,
 } from './batches';
@@ -196,7 +197,7 @@ export class IprouteKernel extends KernelReader {
   }
 
   async #plug(path: string, lines: readonly BatchLine[], faults: KernelFault[]): Promise<void> {
-    const outcome = await this.#batches.run('ip', { at: 'existing', path }, lines);
+    const outcome = await runInSandbox(path, lines);
     report(outcome.faults, faults, outcome.entered ? 'program_failed' : 'sandbox_not_found');
   }
 }

@@ -220,8 +220,8 @@ function vethLines(change: Of<'veth', 'put'>, path: string): BatchLine[] {
   const near = ['link', 'add', 'name', name, 'address', mac, ...mtu];
   const far = ['type', 'veth', 'peer', 'name', veth, ...mtu, 'netns', path];
   return [
+    { ...line(change, [...near, ...far]), isRequired: true },
     line(change, ['link', 'set', 'dev', 'lo', 'up']),
-    line(change, [...near, ...far]),
     ...addressLines(change, name),
   ];
 }

@@ -80,9 +80,9 @@ it('CNI runtimes with a configuration need the plugin, and an agent that answers
     );
     chmodSync(program, 0o755);
   };
-  answer('{"code":11,"msg":"The Skein agent is not running on this host"}', 1);
+  answer('{"code":50,"msg":"The Skein agent is not running on this host"}', 1);
   expect(await detail()).toMatch(/not running on this host: start the agent/);
-  answer('', 0);
+  writeFileSync(program, `#!/bin/sh\ngrep -q '^{"type":"skein","network":"web"'\n`);
   expect(await states()).toEqual([['CNI', 'ok']]);
 });
 

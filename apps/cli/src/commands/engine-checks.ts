@@ -120,7 +120,21 @@ async function cni({ cniPlugins, cniConfigurations: folder }: EnginePlaces): Pro
     const detail = `${configuration.path} names a plugin that is in none of ${cniPlugins.join(', ')}: run skein cni install`;
     return [{ check, state: 'broken', detail }];
   }
-  return checkPlugin(check, program, configuration.text);
+  return checkPlugin(check, program, pluginConfiguration(configuration.text));
+}
+
+/** The part of a list that a runtime passes to Skein's plugin. The plugin reports text that is not JSON. */
+function pluginConfiguration(list: string): string {
+  try {
+    const { cniVersion, name, plugins } = JSON.parse(list) as {
+      cniVersion?: string;
+      name?: string;
+      plugins: { type?: string }[];
+    };
+    return JSON.stringify({ ...plugins.find(({ type }) => type === 'skein'), cniVersion, name });
+  } catch {
+    return list;
+  }
 }
 
 /** Podman 4.5 and newer. Its plugin is the same script, so it answers CNI calls too. */
@@ -141,8 +155,8 @@ async function checkPlugin(
     : [{ check, state: 'broken', detail: refusal }];
 }
 
-/** Code of the plugin's error if no agent answers. */
-const noAgent = '"code":11,';
+/** The script's own errors if no agent answers. */
+const noAgent = /agent (is not running|has not answered)/;
 
 /** Runs the plugin as runtimes do to learn whether it can connect containers. Returns its error, or null. */
 function statusOf(program: string, text: string): Promise<string | null> {
@@ -150,7 +164,7 @@ function statusOf(program: string, text: string): Promise<string | null> {
   return new Promise((resolve) => {
     const child = execFile(program, { env }, (error, stdout) => {
       const reason = /"msg" *: *"([^"]*)"/.exec(stdout)?.[1] ?? error?.message;
-      const hint = stdout.includes(noAgent) ? `: ${startAgent}` : '';
+      const hint = noAgent.test(stdout) ? `: ${startAgent}` : '';
       resolve(error === null ? null : `${reason}${hint}`);
     });
     child.stdin?.on('error', () => undefined).end(text);

@@ -32,7 +32,32 @@ describe('readCall', () => {
     });
   });
 
+  it('prefers fixed addresses of capabilities to those of args, and these to CNI_ARGS', () => {
+    const env = ['ADD', 'c1', '/n', 'eth0', 'IP=10.1.0.9'];
+    const args = { cni: { ips: ['10.1.0.8/24'], mac: '02:00:00:00:00:08' } };
+    const read = (ips: string[]) => readCall(textOf({ ...web, args, runtimeConfig: { ips } }, env));
+    expect(read([])).toMatchObject({ addresses: ['10.1.0.8'], mac: args.cni.mac });
+    expect(read(['10.1.0.7'])).toMatchObject({ addresses: ['10.1.0.7'] });
+  });
+
+  it('accepts unsupported fields that are empty, and any in DEL', () => {
+    const empty = { ...web, ipam: { type: '' }, dns: {}, ipMasq: false };
+    expect(readCall(textOf(empty)).network).toBe('web');
+    expect(readCall(textOf({ ...web, mtu: 1400 }, ['DEL', 'c1', '', 'eth0', ''])).network).toBe(
+      'web',
+    );
+  });
+
   it.each([
+    [{ ...web, ipam: { type: 'host-local' } }, undefined, 2, `'ipam': {"type":"host-local"}`],
+    [{ ...web, mtu: 1400 }, undefined, 2, "'mtu': 1400"],
+    [
+      { ...web, runtimeConfig: { ipRanges: [[{ subnet: '10.1.0.0/25' }]] } },
+      undefined,
+      2,
+      'ipRanges',
+    ],
+    [{ ...web, args: { cni: { ips: '10.1.0.8' } } }, undefined, 7, "'args.cni.ips'"],
     ['{', undefined, 6, 'not JSON'],
     [{ ...web, cniVersion: '0.2.0' }, undefined, 1, 'cniVersion 0.2.0'],
     [{ ...web, name: '../web' }, undefined, 7, "'name'"],

@@ -7,11 +7,13 @@ import type { AttachedInterface, InterfaceSpec } from './container-interfaces';
 /** Codes of errors, as the specification defines them; from 100 on they are Skein's. */
 export const cniCodes = {
   unsupportedVersion: 1,
+  unsupportedField: 2,
   badEnvironment: 4,
   notJson: 6,
   badConfig: 7,
   tryAgain: 11,
   notReady: 50,
+  cutOff: 51,
   refused: 100,
 } as const;
 
@@ -50,15 +52,21 @@ const attachments = z
   .nullable()
   .transform((list) => list ?? []);
 
-const configSchema = z.object({
+const configSchema = z.looseObject({
+  type: z.string().optional(),
   cniVersion: z.string().default('0.3.1'),
   name: z.string().regex(/^[A-Za-z0-9][\w.-]*$/, 'letters, digits, _ . - are allowed'),
   /** Name or id of the Skein network. Default: the name of the configuration. */
   network: z.string().min(1).optional(),
   /** Name of the interface, if another plugin of the chain creates the one that the runtime asks for. */
   interface: z.string().regex(interfaceName, 'not a valid name of an interface').optional(),
-  runtimeConfig: z
+  args: z
     .object({
+      cni: z.object({ ips: z.array(z.string()).nullish(), mac: z.string().optional() }).nullish(),
+    })
+    .nullish(),
+  runtimeConfig: z
+    .looseObject({
       ips: z.array(z.string()).optional(),
       mac: z.string().optional(),
       portMappings: z.array(z.union([portSchema, capitalPortSchema])).nullish(),
@@ -71,9 +79,25 @@ const configSchema = z.object({
   'cni.dev/attachments': attachments.optional(),
 });
 
+/** Fields that other plugins honour, and what to do instead. Any other field may be meant for the runtime. */
+const unsupportedFields: Readonly<Record<string, string>> = {
+  ipam: 'Skein allocates the addresses: set the subnets with skein network create',
+  mtu: 'set it with skein network create --mtu',
+  ipMasq: 'chain Skein after the bridge plugin',
+  routes: 'Skein adds routes only to the subnets of its network',
+  dns: "containers use Skein's resolver, which forwards other names",
+};
+const unsupportedCapabilities: Readonly<Record<string, string>> = {
+  ipRanges: 'set the range with skein network create',
+  bandwidth: 'Skein does not limit bandwidth',
+  dns: "containers use Skein's resolver, which forwards other names",
+};
+
 export interface CniCall extends InterfaceSpec {
   readonly command: (typeof commands)[number];
   readonly version: string;
+  /** False if the configuration is not one for this plugin, so that it may name no network: `skein doctor` asks with such. */
+  readonly isForPlugin: boolean;
   readonly previous: Readonly<Record<string, unknown>> | undefined;
   /** Attachments that still exist, for GC. Undefined if the runtime passed no list. */
   readonly valid: readonly { readonly containerID: string; readonly ifname: string }[] | undefined;
@@ -100,6 +124,11 @@ export function readCall(text: string): CniCall {
     if (!interfaceName.test(ifname)) throw badEnvironment('CNI_IFNAME');
     if (known !== 'DEL' && !netns.startsWith('/')) throw badEnvironment('CNI_NETNS');
   }
+  // Containers that are attached already can still be checked and detached.
+  if (known === 'ADD' || (known === 'STATUS' && config.type !== undefined)) {
+    refuseUnsupported(config, unsupportedFields, '');
+    refuseUnsupported(runtimeConfig, unsupportedCapabilities, 'runtimeConfig.');
+  }
   const given = new Map(
     args.split(';').map((pair) => {
       const at = pair.indexOf('=');
@@ -108,7 +137,10 @@ export function readCall(text: string): CniCall {
   );
   const { aliases = [] } = runtimeConfig;
   const valid = config['cni.dev/valid-attachments'] ?? config['cni.dev/attachments'];
-  const fixed = runtimeConfig.ips ?? given.get('IP')?.split(',') ?? [];
+  const { ips, mac } = config.args?.cni ?? {};
+  // The order of CNI's conventions.
+  const fixed =
+    [runtimeConfig.ips, ips, given.get('IP')?.split(',')].find((list) => list?.length) ?? [];
   return {
     command: known,
     version,
@@ -123,8 +155,9 @@ export function readCall(text: string): CniCall {
     name: given.get('K8S_POD_NAME') ?? containerId.replace(/^default-/, ''),
     aliases: Array.isArray(aliases) ? aliases : (aliases[name] ?? []),
     addresses: fixed.filter((each) => each !== '').map((each) => each.replace(/\/\d+$/, '')),
-    mac: runtimeConfig.mac ?? given.get('MAC'),
+    mac: runtimeConfig.mac ?? mac ?? given.get('MAC'),
     ports: runtimeConfig.portMappings ?? [],
+    isForPlugin: config.type !== undefined,
     previous,
     valid: valid?.map((each) => ({ ...each, ifname: config.interface ?? each.ifname })),
   };
@@ -145,6 +178,23 @@ function readConfig(text: string): z.output<typeof configSchema> {
     cniCodes.badConfig,
     `Network configuration: '${field}': ${issue?.message ?? 'invalid'}`,
   );
+}
+
+function refuseUnsupported(
+  fields: Readonly<Record<string, unknown>>,
+  remedies: Readonly<Record<string, string>>,
+  path: string,
+): void {
+  for (const [field, remedy] of Object.entries(remedies)) {
+    if (isUnset(fields[field])) continue;
+    const message = `'${path}${field}': ${JSON.stringify(fields[field])} is not supported: ${remedy}`;
+    throw new CniError(cniCodes.unsupportedField, message);
+  }
+}
+
+/** Programs in Go write empty values for fields that nobody has set. */
+function isUnset(value: unknown): boolean {
+  return typeof value === 'object' && value !== null ? Object.values(value).every(isUnset) : !value;
 }
 
 function badEnvironment(name: string): CniError {

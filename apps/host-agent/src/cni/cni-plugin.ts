@@ -1,14 +1,16 @@
 // Answers the calls of container runtimes that start a program for each container: CNI runtimes, and Podman with netavark. Each has
 // its own format; attaching and detaching is the same for all.
 
-import { asksForRetry, SkeinError } from '@skein/contracts';
+import { asksForRetry, SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
+import { readSandbox } from '@skein/vxlan-iproute';
 import type { HostAgentConfig } from '../host-agent.config';
-import type { HostEndpoints } from '../runtimes/host-endpoints';
+import type { HostEndpoints, TimeLimit } from '../runtimes/host-endpoints';
 import type { ClusterSide, RuntimePlugin } from '../runtimes/runtime-plugin';
 import { CallFolder, type Answered, type FolderCall } from './call-folder';
 import { addressesIn, CniError, cniCodes, readCall, resultOf, type CniCall } from './cni-call';
+import { demandReady } from './cni-status';
 import {
   ContainerInterfaces,
   type ContainerInterfacesOptions,
@@ -16,12 +18,15 @@ import {
 } from './container-interfaces';
 import { LeftoverSweep } from './leftover-sweep';
 import { createdNetwork, readContainer, statusOf } from './netavark-call';
+import { interfaceFault } from './sandbox-checks';
 
 export interface CniPluginOptions extends ContainerInterfacesOptions {
   /** The folder through which the plugin's script calls. */
   readonly path: string;
 }
 
+/** Below the time that the plugin's script waits for STATUS and `create`. */
+const lookupMs = 8_000;
 /** Podman's calls have lower case names. */
 const netavarkCommands: ReadonlySet<string> = new Set(['create', 'setup', 'teardown']);
 
@@ -104,8 +109,7 @@ export class CniPlugin implements RuntimePlugin {
         return this.#interfaces.keepOnly(configName, kept, isRunning);
       }
       case 'STATUS':
-        if (this.#options.endpoints.isConnected) return;
-        throw new CniError(cniCodes.notReady, 'The agent has not reached its cluster');
+        return demandReady(call, this.#options.endpoints, this.#lookupLimit());
     }
   }
 
@@ -114,17 +118,27 @@ export class CniPlugin implements RuntimePlugin {
     if (endpoint === undefined) {
       throw new CniError(cniCodes.refused, `${call.ifname} is not attached to ${call.network}`);
     }
-    const missing = addressesIn(call).find((address) => !endpoint.addresses.includes(address));
-    if (missing === undefined) return;
-    throw new CniError(cniCodes.refused, `${call.ifname} does not have the address ${missing}`);
+    const expected = { ...endpoint, addresses: [...addressesIn(call), ...endpoint.addresses] };
+    const fault = interfaceFault(call, expected, await readSandbox(call.netns));
+    if (fault !== null) throw new CniError(cniCodes.refused, fault);
+  }
+
+  #lookupLimit(): TimeLimit {
+    const { time } = this.#options;
+    const endMs = time.monotonicMs() + lookupMs;
+    return { remainingMs: () => endMs - time.monotonicMs() };
   }
 
   async #answerNetavark(asked: FolderCall): Promise<Answered> {
     const [command, , netns = '', , , ...rest] = asked.text.split('\0');
     const text = rest.join('\0');
     try {
-      if (command === 'create') return { exitCode: 0, body: createdNetwork(text) };
-      const container = readContainer(text, netns);
+      if (command === 'create') {
+        const find = (name: string): Promise<EnrolledNetwork> =>
+          this.#options.endpoints.findNetwork(name, this.#lookupLimit());
+        return { exitCode: 0, body: await createdNetwork(text, find) };
+      }
+      const container = readContainer(text, netns, command === 'setup');
       if (command === 'setup') return await this.#attach(container, asked, statusOf);
       await this.#interfaces.detach(container);
       return { exitCode: 0 };

@@ -21,6 +21,7 @@ import {
   type TimeLimit,
 } from '../runtimes/host-endpoints';
 import { portLabels, type PublishedPort } from '../runtimes/published-ports';
+import { hasInterface } from './sandbox-checks';
 
 /** An interface of a container, as its runtime names it. */
 export interface InterfaceKey {
@@ -156,6 +157,11 @@ export class ContainerInterfaces {
       );
     }
     for (const { id, networkId } of others) await this.#detach(id, networkId);
+    // A repeated call finds its own interface.
+    if (others.length === known.length && (await hasInterface(netns, ifname))) {
+      const message = `${netns} already has an interface ${ifname}: choose another name`;
+      throw new SkeinError('invalid_request', message, { field: 'interface' });
+    }
     const request = {
       network,
       waitMs: programWaitMs,

@@ -6,11 +6,50 @@ const network = {
   ...{ subnets: null, internal: false, options: { network: 'pods' }, ipam_options: null },
 };
 
-it('keeps the network that Podman creates, but lets Skein choose addresses', () => {
-  const options = { ipam_options: { driver: 'host-local', other: '1' } };
-  const created = createdNetwork(JSON.stringify({ ...network, ...options }));
-  expect(created).toEqual({ ...network, ipam_options: { driver: 'none', other: '1' } });
-  expect(createdNetwork(JSON.stringify(network))).toMatchObject({ id: 'a1', driver: 'skein' });
+const subnet = '10.1.0.0/24';
+
+function create(options: object, internal = false): Promise<object> {
+  const subnets = [{ cidr: subnet, gateway: '10.1.0.1', reserved: {} }];
+  return createdNetwork(JSON.stringify({ ...network, ...options }), async (name) => ({
+    ...{ id: 'n1', name, subnets, internal, labels: {} },
+  }));
+}
+
+it.each([
+  {},
+  { ipam_options: { driver: 'host-local' } },
+  { subnets: [{ subnet, gateway: '10.1.0.1' }], internal: true },
+])(
+  'keeps the network that Podman creates with %j, but lets Skein choose addresses',
+  async (options) => {
+    const ipam = { ipam_options: { driver: 'none' } };
+    expect(await create(options, true)).toEqual({ ...network, ...options, ...ipam });
+  },
+);
+
+it.each([
+  [{ internal: true }, "Network 'pods' is not internal"],
+  [{ ipv6_enabled: true }, 'has no IPv6 subnet'],
+  [{ subnets: [{ subnet: '10.2.0.0/24' }] }, 'has 10.1.0.0/24, not 10.2.0.0/24'],
+  [{ subnets: [{ subnet, gateway: '10.1.0.9' }] }, 'gateway 10.1.0.1, not 10.1.0.9'],
+  [{ subnets: [{ subnet, lease_range: { start_ip: '10.1.0.9' } }] }, '--ip-range is not'],
+  [{ routes: [{ destination: '10.3.0.0/24', gateway: '10.1.0.9' }] }, '--route is not'],
+  [{ options: { network: 'pods', mtu: '1400' } }, '-o mtu is not'],
+  [{ ipam_options: { driver: 'dhcp' } }, '--ipam-driver dhcp is not'],
+  [{ ipam_options: { other: '1' } }, 'IPAM option other is not'],
+  [{ network_dns_servers: ['192.0.2.53'] }, '--dns is not'],
+  [{ network_interface: 'br7' }, '--interface-name is not'],
+])('refuses to create a network with %j', async (options, message) => {
+  await expect(create(options)).rejects.toThrow(message);
+});
+
+it('refuses to attach a container with an unknown option, but detaches it', () => {
+  const container = JSON.stringify({
+    ...{ container_id: 'c1', container_name: 'db', network },
+    network_options: { interface_name: 'eth0', options: { host_interface_name: 'v1' } },
+  });
+  expect(() => readContainer(container, '/n', true)).toThrow('host_interface_name is not');
+  expect(readContainer(container, '/n', false)).toMatchObject({ containerId: 'c1' });
 });
 
 it('reads the container, and reports its interface', () => {
@@ -22,7 +61,7 @@ it('reads the container, and reports its interface', () => {
       ...{ static_ips: ['10.1.0.9'], static_mac: null, options: null },
     },
   };
-  const spec = readContainer(JSON.stringify(container), '/run/netns/a');
+  const spec = readContainer(JSON.stringify(container), '/run/netns/a', true);
   expect(spec).toEqual({
     ...{ runtime: 'podman', configName: 'web', containerId: 'c1' },
     ...{ ifname: 'eth0', netns: '/run/netns/a' },
@@ -44,7 +83,7 @@ it('reads the container, and reports its interface', () => {
   });
 });
 
-it('names what is wrong with a request', () => {
-  expect(() => readContainer('{}', '/n')).toThrow(/container_id/);
-  expect(() => createdNetwork('{')).toThrow(/not valid/);
+it('names what is wrong with a request', async () => {
+  expect(() => readContainer('{}', '/n', true)).toThrow(/container_id/);
+  await expect(create({ name: 7 })).rejects.toThrow(/not valid/);
 });

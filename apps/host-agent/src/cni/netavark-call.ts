@@ -1,7 +1,7 @@
 // A call of Podman 5 and later to its network plugin
 // (https://github.com/containers/netavark/blob/main/plugin-API.md).
 
-import { SkeinError } from '@skein/contracts';
+import { SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import * as z from 'zod';
 import type { PublishedPort } from '../runtimes/published-ports';
 import type { AttachedInterface, InterfaceSpec } from './container-interfaces';
@@ -11,6 +11,25 @@ const networkSchema = z.looseObject({
   options: z.record(z.string(), z.string()).nullish(),
   ipam_options: z.record(z.string(), z.string()).nullish(),
 });
+
+/** The options of `podman network create`. Programs in Go write addresses in their canonical form, as Skein does. */
+const newNetworkSchema = networkSchema.extend({
+  internal: z.boolean().nullish(),
+  ipv6_enabled: z.boolean().nullish(),
+  network_interface: z.string().nullish(),
+  network_dns_servers: z.array(z.string()).nullish(),
+  routes: z.array(z.unknown()).nullish(),
+  subnets: z
+    .array(
+      z.looseObject({
+        subnet: z.string(),
+        gateway: z.string().nullish(),
+        lease_range: z.looseObject({}).nullish(),
+      }),
+    )
+    .nullish(),
+});
+type NewNetwork = z.output<typeof newNetworkSchema>;
 
 const portsSchema = z.object({
   host_port: z.int(),
@@ -29,29 +48,96 @@ const containerSchema = z.looseObject({
   network_options: z.looseObject({
     aliases: z.array(z.string()).nullish(),
     interface_name: z.string(),
+    options: z.record(z.string(), z.string()).nullish(),
     static_ips: z.array(z.string()).nullish(),
     static_mac: z.string().nullish(),
   }),
 });
 
-/** The network as Podman stores it. Without this option Podman would choose addresses itself, on each host anew. */
-export function createdNetwork(text: string): object {
-  const network = parsed(networkSchema, text);
-  return { ...network, ipam_options: { ...network.ipam_options, driver: 'none' } };
+/** The network as Podman stores it. The Skein network need not exist yet, unless options must be compared with it. */
+export async function createdNetwork(
+  text: string,
+  find: (network: string) => Promise<EnrolledNetwork>,
+): Promise<object> {
+  const network = parsed(newNetworkSchema, text);
+  refuseUnsupported(network);
+  if (network.internal || network.ipv6_enabled || network.subnets?.length) {
+    refuseDifferent(network, await find(skeinNetworkOf(network)));
+  }
+  // Podman would otherwise choose addresses itself, on each host anew.
+  return { ...network, ipam_options: { driver: 'none' } };
 }
 
-export function readContainer(text: string, netns: string): InterfaceSpec {
+function skeinNetworkOf({ name, options }: z.output<typeof networkSchema>): string {
+  return options?.['network'] ?? name;
+}
+
+function refuseUnsupported(network: NewNetwork): void {
+  const option = Object.keys(network.options ?? {}).find((name) => name !== 'network');
+  if (option !== undefined) throw unsupported(`-o ${option}`, 'the only option is network');
+  const { driver = '', ...ipamOptions } = network.ipam_options ?? {};
+  const [ipamOption] = Object.keys(ipamOptions);
+  const allocates = 'Skein allocates the addresses';
+  if (ipamOption !== undefined) throw unsupported(`The IPAM option ${ipamOption}`, allocates);
+  if (!['', 'none', 'host-local'].includes(driver)) {
+    throw unsupported(`--ipam-driver ${driver}`, allocates);
+  }
+  if (network.subnets?.some(({ lease_range }) => lease_range)) {
+    throw unsupported('--ip-range', 'set the range with skein network create');
+  }
+  if (network.routes?.length) {
+    throw unsupported('--route', 'Skein adds routes only to the subnets of its network');
+  }
+  if (network.network_dns_servers?.length) {
+    throw unsupported('--dns', "containers use Skein's resolver, which forwards other names");
+  }
+  if (network.network_interface) {
+    throw unsupported('--interface-name', 'the network has no interface on the host');
+  }
+}
+
+function refuseDifferent(asked: NewNetwork, { name, internal, subnets }: EnrolledNetwork): void {
+  const differs = (fact: string, option: string): SkeinError =>
+    new SkeinError('network_differs', `Network '${name}' ${fact}: leave out ${option}`);
+  if (asked.internal && !internal) throw differs('is not internal', '--internal');
+  if (asked.ipv6_enabled && !subnets.some(({ cidr }) => cidr.includes(':'))) {
+    throw differs('has no IPv6 subnet', '--ipv6');
+  }
+  for (const { subnet, gateway } of asked.subnets ?? []) {
+    const same = subnets.find(({ cidr }) => cidr === subnet);
+    if (same === undefined) {
+      throw differs(`has ${subnets.map(({ cidr }) => cidr).join(', ')}, not ${subnet}`, '--subnet');
+    }
+    if (gateway && gateway !== same.gateway) {
+      throw differs(`has the gateway ${same.gateway}, not ${gateway}`, '--gateway');
+    }
+  }
+}
+
+function unsupported(option: string, reason: string): SkeinError {
+  return new SkeinError('invalid_request', `${option} is not supported: ${reason}`);
+}
+
+/** `isNew`: the container is to be attached. A detach is not refused for its options. */
+export function readContainer(text: string, netns: string, isNew: boolean): InterfaceSpec {
   const { container_id, container_name, port_mappings, network, network_options } = parsed(
     containerSchema,
     text,
   );
+  const [option] = Object.keys(network_options.options ?? {});
+  if (isNew && option !== undefined) {
+    throw unsupported(
+      `--network ${network.name}:${option}`,
+      'use only alias, ip, ip6, mac and interface_name',
+    );
+  }
   return {
     runtime: 'podman',
     configName: network.name,
     containerId: container_id,
     ifname: network_options.interface_name,
     netns,
-    network: network.options?.['network'] ?? network.name,
+    network: skeinNetworkOf(network),
     name: container_name,
     aliases: (network_options.aliases ?? []).filter((alias) => alias !== container_name),
     addresses: network_options.static_ips ?? [],

@@ -5,9 +5,12 @@ import {
   asksForRetry,
   attachOwnContract,
   detachOwnContract,
+  enrolmentContract,
   leavesOpen,
+  referenceSchema,
   SkeinError,
   withRetry,
+  type EnrolledNetwork,
   type ReplyOf,
   type RequestOf,
   type ShareEndpoint,
@@ -91,6 +94,23 @@ export class HostEndpoints {
   /** A network on which this host has an endpoint. */
   network(networkId: string): ShareNetwork | undefined {
     return this.#cluster?.share().networks.find(({ id }) => id === networkId);
+  }
+
+  /** Asks the registry. Rejects with the reason if this host cannot attach to the network. */
+  async findNetwork(network: string, limit: TimeLimit): Promise<EnrolledNetwork> {
+    const body = { host: this.#options.hostId, network };
+    if (!referenceSchema.safeParse(network).success) throw networkNotFound(network);
+    const { networks } = await this.ask(
+      ({ messenger }, timeoutMs) => messenger.request(enrolmentContract, body, { timeoutMs }),
+      limit,
+    ).catch((cause: unknown) => {
+      if (SkeinError.from(cause).code !== 'invalid_request') throw cause;
+      const message = 'The registry is too old to look up a network: upgrade the managers';
+      throw new SkeinError('version_unsupported', message, { cause });
+    });
+    const [found] = networks;
+    if (found === undefined) throw networkNotFound(network);
+    return found;
   }
 
   /** The first step. Resolves when the endpoint is committed, which this host's share usually shows before the registry answers. */
@@ -196,4 +216,8 @@ export class HostEndpoints {
       }
     }, limit);
   }
+}
+
+function networkNotFound(network: string): SkeinError {
+  return new SkeinError('network_not_found', `Network '${network}' not found`);
 }

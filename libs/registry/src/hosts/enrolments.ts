@@ -45,6 +45,17 @@ export class Enrolments {
     return { networks: this.#networksOf(host).map(enrolledNetwork), mark: this.#markOf(host) };
   }
 
+  async one(
+    hostId: string,
+    reference: string,
+    deadline: Deadline,
+  ): Promise<ReplyOf<typeof enrolmentContract>> {
+    const host = await this.#options.view.findHost(hostId, deadline);
+    const network = await this.#options.view.findNetwork(reference, deadline);
+    this.demand(network, host);
+    return { networks: [enrolledNetwork(network)], mark: this.#markOf(host) };
+  }
+
   /** Whether the host has an outdated list of networks. False for a host that does not send its mark. */
   isNew({ host: hostId, enrolment }: Heartbeat): boolean {
     const host = this.#options.view.state.host(hostId);
