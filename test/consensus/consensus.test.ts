@@ -3,6 +3,7 @@
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { openDatabase } from '@skein/sqlite';
+import { statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { leaderChangedEvent, putContract, transferLeadershipContract } from '@skein/contracts';
 import { Activation, type RevisionEvents, type StoreClient } from '@skein/store-client';
@@ -247,6 +248,27 @@ describe('durability', () => {
       return isRecovering === false && repair?.lostFrom === 2 && appliedIndex === commitIndex;
     });
   }, 30_000);
+
+  it.each([0.9, 0.5, 0])(
+    'refills a log whose file is cut to %d of its length',
+    async (part) => {
+      const { replicaId } = await cluster.leader();
+      const victim = replicaIds.find((id) => id !== replicaId) ?? '';
+      // More than the write-ahead log holds, so that the file itself has entries.
+      const value = 'x'.repeat(200_000);
+      for (let at = 0; at < 30; at += 1) await store.put({ key: 'large', value });
+      await cluster.kill(victim);
+      const path = join(cluster.dataDir(victim), 'raft-log.sqlite');
+      truncateSync(path, Math.floor(statSync(path).size * part));
+      await cluster.startReplica(victim);
+      await eventually(async () => {
+        const { isRecovering } = await cluster.status(victim);
+        return isRecovering === false && cluster.areEqual(replicaIds);
+      });
+      expect((await cluster.status(victim)).repair).toMatchObject({ reason: expect.any(String) });
+    },
+    30_000,
+  );
 
   it('refuses to start with the log of another cluster', async () => {
     const { replicaId } = await cluster.leader();

@@ -10,6 +10,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
@@ -26,6 +27,7 @@ import {
   writeRandomly,
   type ExpectedState,
 } from './random-log';
+import { markName } from './commit-mark';
 import { sidecarName, readSidecar, writeSidecar } from './identity';
 import { buildFresh } from './replacement';
 import { initialState } from './state-row';
@@ -129,6 +131,48 @@ describe('ten random bits changed', () => {
     await checkContents(seed % 2 === 0 ? crashed : directory, expectedStates, seed % 3 === 0);
   });
 });
+
+describe.each([0.9, 0.5, 0])('a file that is cut to %d of its length', (part) => {
+  const wal = `${logFileName}-wal`;
+
+  it.each([
+    ['the database, after a clean shutdown', [logFileName], false],
+    ['the database, after a crash', [logFileName], true],
+    ['the write-ahead log', [wal], true],
+    ['both', [logFileName, wal], true],
+    ['the identity', [sidecarName], true],
+    ['the mark', [markName], true],
+    ['database, identity and mark', [logFileName, sidecarName, markName], false],
+  ])('%s', async (_, names, isCrashed) => {
+    const { directory, log, expectedStates } = await randomLog(3_000 + part * 100, false);
+    const damaged = isCrashed ? copyOf(directory, join(root, 'crashed')) : directory;
+    await log.close();
+    for (const name of names) cut(join(damaged, name), part);
+    await checkContents(damaged, expectedStates, false);
+  });
+});
+
+// Inside the last page, where SQLite reads zeros, and so far that the write-ahead log refers to pages beyond the end.
+it.each([
+  [0.99, false],
+  [0.2, true],
+])(
+  'a database that is cut to %d of its length opens (after a crash: %s)',
+  async (part, isCrashed) => {
+    for (let seed = 2 + Number(isCrashed); seed < 24; seed += 2) {
+      const { directory, log, expectedStates } = await randomLog(seed, false);
+      const damaged = isCrashed ? copyOf(directory, join(root, `crashed-${seed}`)) : directory;
+      await log.close();
+      cut(join(damaged, logFileName), part);
+      await checkContents(damaged, expectedStates, false);
+    }
+  },
+  60_000,
+);
+
+function cut(path: string, part: number): void {
+  truncateSync(path, Math.floor(statSync(path).size * part));
+}
 
 /** Entries 1 to 10 of term 2, a snapshot at 4, and a vote. */
 async function filled(directory: string): Promise<void> {

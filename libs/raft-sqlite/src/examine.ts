@@ -47,7 +47,7 @@ export function examine(connection: Connection, keyring: Keyring, mark: Mark | n
     try {
       return read();
     } catch (thrown) {
-      faults.push(faultOf(thrown));
+      faults.push(faultAfter(faults, thrown));
       return otherwise;
     }
   };
@@ -87,10 +87,17 @@ export function faultOf(thrown: unknown): string {
   const cause = String(error.facts['cause'] ?? '');
   // The log has no number that JavaScript can't hold, unless a bit of it was changed.
   const isDamage =
-    /^SQLITE_(ERROR|CORRUPT|NOTADB|READONLY|MISMATCH|CONSTRAINT)/.test(cause) ||
+    error.code === 'log_corrupt' ||
+    /^SQLITE_(ERROR|READONLY|MISMATCH|CONSTRAINT)/.test(cause) ||
     cause === 'ERR_OUT_OF_RANGE';
   if (isDamage || error.isRefusal || thrown instanceof SyntaxError) return error.reason;
   throw error;
+}
+
+/** A damaged page can yield rows with values of other types. SQLite's own check has then found a fault before. */
+function faultAfter(faults: readonly string[], thrown: unknown): string {
+  const isOfType = (thrown as Error).name === 'TypeError';
+  return isOfType && faults.length > 0 ? 'a row has a value of another type' : faultOf(thrown);
 }
 
 function newestWhole(
@@ -161,7 +168,7 @@ function readEntries({ connection, keyring, anchor, faults }: Chain) {
       end = { index, crc, written };
     }
   } catch (thrown) {
-    faults.push(faultOf(thrown));
+    faults.push(faultAfter(faults, thrown));
   }
   return { entries, bytes: joined(parts, from), end };
 }

@@ -1,6 +1,8 @@
 // Errors of the log. Their messages say what to do. All except refusals are fatal for the replica: continuing could
 // lose a vote or an acknowledged entry.
 
+import { isDamage } from '@skein/sqlite';
+
 export type RaftLogErrorCode =
   /** SQLite found damage while the log was in use. The next start repairs it. */
   | 'log_corrupt'
@@ -102,7 +104,7 @@ export class RaftLogError extends Error implements RaftLogFault {
     if (name.startsWith('SQLITE_BUSY')) {
       return new RaftLogError('directory_in_use', 'The log is open in another process', facts);
     }
-    if (name.startsWith('SQLITE_CORRUPT') || name === 'SQLITE_NOTADB') {
+    if (isDamage(thrown)) {
       return new RaftLogError('log_corrupt', 'SQLite finds its file damaged', facts);
     }
     if (name === 'SQLITE_FULL' || name === 'ENOSPC' || name === 'EDQUOT') {

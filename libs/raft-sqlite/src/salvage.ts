@@ -67,6 +67,8 @@ function copySnapshot(damaged: Connection, fresh: Connection, { snapshot }: Omit
 }
 
 function copyEntries(damaged: Connection, fresh: Connection, found: Omit<Found, 'faults'>) {
+  // The table may be missing too.
+  if (found.entries.length === 0) return;
   const read = damaged.prepare('SELECT * FROM entry WHERE log_index = ?');
   const insert = fresh.prepare(
     'INSERT INTO entry VALUES (@log_index, @term, @kind, @written, @key, @crc, @data)',

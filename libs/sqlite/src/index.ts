@@ -22,3 +22,12 @@ export function openDatabase(path: string, options: OpenOptions = {}): Connectio
   const { readOnly = false, busyTimeoutMs = defaultBusyTimeoutMs } = options;
   return enhance(new DatabaseSync(path, { readOnly, timeout: busyTimeoutMs }));
 }
+
+/** SQLITE_IOERR_SHORT_READ: a page lies beyond the end of the file. */
+const shortRead = 522;
+
+/** Whether SQLite has thrown this because the file is not what it wrote. */
+export function isDamage(thrown: unknown): boolean {
+  const { sqliteCodeName = '', errcode } = thrown as { sqliteCodeName?: string; errcode?: number };
+  return /^SQLITE_(CORRUPT|NOTADB)/.test(sqliteCodeName) || errcode === shortRead;
+}
