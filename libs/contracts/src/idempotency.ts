@@ -25,6 +25,8 @@ export const idempotencyRecordSchema = z.discriminatedUnion('state', [
     requestId: z.string().optional(),
     /** Revision of the claim. Written when a repetition resumes the request. */
     resumedFrom: z.int().optional(),
+    /** In a `refusedRecord`: the digest of the refused request, and its error. */
+    refusal: z.object({ request: z.string(), error: z.unknown() }).optional(),
   }),
   z.object({
     state: z.literal('answered'),

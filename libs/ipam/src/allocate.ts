@@ -113,7 +113,8 @@ function allocateOne(
     const { address } = one;
     const sortable = sortableAddress(address);
     const record = heldRecord(view, request, { address, context });
-    const { endpointId, cause: freed } = view.entry(sortable)?.record ?? {};
+    const { endpointId, cause: freed, previous: earlier } = view.entry(sortable)?.record ?? {};
+    if (earlier !== undefined) view.keepDetach(earlier, context.cause);
     const previous =
       endpointId === undefined ? {} : { previous: { endpointId, command: freed?.command } };
     view.write(sortable, { ...record, ...previous }, { address });

@@ -166,6 +166,37 @@ describe('a detach', () => {
     expect(endpoint('b')).toBeDefined();
   });
 
+  it('is recognized when repeated, however often the address was reused', () => {
+    const ids = ['a', ...Array.from({ length: 50 }, (_, at) => `e${at}`)];
+    for (const [at, id] of ids.entries()) {
+      run(detach(id));
+      run(release(id));
+      const next = { ...requestFor(ids[at + 1] ?? 'last', 'db'), addresses: ['10.0.0.2'] };
+      expect(run(attach(next))).toMatchObject({ ok: true });
+    }
+    for (const id of ids) {
+      const repeated = run(detach(id, { endpointIds: [], name: 'db' }));
+      expect(repeated).toMatchObject({ reply: { detached: [id], isRepeated: true } });
+    }
+    expect(endpoint('last')).toBeDefined();
+    for (const id of ids) run(release(id));
+    expect([states(), store.all(keys.detachments('web'))]).toEqual([['held'], []]);
+  });
+
+  it.each([
+    [0, 1],
+    [30_000, 0],
+  ])('that has rested for %i ms leaves %i records for its repetition', (restMs, kept) => {
+    run(detach('a'));
+    run(release('a'));
+    const turn = turnOn(view(), 60_000, { restMs });
+    turn.sweep();
+    store.commit(turn.transaction());
+    expect(states()).toEqual([]);
+    expect(store.all(keys.detachments('web'))).toHaveLength(kept);
+    expect(run(detach('a'))).toMatchObject({ reply: { detached: kept === 0 ? [] : ['a'] } });
+  });
+
   it('that is repeated does not detach a new endpoint with the same name', () => {
     const byName = (command: string) =>
       detach('none', { endpointIds: [], name: 'db', cause: { ...cause, command } });

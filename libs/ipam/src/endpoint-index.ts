@@ -94,7 +94,7 @@ export class EndpointIndex {
     return this.detachment(id)?.state === 'detached' || this.#resting.has(id);
   }
 
-  /** The endpoint that the command with this id detached. Known only while the endpoint's addresses are held or rest. */
+  /** The endpoint that the command with this id detached. Known while its detachment or a record of its addresses names the command. */
   detachedBy(command: string): string | undefined {
     this.#byCommand ??= new Map([
       ...[...this.#tables.detachment.values()].map(

@@ -7,6 +7,7 @@ import { type BeliefEntry } from './belief';
 import { EndpointIndex, type WrittenChange } from './endpoint-index';
 import {
   type AddressRecord,
+  type Cause,
   type KeyValue,
   type MacRecord,
   type NetworkRecord,
@@ -151,6 +152,24 @@ export class NetworkView {
     const modRevision = before?.modRevision ?? 0;
     const entry = record === null ? undefined : { record, modRevision };
     this.place(sortable, entry, restedAt, address);
+  }
+
+  /**
+   * To be called before the last record that names a recent detach is replaced. Invariant (P7): a repetition of that command is still
+   * recognized. The registry deletes a detachment without a host after a minute.
+   */
+  keepDetach(
+    {
+      endpointId,
+      command,
+    }: { readonly endpointId?: string | undefined; readonly command?: string | undefined },
+    cause: Cause,
+  ): void {
+    if (endpointId === undefined || command === undefined) return;
+    if (this.endpoints.detachment(endpointId) !== undefined) return;
+    const networkId = this.network.id;
+    const record = { endpointId, networkId, state: 'detached' } as const;
+    this.endpoints.writeDetachment(endpointId, { ...record, cause: { ...cause, command } });
   }
 
   writeMac(mac: string, record: MacRecord | null): void {

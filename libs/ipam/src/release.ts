@@ -2,7 +2,7 @@
 // rest.
 
 import { textOf, type Dependencies } from './allocate';
-import { type NetworkView } from './network-view';
+import { type Entry, type NetworkView } from './network-view';
 import {
   accept,
   refuse,
@@ -66,16 +66,29 @@ export function releaseAll(
   return accept(released);
 }
 
-/** Deletes the records of addresses whose rest is over, up to `limit`. Returns their number. */
+/** How long a request is repeated at most. */
+const repeatMs = 30_000;
+
+/** Deletes the records of addresses whose rest is over, with up to `limit` changes. Returns their number. */
 export function sweepRested(
   view: NetworkView,
-  { monotonicMs, limit }: { monotonicMs: number; limit: number },
+  { monotonicMs, limit, restMs }: { monotonicMs: number; limit: number; restMs: number },
 ): number {
+  // After a short rest, the two detaches that a record can name may still be repeated.
+  const isShort = restMs < repeatMs;
+  const most = isShort ? Math.floor(limit / 3) : limit;
   const rested: string[] = [];
   for (const [sortable, restedAt] of view.resting()) {
-    if (restedAt > monotonicMs || rested.length >= limit) break;
+    if (restedAt > monotonicMs || rested.length >= most) break;
     rested.push(sortable);
   }
-  for (const sortable of rested) view.write(sortable, null);
+  for (const sortable of rested) {
+    const { endpointId, previous = {}, cause } = (view.entry(sortable) as Entry).record;
+    if (isShort) {
+      view.keepDetach({ endpointId, command: cause.command }, cause);
+      view.keepDetach(previous, cause);
+    }
+    view.write(sortable, null);
+  }
   return rested.length;
 }

@@ -4,7 +4,7 @@
 import { cause, FixtureStore, keys } from './fixture';
 import { NetworkView } from './network-view';
 import { type SubnetSpec } from './subnet-plan';
-import { Turn, type NetworkCommand } from './turn';
+import { Turn, type NetworkCommand, type TurnContext } from './turn';
 
 export const restMs = 1_000;
 /** Replaced by `reset`. */
@@ -22,11 +22,11 @@ export const view = () => {
   if (content === null) throw new Error('no network');
   return new NetworkView(content);
 };
-export const turnOn = (one: NetworkView, now = 10_000, maxOperations?: number) => {
+export const turnOn = (one: NetworkView, now = 10_000, more: Partial<TurnContext> = {}) => {
   const fencing = store.get(keys.actor('network', 'web'))?.createRevision ?? 0;
   const key = keys.actor('network', 'web');
   const fence = { key, target: 'createRevision', operator: '=', value: fencing } as const;
-  return new Turn(one, { keys, fence, fencing, now, monotonicMs: now, restMs, maxOperations });
+  return new Turn(one, { keys, fence, fencing, now, monotonicMs: now, restMs, ...more });
 };
 export const allocate = (...requests: (string | [string, object])[]): NetworkCommand => ({
   kind: 'allocate',

@@ -374,7 +374,7 @@ describe('a store with small transactions', () => {
 
   it('gets the commands that fit, and the others in the next turn', () => {
     create({ cidr: '10.0.0.0/24' });
-    const turn = turnOn(view(), 10_000, maxOperations);
+    const turn = turnOn(view(), 10_000, { maxOperations });
     const outcomes = Array.from({ length: 10 }, (_, n) => turn.run(allocate(`e${n}`)));
     const taken = outcomes.filter((outcome) => outcome !== null).length;
     expect(taken).toBeGreaterThan(1);
@@ -385,7 +385,7 @@ describe('a store with small transactions', () => {
 
   it('does not get a command that can never fit', () => {
     create({ cidr: '10.0.0.0/24' });
-    const turn = turnOn(view(), 10_000, maxOperations);
+    const turn = turnOn(view(), 10_000, { maxOperations });
     const many = Array.from({ length: 20 }, (_, n) => `e${n}`);
     expect(refusalOf(turn.run(allocate(...many)))).toMatchObject({
       code: 'invalid_request',

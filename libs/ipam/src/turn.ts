@@ -177,7 +177,7 @@ export class Turn {
     const { view, context } = this;
     const mark = view.mark;
     const limit = Math.max(0, Math.min(maxSweptPerTurn, turnLimit - this.size(0), this.room));
-    sweepRested(view, { monotonicMs: context.monotonicMs, limit });
+    sweepRested(view, { ...context, limit });
     const names = view.changes(mark).map(nameOf);
     if (names.some((name) => this.written.has(name))) {
       view.rollBack(mark);

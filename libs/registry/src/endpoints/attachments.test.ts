@@ -256,7 +256,16 @@ describe('attach', () => {
       expect(refusal.code).toBe('pool_exhausted');
     });
 
-    it('attaches nothing for a late request whose repetition was refused', async () => {
+    it('gives overlapping attempts the same refusal', async () => {
+      world.ipam.refusal = new SkeinError('pool_exhausted', 'No address is free');
+      const refusals = await Promise.all([1, 2, 3].map(() => refusalOf(keyed('a'))));
+      expect(refusals.map(({ code }) => code)).toEqual(Array(3).fill('pool_exhausted'));
+    });
+
+    it.each([
+      ['its repetition', 'a', 'pool_exhausted'],
+      ['another request with its key', 'c', 'request_superseded'],
+    ])('attaches nothing for a late request after the refusal of %s', async (_, request, code) => {
       let arrive = (): void => undefined;
       const isLate = new Promise<void>((resolve) => (arrive = resolve));
       const isSent = new Promise<void>((sent) => {
@@ -267,11 +276,11 @@ describe('attach', () => {
       world.ipam.before = () => undefined;
       world.ipam.refusal = new SkeinError('pool_exhausted', 'No address is free');
       for (let asked = 0; asked < 2; asked += 1) {
-        expect((await refusalOf(keyed('a'))).code).toBe('pool_exhausted');
+        expect((await refusalOf(keyed('a', request))).code).toBe('pool_exhausted');
       }
       world.ipam.refusal = undefined;
       arrive();
-      expect((await late).code).toBe('request_superseded');
+      expect((await late).code).toBe(code);
       expect([...world.view.state.endpoints()]).toEqual([]);
       expect((await keyed('a', 'b')).endpoints).toMatchObject([{ name: 'a' }]);
     });

@@ -52,7 +52,11 @@ export interface Attached extends Programmed {
 type Earlier =
   | { readonly endpoint: EndpointEntry }
   /** Nothing was attached. `refusedAt` is the revision of the key's record that says so, or 0 without a record. */
-  | { readonly refusedAt: number };
+  | {
+      readonly refusedAt: number;
+      /** The error, if the refused request was the same and the record has it. */
+      readonly refusal?: SkeinError;
+    };
 
 type CreateRequest = ParsedRequestOf<typeof createEndpointsContract>;
 
@@ -213,6 +217,8 @@ export class Attachments {
         const earlier = await this.#resultUnderKey(key).catch(unknownIfLate);
         if ('endpoint' in earlier) return { endpoints: [earlier.endpoint], isReplayed: true };
         if (earlier.refusedAt > startedAt) {
+          // An overlapping attempt was refused, which has ruled out this one too. Both get the same answer.
+          if (earlier.refusal !== undefined) throw earlier.refusal;
           const message = 'The request was repeated, and the repetition was refused';
           throw new SkeinError('request_superseded', message, { field: 'Idempotency-Key' });
         }
@@ -220,7 +226,7 @@ export class Attachments {
         refusedAt = earlier.refusedAt;
         if (isOutdated) continue;
         if (!isRefusal(thrown)) throw thrown;
-        if (await this.#refuse(key, refusedAt).catch(unknownIfLate)) throw thrown;
+        if (await this.#refuse(key, refusedAt, thrown).catch(unknownIfLate)) throw thrown;
       }
     }
   }
@@ -276,7 +282,11 @@ export class Attachments {
     const kv = await store.get(keys.idempotency(key));
     if (kv === undefined) return { refusedAt: 0 };
     const record = idempotencyRecordSchema.parse(JSON.parse(kv.value));
-    if (isRefusedRecord(record)) return { refusedAt: kv.modRevision };
+    if (isRefusedRecord(record)) {
+      const refusal = 'refusal' in record ? record.refusal : undefined;
+      const same = refusal?.request === request && { refusal: SkeinError.fromBody(refusal.error) };
+      return { refusedAt: kv.modRevision, ...same };
+    }
     if (record.state === 'attached' && record.request === request) {
       const { id, networkId, name } = record.endpoint;
       if ((await store.get(keys.endpoint(networkId, id))) === undefined) {
@@ -296,11 +306,18 @@ export class Attachments {
    * Must be called before a refusal is returned. Invariant (P7): if an earlier attach with the key is still in progress, it is refused too,
    * since it requires that the key's record has not changed. Returns false if the record has changed after `refusedAt`.
    */
-  async #refuse({ key, lease }: RequestKey, refusedAt: number): Promise<boolean> {
+  async #refuse(
+    { key, request, lease }: RequestKey,
+    refusedAt: number,
+    reason: unknown,
+  ): Promise<boolean> {
     const record = keys.idempotency(key);
+    const refusal = { request, error: SkeinError.from(reason).toBody() };
     const marking = this.#options.store.txn({
       compare: [{ key: record, target: 'modRevision', operator: '=', value: refusedAt }],
-      success: [{ type: 'put', key: record, value: JSON.stringify(refusedRecord), lease }],
+      success: [
+        { type: 'put', key: record, value: JSON.stringify({ ...refusedRecord, refusal }), lease },
+      ],
       failure: [],
     });
     const { succeeded, revision } = await marking.catch((thrown: unknown) => {

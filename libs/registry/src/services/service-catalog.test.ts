@@ -2,8 +2,9 @@
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
+import type { SendCommand } from '../network-commands';
 import { context, World } from '../testing/world';
-import type { ServiceCatalog } from './service-catalog';
+import { ServiceCatalog } from './service-catalog';
 
 let world: World;
 let catalog: ServiceCatalog;
@@ -67,6 +68,20 @@ describe('services', () => {
     await withdraw('api', [revision]);
     await expect(show('api')).rejects.toMatchObject({ code: 'service_not_found' });
     await expect(withdraw('api')).rejects.toMatchObject({ code: 'service_not_found' });
+  });
+
+  it('are withdrawn without an error if the command is sent again after its commit', async () => {
+    await declare('api');
+    const send: SendCommand = async (network, command, given) => {
+      await world.ipam.send(network, command, given);
+      given?.onRepeat?.();
+      return world.ipam.send(network, command, given);
+    };
+    const { store, view } = world;
+    const repeating = new ServiceCatalog({ store, view, send, time: { wallMs: () => 1 } });
+    const { revision } = await repeating.withdraw({ network: 'web', service: 'api' }, context());
+    const key = keys.service('n1', 'api');
+    expect(await store.range({ key, revision })).toMatchObject({ kvs: [] });
   });
 
   it('are read page by page', async () => {

@@ -22,6 +22,7 @@ import {
 import type { RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/time';
+import { Repeats } from '../endpoints/attachments';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -97,7 +98,7 @@ export class ServiceCatalog {
     request: ParsedRequestOf<typeof withdrawServiceContract>,
     context: RequestContext,
   ): Promise<{ revision: number }> {
-    const { view, send, time } = this.#options;
+    const { view, store, send, time } = this.#options;
     const network = await view.findNetwork(request.network, context.deadline);
     const { declared, backends } = await this.#check(network, request.service, context);
     if (declared === undefined && backends.length === 0) throw notFound(network, request.service);
@@ -106,7 +107,15 @@ export class ServiceCatalog {
     const cause = { request: context.requestId, at: time.wallMs() };
     const wanted = { name: request.service, ifRevision: declared.revision };
     const command = { kind: 'withdrawService', ...wanted, cause } as const;
-    const { revision } = await send(network.id, command, context);
+    const repeats = new Repeats(context);
+    const { revision } = await send(network.id, command, repeats.context).catch(
+      (thrown: unknown) => {
+        // An earlier attempt of the command has withdrawn it.
+        const isGone = SkeinError.from(thrown).code === 'service_not_found';
+        if (!isGone || !repeats.mayFollow(thrown)) throw thrown;
+        return store.range({ key: keys.service(network.id, request.service) }, { context });
+      },
+    );
     return { revision };
   }
 
