@@ -29,6 +29,9 @@ async function committed(): Promise<unknown> {
 
 const endpoints = '/v1/networks/web/endpoints';
 
+const labelsOf = (kib: number): Record<string, string> =>
+  Object.fromEntries(Array.from({ length: kib }, (_, at) => [`l${at}`, 'x'.repeat(1_014)]));
+
 /** Method, path, body, and the expected status, code and field. */
 const refused: [string, string, string, unknown, number, string, string?][] = [
   ['an unknown network', 'GET', '/v1/networks/nope', undefined, 404, 'network_not_found'],
@@ -147,6 +150,27 @@ const refused: [string, string, string, unknown, number, string, string?][] = [
     409,
     'network_in_use',
   ],
+  [
+    'large labels of a network',
+    'POST',
+    '/v1/networks',
+    { name: 'n1', labels: labelsOf(600) },
+    409,
+    'limit_reached',
+    'labels',
+  ],
+  [
+    'large labels of a service',
+    'POST',
+    '/v1/networks/web/services',
+    { name: 's', labels: labelsOf(600) },
+    409,
+    'limit_reached',
+    'labels',
+  ],
+  ['a transaction without a body', 'POST', '/v1/kv/txn', undefined, 400, 'invalid_request'],
+  ['settings without a body', 'POST', '/v1/cluster/settings', undefined, 400, 'invalid_request'],
+  ['a query in Latin-1', 'GET', '/v1/kv?key=gr%FCn', undefined, 400, 'invalid_request'],
   ['an unknown path', 'GET', '/v1/nothing', undefined, 404, 'route_not_found'],
 ];
 
@@ -209,6 +233,46 @@ describe('bad input through the gateway', () => {
     const answer = await stack.raw('POST', '/v1/networks', { headers: json(), body: '{"name": ' });
     expect(answer.body).toMatchObject({ status: 400, code: 'malformed_json' });
   });
+
+  it.each([
+    [
+      'in Latin-1',
+      Buffer.from('{"success":[{"type":"put","key":"k","value":"grün"}]}', 'latin1'),
+      'is not UTF-8',
+    ],
+    ['that is empty', '\n', 'has no body'],
+    [
+      'nested 100,000 levels deep',
+      '['.repeat(100_000) + ']'.repeat(100_000),
+      'more than 64 levels',
+    ],
+  ])('a body %s is refused with its cause', async (_, body, cause) => {
+    // A stream has no Content-Length, which would differ from the length of text with replaced characters.
+    const request = { headers: json(), body: new Blob([body]).stream(), duplex: 'half' as const };
+    const answer = await stack.raw('POST', '/v1/kv/txn', request);
+    expect(answer.body).toMatchObject({ status: 400, detail: expect.stringContaining(cause) });
+    expect((await stack.call('GET', '/v1/kv?key=k')).body.count).toBe(0);
+  });
+
+  it('labels just below the limit are stored', async () => {
+    const labels = labelsOf(499);
+    const network = await stack.call('POST', '/v1/networks', { name: 'labeled', labels });
+    const service = await stack.call('POST', '/v1/networks/labeled/services', {
+      name: 's',
+      labels,
+    });
+    expect([network.status, service.status]).toEqual([201, 201]);
+    expect((await stack.call('DELETE', '/v1/networks/labeled')).status).toBe(200);
+  });
+
+  it.each(['02-AB-00-00-00-01', '02:AB:00:00:00:01', '02ab.0000.0001'])(
+    'the MAC address %s is accepted',
+    async (mac) => {
+      const { body } = await stack.call('POST', endpoints, { host: 'h1', mac });
+      expect(body.mac).toBe('02:ab:00:00:00:01');
+      await stack.call('DELETE', `${endpoints}/${body.id}`);
+    },
+  );
 
   it('a body that is too large returns payload_too_large', async () => {
     const body = JSON.stringify({ name: 'n1', labels: { big: 'x'.repeat(3_000_000) } });

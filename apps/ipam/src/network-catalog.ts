@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   demandRevision,
   demandWithin,
+  jsonBytes,
   keys,
   SkeinError,
   type AddressRecord,
@@ -94,6 +95,10 @@ export class NetworkCatalog {
   async create(spec: NetworkSpec, context: RequestContext): Promise<NetworkReply> {
     // `rest` has the options that only hosts need. They are stored unchanged.
     const { name, subnets, vni, families, allowOverlap, mtu, ...rest } = spec;
+    demandWithin('recordLabelBytes', jsonBytes(spec.labels), {
+      field: 'labels',
+      message: 'The labels are too large',
+    });
     const overlap = allowOverlap === true ? { allowOverlap } : {};
     const id = `n${randomBytes(9).toString('hex')}`;
     const cause = causeOf(context);

@@ -11,6 +11,8 @@ export const limits = {
   interfacesOfNetworkOnHost: 1_000,
   /** For one endpoint, as JSON. Much larger than measured, because version 0.1 had no limit. */
   labelBytes: 65_536,
+  /** For one network or service, as JSON. Its record must fit into one value of the store. */
+  recordLabelBytes: 500 * 1_024,
 } as const;
 
 /** Throws if `wanted` exceeds the limit. */

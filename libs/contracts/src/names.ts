@@ -66,6 +66,21 @@ export const macSchema = z
     /^[0-9a-f]{2}(:[0-9a-f]{2}){5}$/,
     'expected a lower-case MAC address, as in 02:42:0a:00:00:05',
   );
+/** A requested MAC address, in any letter case and in the notations of Linux, Windows and Cisco. */
+export const newMacSchema = z
+  .string()
+  .trim()
+  .regex(
+    /^[0-9A-Fa-f]{2}([:-][0-9A-Fa-f]{2}){5}$|^[0-9A-Fa-f]{4}(\.[0-9A-Fa-f]{4}){2}$/,
+    'expected a MAC address, as in 02:42:0a:00:00:05',
+  )
+  .overwrite(
+    (text) =>
+      text
+        .toLowerCase()
+        .match(/[0-9a-f]{2}/g)
+        ?.join(':') ?? text,
+  );
 export const labelsSchema = z.record(z.string().min(1).max(128), z.string().max(1024));
 /** A revision of the store, starting at 1. 0 means before the first one. */
 export const revisionSchema = z.int().min(0);

@@ -8,12 +8,12 @@ import { networkSpecSchema } from './ipam';
 import {
   addressSchema,
   cidrSchema,
+  endpointNameSchema,
   idSchema,
   labelsSchema,
-  macSchema,
-  endpointNameSchema,
   nameSchema,
   newEndpointNameSchema,
+  newMacSchema,
   referenceSchema,
   revisionSchema,
 } from './names';
@@ -84,7 +84,7 @@ export const attachOwnContract = defineContract({
       .optional(),
     /** Allocate addresses from these parts of subnets, if one is of the address's family. */
     ranges: z.array(cidrSchema).max(2).optional(),
-    mac: macSchema.optional(),
+    mac: newMacSchema.optional(),
     labels: labelsSchema.optional(),
     waitMs,
   }),

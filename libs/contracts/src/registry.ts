@@ -8,9 +8,9 @@ import {
   addressSchema,
   idSchema,
   labelsSchema,
-  macSchema,
   nameSchema,
   newEndpointNameSchema,
+  newMacSchema,
   referenceSchema,
   revisionSchema,
   timeSchema,
@@ -62,7 +62,7 @@ export const endpointSpecSchema = z.strictObject({
   addresses: z.array(addressSchema).max(8).optional(),
   /** Allocate addresses of these families only. Default: all families of the network without a static address. */
   families: z.array(familySchema).min(1).max(2).optional(),
-  mac: macSchema.optional(),
+  mac: newMacSchema.optional(),
   sandbox: sandboxSchema.optional(),
   labels: labelsSchema.optional(),
 });

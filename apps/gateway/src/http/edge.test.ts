@@ -74,14 +74,18 @@ describe('authorize', () => {
 
 describe('parseJson', () => {
   it('treats an empty body as absent', () => {
-    expect(parseJson(' \n')).toBeUndefined();
+    expect(parseJson(Buffer.from(' \n'))).toBeUndefined();
   });
 
   it('ignores a byte-order mark', () => {
-    expect(parseJson('\u{feff}{"a":1}\r\n')).toEqual({ a: 1 });
+    expect(parseJson(Buffer.from('\u{feff}{"a":1}\r\n'))).toEqual({ a: 1 });
+  });
+
+  it('reads UTF-16, as PowerShell writes files', () => {
+    expect(parseJson(Buffer.from('\u{feff}{"a":"ü"}', 'utf16le'))).toEqual({ a: 'ü' });
   });
 
   it('refuses the name __proto__ at any depth', () => {
-    expect(() => parseJson('{"labels":{"__proto__":"x"}}')).toThrow(/__proto__/);
+    expect(() => parseJson(Buffer.from('{"labels":{"__proto__":"x"}}'))).toThrow(/__proto__/);
   });
 });

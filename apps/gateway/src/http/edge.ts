@@ -27,7 +27,7 @@ import {
   type RouterParts,
 } from './router';
 import { parseJson } from './json';
-import { demandHost } from './unreadable';
+import { demandHost, demandUtf8Query } from './unreadable';
 
 /** Maximum number of concurrent requests, event streams included. */
 export const maxConcurrent = 4_096;
@@ -56,6 +56,7 @@ export function mountEdge(fastify: FastifyInstance, parts: EdgeParts): void {
   fastify.addHook('onRequest', (request, reply, done) => {
     void reply.header('x-request-id', request.id).header('x-content-type-options', 'nosniff');
     demandHost(request.raw);
+    demandUtf8Query(request.url);
     done();
   });
   // In a separate scope, so that Nest's handlers and parsers for everything else stay unchanged.
@@ -63,11 +64,11 @@ export function mountEdge(fastify: FastifyInstance, parts: EdgeParts): void {
     scope.removeAllContentTypeParsers();
     scope.addContentTypeParser(
       'application/json',
-      { parseAs: 'string' },
-      (request, text, parsed) => {
+      { parseAs: 'buffer' },
+      (request, bytes, parsed) => {
         try {
-          demandSize(callerOf(request), Buffer.byteLength(text));
-          parsed(null, parseJson(text as string));
+          demandSize(callerOf(request), bytes.length);
+          parsed(null, parseJson(bytes as Buffer));
         } catch (thrown) {
           parsed(thrown as Error);
         }

@@ -103,6 +103,8 @@ export interface RouteShape<P extends z.ZodType, Q extends z.ZodType, B extends 
   readonly params: P;
   readonly query: Q;
   readonly body?: B;
+  /** All fields of the body are optional, but a request without a body would do nothing: its sender has lost it. */
+  readonly needsBody?: boolean;
   readonly bodyExample?: z.input<B>;
   readonly success: {
     readonly status: 200 | 201;
@@ -244,6 +246,9 @@ function keyedRequest(route: Route, request: FastifyRequest): KeyedRequest | und
 }
 
 function parsedBody(route: Route, request: FastifyRequest): unknown {
+  if (route.needsBody === true && request.body === undefined) {
+    throw new SkeinError('invalid_request', 'The request has no body; send it as JSON');
+  }
   const { body = {} } = request;
   if (route.body !== undefined) return parseBody(route.body, body, 'The body');
   if (typeof body === 'object' && body !== null && Object.keys(body).length === 0) return undefined;

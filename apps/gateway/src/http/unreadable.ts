@@ -1,6 +1,7 @@
 // Answers input that never becomes a complete request: bytes that are not HTTP, headers that are too long, a body that does not
 // arrive. Node's own answers are not problem+json, so these replace them. The connection is then closed.
 
+import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -75,4 +76,12 @@ export function refuseExpectations(server: Server): void {
 export function demandHost({ httpVersion, headers }: IncomingMessage): void {
   if (httpVersion === '1.0' || headers.host !== undefined) return;
   throw new SkeinError('invalid_request', 'Missing header Host', { field: 'Host' });
+}
+
+/** Throws `invalid_request`. Fastify would leave such a value undecoded, and the request would be about another key or name. */
+export function demandUtf8Query(url: string): void {
+  for (const [escapes] of url.matchAll(/(%[0-9a-f]{2})+/gi)) {
+    if (isUtf8(Buffer.from(escapes.replaceAll('%', ''), 'hex'))) continue;
+    throw new SkeinError('invalid_request', `The URL contains '${escapes}', which is not UTF-8`);
+  }
 }

@@ -308,6 +308,7 @@ const setSettings = defineRoute({
   params: noParams,
   query: noQuery,
   body: setSettingsContract.request,
+  needsBody: true,
   bodyExample: { quotaBytes: 2_147_483_648 },
   success: {
     status: 200,

@@ -153,6 +153,7 @@ const transaction = defineRoute({
   params: noParams,
   query: noQuery,
   body: transactionRequestSchema.omit({ once: true }),
+  needsBody: true,
   bodyExample: {
     compare: [{ key: 'greeting', target: 'version', operator: '=', value: 0 }],
     success: [{ type: 'put', key: 'greeting', value: 'hello' }],

@@ -83,7 +83,7 @@ const declareService = defineRoute({
     schema: serviceSchema,
     example: serviceExample,
   },
-  errors: ['network_not_found', 'service_exists'],
+  errors: ['network_not_found', 'service_exists', 'limit_reached'],
   handle: async ({ params: { network }, body: { name, labels = {} } }, { ask, newId }) => {
     const made = await ask(declareServiceContract, { network, name, labels, command: newId() });
     const location = `/v1/networks/${made.networkId}/services/${made.name}`;

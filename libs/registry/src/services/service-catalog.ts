@@ -3,20 +3,22 @@
 
 import {
   demandRevision,
+  demandWithin,
+  jsonBytes,
   keys,
   maxListedBackends,
   pageOf,
   SkeinError,
   storedServiceSchema,
   type Backend,
+  type declareServiceContract,
+  type getServiceContract,
   type KeyValue,
+  type listServicesContract,
   type ParsedRequestOf,
   type ReplyOf,
   type ServiceRecord,
   type ServiceView,
-  type declareServiceContract,
-  type getServiceContract,
-  type listServicesContract,
   type withdrawServiceContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
@@ -78,6 +80,10 @@ export class ServiceCatalog {
     context: RequestContext,
   ): Promise<ServiceView> {
     const { view, time, send } = this.#options;
+    demandWithin('recordLabelBytes', jsonBytes(labels), {
+      field: 'labels',
+      message: 'The labels are too large',
+    });
     const network = await view.findNetwork(reference, context.deadline);
     const created = {
       request: context.requestId,
