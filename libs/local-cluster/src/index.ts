@@ -28,6 +28,7 @@ export {
   type SweepResult,
   usualPorts,
 } from './local-cluster';
+export { outerPids } from './outer-pids';
 export { memoryOf } from './memory';
 export { netnsOfContainer, underlayPort } from './network';
 export { credentialsFile, writeNatsFiles } from './nats-configuration';

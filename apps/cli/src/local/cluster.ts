@@ -6,17 +6,19 @@ import { basename, resolve } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { commandName } from '@skein/installation';
 import {
+  fixedStore,
   isAlive,
   listRuns,
   LocalCluster,
-  fixedStore,
   memoryOf,
+  outerPids,
   ownEtcd,
   sweep,
   tracingIn,
   type TracingSettings,
 } from '@skein/local-cluster';
 import { stdout } from '@skein/terminal';
+import { plainValue } from '@skein/text';
 import { createProgress, type Progress } from '../demo/progress';
 import { table } from '../output/table';
 import { counted } from '../output/units';
@@ -59,6 +61,10 @@ export async function up(options: {
   const managers = single ? 1 : store === undefined || store === ownEtcd ? 3 : 0;
   const name = single ? singleName : store === undefined ? localName : nameFor(store);
   const storeText = storeTexts(fixedStore(options.home, name) ?? { store });
+  const storeSettings = store === undefined ? undefined : storeSettingsIn(options.environment);
+  if (store !== undefined && store !== ownEtcd) {
+    await (await import('./check-store')).checkStore(store, storeSettings ?? {});
+  }
   const from = performance.now();
   const progress = createProgress();
   let cluster: LocalCluster;
@@ -79,7 +85,7 @@ export async function up(options: {
       natsPort: options.natsPort,
       etcdPort: options.etcdApi,
       store,
-      storeSettings: store === undefined ? undefined : storeSettingsIn(options.environment),
+      storeSettings,
       attached: false,
       ephemeral: false,
       restart: true,
@@ -124,7 +130,7 @@ function storeSettingsIn(
   const settings: Record<string, string> = {};
   for (const [name, value = ''] of Object.entries(environment)) {
     if (!name.startsWith('SKEIN_STORE_') || value === '') continue;
-    settings[name] = /_(CA|CERT|KEY|FILE)$/.test(name) ? resolve(value) : value;
+    settings[name] = /_(CA|CERT|KEY|FILE)$/.test(name) ? resolve(plainValue(value)) : value;
   }
   return settings;
 }
@@ -176,7 +182,12 @@ export async function status(options: { home: string; json: boolean }): Promise<
     const cluster = await LocalCluster.find(options.home, record.name).catch(() => null);
     // A cluster that is just starting or stopping returns no processes.
     const seen = await cluster?.control.call('status', {}).catch(() => null);
-    runs.push({ ...record, ...(seen ?? { processes: [], containers: [] }) });
+    const pids = outerPids(record.supervisor.pid);
+    const processes = (seen?.processes ?? []).map((each) => ({
+      ...each,
+      pid: each.pid === null ? null : (pids.get(each.pid) ?? null),
+    }));
+    runs.push({ ...record, processes, containers: seen?.containers ?? [] });
     cluster?.detach();
   }
   if (options.json) {

@@ -188,7 +188,9 @@ function registerContainers(program: Command): void {
       'after',
       `\nExamples:\n  ${skein} exec a ping b\n  ${skein} exec host:h1 ip -d link`,
     )
-    .action(async (place: string, argv: string[]) => {
+    .action(async (place: string, words: string[]) => {
+      // The parser passes on everything after the place, including the `--` that ends options.
+      const argv = words[0] === '--' ? words.slice(1) : words;
       const { commandLine } = await import('./containers');
       const line = await commandLine({ home: homeFolder(), path: searchPath(), place, argv });
       const { searchPath: withTools } = await import('@skein/local-cluster');

@@ -178,22 +178,25 @@ export async function commandLine(options: {
   argv: string[];
 }): Promise<string[]> {
   const cluster = await currentCluster(options.home);
-  await refuseUnknownPlace(cluster, options.place).finally(() => cluster.detach());
+  const place = await findPlace(cluster, options.place).finally(() => cluster.detach());
   const find = (program: 'nsenter' | 'unshare' | 'mount') =>
     findProgram(program, options.home, options.path);
   const programs = { nsenter: find('nsenter'), unshare: find('unshare'), mount: find('mount') };
-  const place = options.place.startsWith('host:')
-    ? { host: options.place.slice(5) }
-    : { container: options.place };
   const [program = 'sh', ...args] = options.argv;
   const resolved = program === 'ping' ? findProgram('ping', options.home, options.path) : program;
   return commandInWorld(cluster.record, programs, place, [resolved, ...args]);
 }
 
-async function refuseUnknownPlace(cluster: LocalCluster, place: string): Promise<void> {
+/** A host needs its prefix only if a container has the same name. */
+async function findPlace(
+  cluster: LocalCluster,
+  place: string,
+): Promise<{ container: string } | { host: string }> {
   const { containers } = await cluster.control.call('status', {});
+  if (containers.includes(place)) return { container: place };
+  const host = place.replace(/^host:/, '');
+  if (cluster.hosts.includes(host)) return { host };
   const places = [...containers, ...cluster.hosts.map((id) => `host:${id}`)];
-  if (places.includes(place)) return;
   throw new SkeinError(
     'invalid_request',
     `'${place}' not found; expected one of: ${places.join(', ')}`,

@@ -5,6 +5,7 @@ import { homeFolder } from '@skein/installation';
 import { findProgram, isStoreClient, type LocalCluster, ownEtcd } from '@skein/local-cluster';
 import { EtcdCopy, etcdAccess } from '@skein/store-etcd';
 import { localCluster } from '../local/managers';
+import { accessIn } from './store-access';
 
 export interface EtcdPlace {
   readonly copy: EtcdCopy;
@@ -77,16 +78,4 @@ export class LocalMove {
   async useStore(store: 'managers' | 'etcd'): Promise<void> {
     await this.cluster.control.call('changeStore', { store });
   }
-}
-
-function accessIn(environment: Environment) {
-  const of = (name: string): string | undefined => environment[`SKEIN_STORE_${name}`] || undefined;
-  return {
-    storeCa: of('CA'),
-    storeCert: of('CERT'),
-    storeKey: of('KEY'),
-    storeUser: of('USER'),
-    storePassword: of('PASSWORD'),
-    storePasswordFile: of('PASSWORD_FILE'),
-  };
 }

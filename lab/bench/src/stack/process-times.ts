@@ -1,7 +1,7 @@
 // Processor time of each process of a local cluster, read from outside its namespaces, and of this process.
 
 import { readdirSync, readFileSync } from 'node:fs';
-import type { LocalCluster } from '@skein/local-cluster';
+import { outerPids, type LocalCluster } from '@skein/local-cluster';
 
 /**
  * Milliseconds of user and system time by name: `gateway`, `registry`, `ipam`, `consensus-m1`, `nats`, `agent-h1`, `client` for this
@@ -17,7 +17,7 @@ export class ProcessClock {
 
   static async of(cluster: LocalCluster): Promise<ProcessClock> {
     const { processes } = await cluster.control.call('status', {});
-    const outside = pidsInside(cluster.record.supervisor.pid);
+    const outside = outerPids(cluster.record.supervisor.pid);
     const pids = new Map([['supervisor', cluster.record.supervisor.pid]]);
     for (const { name, pid } of processes) {
       const found = pid === null ? undefined : outside.get(pid);
@@ -43,20 +43,6 @@ export function timesBetween(before: ProcessTimes, after: ProcessTimes): Process
   return Object.fromEntries(
     Object.entries(after).map(([name, ms]) => [name, ms - (before[name] ?? 0)]),
   );
-}
-
-/** Maps the pids of the supervisor's children in the cluster's namespace to their pids outside. */
-function pidsInside(supervisor: number): Map<number, number> {
-  const found = new Map<number, number>();
-  for (const pid of childrenByParent().get(supervisor) ?? []) {
-    try {
-      const inside = /^NSpid:.*\s(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-      if (inside !== undefined) found.set(Number(inside), pid);
-    } catch {
-      // The process has ended meanwhile.
-    }
-  }
-  return found;
 }
 
 function childrenByParent(): Map<number, number[]> {
