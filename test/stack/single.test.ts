@@ -1,9 +1,12 @@
 // A cluster for a small machine: a single process and NATS instead of nine processes.
 
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { demoPrefix, memoryOf, runsDir, singleProcess } from '@skein/local-cluster';
+import { CommandHost } from '../support/command-host';
 import { home, skein } from '../support/skein-command';
 import { Stack } from '../support/stack';
 
@@ -22,6 +25,17 @@ beforeAll(async () => {
 afterAll(async () => {
   await stack?.stop();
 }, 30_000);
+
+const environment = () => ({
+  ...{ PATH: process.env['PATH'], SKEIN_HOME: home, FORCE_COLOR: '1' },
+  ...{ SKEIN_URL: stack.cluster.url, SKEIN_TOKEN: stack.cluster.token },
+});
+
+/** Runs `skein` in a shell, and returns its output. */
+async function typed(line: string): Promise<string> {
+  const args = ['-c', `"$0" "$SKEIN_HOME/dist/cli.js" ${line} 2>&1; true`, process.execPath];
+  return (await promisify(execFile)('sh', args, { env: environment() })).stdout;
+}
 
 const processes = async () => (await stack.cluster.control.call('status', {})).processes;
 
@@ -65,6 +79,60 @@ describe('a cluster in one process', () => {
     expect((await ping('a', address)).code).toBe(0);
     const audit = await stack.call('POST', '/v1/addresses:audit', {});
     expect(audit.body).toMatchObject({ ok: true, findings: [], silent: [] });
+  }, 30_000);
+
+  it('is listed by `status` with pids that are valid outside of it', async () => {
+    const runs = JSON.parse(await typed('status --json')) as {
+      url: string;
+      processes: { pid: number }[];
+    }[];
+    const listed = runs.find(({ url }) => url === stack.cluster.url)?.processes ?? [];
+    expect(listed.map(({ pid }) => readFileSync(`/proc/${pid}/cmdline`, 'utf8'))).toEqual([
+      expect.stringContaining('nats-server'),
+      expect.stringContaining('single.js'),
+    ]);
+  }, 20_000);
+
+  it.each(['a --', 'host:h1 --', 'h1 --'])(
+    'runs a command with `exec %s`',
+    async (place) => {
+      expect(await typed(`exec ${place} echo -- x`)).toBe('-- x\n');
+    },
+    20_000,
+  );
+
+  it('refuses an argument in Latin-1', async () => {
+    expect(await typed(`kv put k "$(printf 'gr\\374n')"`)).toContain('is not UTF-8');
+  }, 20_000);
+
+  it('prints escape sequences in stored names as text, among its own colors', async () => {
+    const name = 'x\x1b[31my\x9b';
+    const commands = new CommandHost(join(home, 'dist/cli.js'), home, environment());
+    const lines = [
+      `token create ${name} --role viewer`,
+      'token list',
+      `kv put ${name} ${name}`,
+      'kv history x --prefix',
+      'kv get x --prefix',
+      `network show ${name}`,
+      name,
+    ];
+    try {
+      const printed: Record<string, string> = {};
+      for (const line of lines) {
+        const { stdout, stderr } = await commands.run(line.split(' '));
+        printed[line] = stdout + stderr;
+      }
+      const obeyed = lines.filter((line) => /x\x1b\[31m|\x9b/.test(printed[line] ?? ''));
+      expect(obeyed).toEqual([]);
+      for (const line of ['token list', 'kv history x --prefix', 'kv get x --prefix']) {
+        expect(printed[line]).toContain('x\\u001b[31my\\u009b');
+        expect(printed[line]).toMatch(/^\x1b\[1m\w+ *\x1b\[22m/);
+      }
+      expect((await commands.run(['kv', 'get', name])).stdout).toBe(`${name}\n`);
+    } finally {
+      commands.stop();
+    }
   }, 30_000);
 
   it('keeps the committed state and the kernel’s state after kill -9', async () => {

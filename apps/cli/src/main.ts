@@ -5,6 +5,7 @@ import { stdout } from '@skein/terminal';
 import { CommanderError } from 'commander';
 import { isUsageFault, refuseByThrowing } from './output/usage';
 import { makeProgram } from './program';
+import { demandUtf8Arguments } from './utf8-arguments';
 
 const usageExit = 2;
 
@@ -23,6 +24,7 @@ async function main(): Promise<void> {
   refuseByThrowing(program, json);
 
   try {
+    demandUtf8Arguments();
     if (/^(-v|--version)$/.test(process.argv.slice(2).find((word) => word !== '--json') ?? '')) {
       (await import('./version')).printVersion(json);
     } else {

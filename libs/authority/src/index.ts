@@ -6,7 +6,13 @@ export {
   type CertificateAndKey,
 } from './certificates';
 export { NativeKeyPair } from './key-pair';
-export { createAuthorityKeys, createHostKey, publicKeyOf, type AuthorityKeys } from './keys';
+export {
+  createAuthorityKeys,
+  createHostKey,
+  isSeed,
+  publicKeyOf,
+  type AuthorityKeys,
+} from './keys';
 export {
   hostInboxPrefix,
   hostPermissions,

@@ -48,6 +48,19 @@ export function publicKeyOf(seed: Uint8Array): string {
   return new NativeKeyPair(seed).getPublicKey();
 }
 
+const seedPrefixes = { operator: 'SO', account: 'SA', user: 'SU' } as const;
+
+/** Whether the value is a private key of this kind, with the right checksum. */
+export function isSeed(kind: keyof typeof seedPrefixes, seed: unknown): boolean {
+  if (typeof seed !== 'string' || !seed.trim().startsWith(seedPrefixes[kind])) return false;
+  try {
+    pairOf(seed);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** Throws `invalid_request` for text whose checksum is wrong. */
 export function userKeyOf(publicKey: string): KeyPair {
   try {

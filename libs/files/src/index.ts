@@ -5,4 +5,5 @@
 
 export * from './own-file';
 export * from './pem';
+export * from './settings-file';
 export * from './user-file';

@@ -59,12 +59,17 @@ export async function* readPieces(path: string, field?: string): AsyncGenerator<
 
 /** UTF-8 or UTF-16, with or without a byte-order mark. All line ends become `\n`. Only comments may be in another encoding. */
 export function readText(path: string, field?: string): string {
+  return decode(path, field, /(^|\s)[#;].*/);
+}
+
+function decode(path: string, field: string | undefined, comment?: RegExp): string {
   const bytes = readBytes(path, field);
   try {
     return decodeText(bytes, { fatal: true });
   } catch {
     const text = decodeText(bytes);
-    const at = text.split('\n').findIndex((line) => /^(?!\s*[#;]).*\ufffd/s.test(line));
+    const isDamaged = (line: string): boolean => line.replace(comment ?? '', '').includes('\ufffd');
+    const at = text.split('\n').findIndex(isDamaged);
     if (at < 0) return text;
     throw fileError(path, field, `is not UTF-8 in line ${at + 1}; save it as UTF-8`);
   }
@@ -77,11 +82,11 @@ export function readValue(path: string, field?: string): string {
 
 /** The only line of the file. Spaces and quotes are part of a password. */
 export function readPassword(path: string, field?: string): string {
-  const lines = readText(path, field).split('\n');
+  const lines = decode(path, field).split('\n');
   const [password, ...others] = lines.filter((line) => line.trim() !== '');
   if (password === undefined) throw fileError(path, field, 'is empty');
-  if (others.length > 0 || password.includes('\ufffd')) {
-    throw fileError(path, field, 'must contain only the password, in one line of UTF-8');
+  if (others.length > 0) {
+    throw fileError(path, field, 'must contain only the password, in one line');
   }
   return password;
 }
@@ -96,7 +101,7 @@ export function readKey(path: string, field?: string): Uint8Array {
 }
 
 export function readJson(path: string, field?: string): unknown {
-  const text = readText(path, field);
+  const text = decode(path, field);
   if (text.trim() === '') throw fileError(path, field, 'is empty');
   try {
     return JSON.parse(text);

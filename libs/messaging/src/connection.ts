@@ -19,6 +19,8 @@ export async function openConnection(
   settings: NatsSettings,
   logger: Logger,
 ): Promise<NatsConnection> {
+  // Read once here: within a connection, its error would look like a server that does not answer.
+  if (settings.caFile !== undefined) readAuthority(settings.caFile);
   const timeoutMs = settings.connectTimeoutMs ?? defaultConnectTimeoutMs;
   const deadline = Deadline.after(timeoutMs);
   let isLogged = false;
@@ -45,6 +47,8 @@ export async function openConnection(
     throw new SkeinError('unavailable', 'NATS does not answer', { facts, cause });
   }
 }
+
+const readAuthority = (caFile: string): string => readCertificates(caFile, 'SKEIN_NATS_CA');
 
 const reasonOf = (cause: unknown): string =>
   cause instanceof Error ? cause.message : String(cause);
@@ -88,7 +92,7 @@ function tlsOptions(caFile: string): TlsOptions {
   const options = {
     /** Read for each connection, since the file may have been renewed. */
     get ca() {
-      return readCertificates(caFile, 'SKEIN_NATS_CA');
+      return readAuthority(caFile);
     },
     checkServerIdentity(this: CheckedConnection, name: string, certificate: PeerCertificate) {
       const address = this.servername ? undefined : this.socket?.remoteAddress;

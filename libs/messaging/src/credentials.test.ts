@@ -8,7 +8,7 @@ const folder = mkdtempSync(join(tmpdir(), 'skein-credentials-'));
 const path = join(folder, 'people.creds');
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const jwt = `eyJ0eXAi.${'a--b-_'.repeat(30)}.c2ln`;
+const jwt = `eyJ0eXAi.${Buffer.from(JSON.stringify({ name: '~?>'.repeat(50) })).toString('base64url')}.c2ln`;
 const seed = 'SUACSSL3UAHUDXKFSNVUZRF5UHPMWZ6BFDTJ7M6USDXIEDNPPQYYYCU3VY';
 const text = `-----BEGIN NATS USER JWT-----
 ${jwt}
@@ -36,6 +36,14 @@ describe('a credentials file', () => {
     writeFileSync(path, content);
     const read = readCredentials(path);
     expect([read.jwt(), new TextDecoder().decode(read.seed)]).toEqual([jwt, seed]);
+  });
+
+  it.each([
+    ['key', text.replace(seed, seed.replace('ACSS', 'ACST'))],
+    ['JWT', text.replace(jwt, jwt.slice(0, 12) + jwt.slice(92))],
+  ])('with a damaged %s is refused', (_part, content) => {
+    writeFileSync(path, content);
+    expect(() => readCredentials(path)).toThrow(`'${path}' is damaged`);
   });
 
   it('without credentials causes an error with its name', () => {

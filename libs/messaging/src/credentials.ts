@@ -1,8 +1,9 @@
 // Credentials of a NATS user: a user JWT with its permissions, and the key that proves its identity. The text format is that of the
 // `.creds` files of the NATS tools.
 
+import { nkeys } from '@nats-io/transport-node';
 import { SkeinError } from '@skein/contracts';
-import { readText } from '@skein/files';
+import { fileError, readText } from '@skein/files';
 
 export interface NatsCredentials {
   /** Called for each connection, so that renewed credentials are used from the next one on. */
@@ -14,12 +15,25 @@ export interface NatsCredentials {
 const part = /-{3,}\s*BEGIN[^\n]*-{3,}\s*\n([^]*?)\n\s*-{3,}\s*END/gi;
 
 /** Throws `invalid_request` with the file's name if the file can't be read or contains no credentials. */
-export function readCredentials(path: string): NatsCredentials {
+export function readCredentials(path: string, field?: string): NatsCredentials {
+  return parseCredentials(readCredentialsText(path, field));
+}
+
+/** The checked text of the file, to install it. */
+export function readCredentialsText(path: string, field?: string): string {
+  const text = readText(path, field);
   try {
-    return parseCredentials(readText(path));
-  } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new SkeinError('invalid_request', `NATS credentials file ${path}: ${reason}`, { cause });
+    const { jwt, seed } = parseCredentials(text);
+    // Both fail if a part is lost, for example a line while copying. The key has a checksum.
+    JSON.parse(Buffer.from(jwt().split('.')[1] ?? '', 'base64url').toString());
+    nkeys.fromSeed(seed);
+    return text;
+  } catch (thrown) {
+    const reason =
+      thrown instanceof SkeinError
+        ? 'contains no NATS credentials; use a .creds file from `skein authority create`'
+        : 'is damaged: its JWT or key is incomplete or changed';
+    throw fileError(path, field, reason);
   }
 }
 

@@ -7,7 +7,12 @@ export {
   type ConversationOptions,
   type EventHandler,
 } from './conversations';
-export { parseCredentials, readCredentials, type NatsCredentials } from './credentials';
+export {
+  parseCredentials,
+  readCredentials,
+  readCredentialsText,
+  type NatsCredentials,
+} from './credentials';
 export { Deadline } from './deadline';
 export { silentLogger, type Logger } from './logger';
 export { Messenger } from './messenger';

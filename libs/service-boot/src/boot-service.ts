@@ -272,7 +272,7 @@ function connect(
 
 /** The credentials from the environment, or undefined. Throws if the file is missing or invalid. */
 export function credentialsOf({ natsCreds }: CommonConfiguration): NatsCredentials | undefined {
-  return natsCreds === undefined ? undefined : readCredentials(natsCreds);
+  return natsCreds === undefined ? undefined : readCredentials(natsCreds, 'SKEIN_NATS_CREDS');
 }
 
 function announceReady(logger: ServiceLogger, common: Pick<CommonConfiguration, 'readyFd'>): void {

@@ -2,6 +2,7 @@
 // logged one level lower.
 
 import type { LoggerService } from '@nestjs/common';
+import { forTerminal } from '@skein/terminal';
 import { pino, type Logger } from 'pino';
 
 export type ServiceLogger = Logger;
@@ -15,6 +16,8 @@ export function createLogger(service: string, level: string): ServiceLogger {
       level,
       base: { service, pid: process.pid },
       timestamp: pino.stdTimeFunctions.isoTime,
+      // JSON leaves some control characters as they are, and logs are read on terminals.
+      hooks: { streamWrite: forTerminal },
       formatters: { level: (label) => ({ level: label }) },
     },
     destination,

@@ -58,7 +58,7 @@ export function settingsText(choices: AgentChoices): string {
   };
   const others = settings
     .split('\n')
-    .filter((line) => /^SKEIN_[A-Z_]+=/.test(line))
+    .filter((line) => /^\w+=/.test(line))
     .filter((line) => !Object.hasOwn(own, line.slice(0, line.indexOf('='))))
     // A join token can be used once, and has its own file, which is deleted afterwards.
     .filter((line) => !line.startsWith('SKEIN_JOIN_TOKEN='));

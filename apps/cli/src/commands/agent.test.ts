@@ -16,11 +16,14 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createAuthorityKeys, userCredentials } from '@skein/authority';
 import { resolverAddress } from '@skein/names';
 import { install, uninstall, type InstallOptions } from './agent';
 
 const home = new URL('../../../..', import.meta.url).pathname.replace(/\/$/, '');
 const token = 'skein-join-4kz0w1qd-C7v-az1qqyWsepmPKnFnfIzXY6Xxy-dOqIZY_BtkGuo';
+
+const creds = await userCredentials(createAuthorityKeys(), 'join');
 
 let folder: string;
 let root: string;
@@ -31,7 +34,7 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'skein-install-'));
   root = join(folder, 'root');
   mkdirSync(root);
-  writeFileSync(join(folder, 'join.creds'), 'creds\n');
+  writeFileSync(join(folder, 'join.creds'), creds);
   writeFileSync(join(folder, 'ca.pem'), rootCertificates[0] ?? '');
   writeFileSync(
     join(folder, 'agent.env'),
@@ -121,6 +124,27 @@ describe('agent install', () => {
     ]);
     installed({ docker: false });
     expect(read('/etc/skein/agent.env')).not.toMatch(/DOCKER|PLUGIN|RESOLVER/);
+  });
+
+  it.each([
+    ['join.creds', 'password\n', 'contains no NATS credentials'],
+    ['ca.pem', '<html>404</html>', 'contains no certificate'],
+    ['agent.env', 'SKEIN_GOSSIP_KEYS: a2V5\n', 'has no setting of the form NAME=value in line 1'],
+  ])('installs nothing if %s is invalid', (name, content, reason) => {
+    writeFileSync(join(folder, name), content);
+    expect(() => installed()).toThrow(`${name}' ${reason}`);
+    expect(everything()).toEqual([]);
+  });
+
+  it('keeps settings that were written for a shell', () => {
+    writeFileSync(
+      join(folder, 'agent.env'),
+      '  export SKEIN_GOSSIP_KEYS=a2V5\nOTEL_SERVICE_NAME=a\n',
+    );
+    installed();
+    expect(read('/etc/skein/agent.env')).toMatch(
+      /\nSKEIN_GOSSIP_KEYS=a2V5\nOTEL_SERVICE_NAME=a\n$/,
+    );
   });
 
   it('writes only files that differ when repeated', () => {

@@ -18,7 +18,8 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { idSchema, joinTokenPattern } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { readCertificates, readOwnFile, readText } from '@skein/files';
+import { readCertificates, readOwnFile, readSettings } from '@skein/files';
+import { readCredentialsText } from '@skein/messaging';
 import { plainValue } from '@skein/text';
 import { parseAddress } from '@skein/ip';
 import { resolverAddress } from '@skein/names';
@@ -169,10 +170,10 @@ function filesOf(options: InstallOptions): InstalledFile[] {
     natsUrls: nats,
     hasAuthority: ca !== undefined,
     hasDocker: docker,
-    settings: settings === undefined ? '' : readText(settings, 'settings'),
+    settings: settings === undefined ? '' : readSettings(settings, 'settings'),
   };
   return [
-    { path: credsPath, mode: 0o600, text: readText(creds, 'creds') },
+    { path: credsPath, mode: 0o600, text: readCredentialsText(creds, 'creds') },
     ...(ca === undefined
       ? []
       : [{ path: authorityPath, mode: 0o644, text: readCertificates(ca, 'ca') }]),

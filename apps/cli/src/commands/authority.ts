@@ -3,8 +3,9 @@
 
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { isSeed } from '@skein/authority';
 import { SkeinError } from '@skein/errors';
-import { readJson } from '@skein/files';
+import { fileError, readJson } from '@skein/files';
 import { parseAddress } from '@skein/ip';
 import { Output } from '../output/output';
 import { counted } from '../output/units';
@@ -32,7 +33,7 @@ export async function create(folder: string, options: CreateOptions): Promise<vo
   const keysPath = join(dir, 'keys.json');
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   const isNew = !existsSync(keysPath);
-  const known = isNew ? {} : (readJson(keysPath) as Partial<Keys>);
+  const known = isNew ? {} : readKeys(keysPath);
   const nowMs = Date.now();
   const keys = await makeKeys(known, renew, nowMs);
   // Written first, because credentials signed with lost keys could never be renewed.
@@ -53,6 +54,14 @@ export async function create(folder: string, options: CreateOptions): Promise<vo
     () =>
       `${isNew ? 'keys created' : 'keys kept'}, ${counted(written.files.length, 'file')} in ${dir}`,
   );
+}
+
+/** Missing keys are created. So any other JSON would replace the keys of the cluster, and lock out all its hosts. */
+function readKeys(path: string): Partial<Keys> {
+  const keys = readJson(path) as Partial<Keys> | null;
+  if (keys !== null && isSeed('operator', keys.operator)) return keys;
+  const reason = 'contains no keys of an authority; restore it, or delete it to replace all keys';
+  throw fileError(path, undefined, reason);
 }
 
 /** Atomic, since a server may be reading the existing file. */

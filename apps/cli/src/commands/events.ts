@@ -2,7 +2,7 @@
 
 import type { eventsContract, ReplyOf } from '@skein/contracts';
 import type { StreamedEvent } from '@skein/gateway-client';
-import { stdout } from '@skein/terminal';
+import { printableLine, stdout } from '@skein/terminal';
 import { followEvents } from '../client/event-stream';
 import { colors } from '../output/colors';
 import { time } from '../output/table';
@@ -60,7 +60,7 @@ export function eventLine(event: StreamedEvent): string {
   const { revision: _revision, at: _at, ...body } = told;
   const facts = Object.entries(body)
     .filter(([, value]) => value !== null && value !== undefined)
-    .map(([name, value]) => `${colors.dim(`${name}=`)}${scalar(value)}`);
+    .map(([name, value]) => `${colors.dim(`${name}=`)}${printableLine(scalar(value))}`);
   return `${revision}  ${colors.dim(at)}  ${colors.bold(event.type)}  ${facts.join(' ')}`.trimEnd();
 }
 

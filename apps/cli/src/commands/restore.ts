@@ -190,10 +190,7 @@ function keyBytes(file: string): Uint8Array {
   return new Uint8Array(Buffer.from(keyFrom(file, 'key-file'), 'base64'));
 }
 
+/** 0 if it is unknown. */
 function sizeOf(file: string): number {
-  try {
-    return statSync(file).size;
-  } catch (cause) {
-    throw new SkeinError('invalid_request', `Cannot read '${file}'`, { field: 'file', cause });
-  }
+  return existsSync(file) ? statSync(file).size : 0;
 }

@@ -53,6 +53,18 @@ describe('table', () => {
     expect(table(['a'], [[cell]], 8).split('\n')[1]).toBe(shown);
   });
 
+  it('measures control characters as they are shown', () => {
+    const [, ...rows] = table(
+      ['a', 'b'],
+      [
+        ['\x1b[8m\t', 'x'],
+        ['y', 'z'],
+      ],
+      undefined,
+    ).split('\n');
+    expect(rows).toEqual(['\\u001b[8m\\t  x', 'y            z']);
+  });
+
   it('prints 150,000 rows', () => {
     const rows = Array.from({ length: 150_000 }, (_, at) => [at]);
     expect(table(['n'], rows, 80).endsWith('\n149998\n149999')).toBe(true);

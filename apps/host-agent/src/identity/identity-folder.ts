@@ -3,8 +3,8 @@
 
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createHostKey, publicKeyOf } from '@skein/authority';
-import { readValue } from '@skein/files';
+import { createHostKey, isSeed, publicKeyOf } from '@skein/authority';
+import { fileError, readValue } from '@skein/files';
 
 export class IdentityFolder {
   readonly seed: Uint8Array;
@@ -23,7 +23,12 @@ export class IdentityFolder {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const keyPath = join(folder, 'host.nk');
     if (!existsSync(keyPath)) writeFile(keyPath, new TextDecoder().decode(createHostKey().seed));
-    return new IdentityFolder(folder, new TextEncoder().encode(readValue(keyPath)));
+    const seed = readValue(keyPath);
+    if (!isSeed('user', seed)) {
+      const reason = 'is damaged; restore it, or delete it and join the host again';
+      throw fileError(keyPath, undefined, reason);
+    }
+    return new IdentityFolder(folder, new TextEncoder().encode(seed));
   }
 
   get credential(): string | undefined {

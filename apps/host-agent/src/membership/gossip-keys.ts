@@ -1,7 +1,7 @@
 // Reads the gossip keys from a file, and again whenever it changes, so that keys can be rotated while the agent runs.
 // An unreadable or invalid file changes nothing.
 
-import { readText } from '@skein/files';
+import { fileError, readText } from '@skein/files';
 import type { Logger } from '@skein/messaging';
 import { plainValue } from '@skein/text';
 import { every, type Time } from '@skein/time';
@@ -38,12 +38,17 @@ export class GossipKeyFile {
     this.#options = options;
   }
 
-  /** Throws RangeError if there is no key at the start. */
+  /** Throws if there is no key at the start. */
   start(): readonly string[] {
     const { path, time } = this.#options;
     const text = readText(path, 'SKEIN_GOSSIP_KEYS_FILE');
     const keys = gossipKeysOf(text);
-    if (keys === null) throw new RangeError(`${path} holds no gossip keys`);
+    if (keys === null)
+      throw fileError(
+        path,
+        'SKEIN_GOSSIP_KEYS_FILE',
+        'holds no gossip keys; expected one key in base64 in each line',
+      );
     this.#text = text;
     this.#cancel = every(time, intervalMs, () => this.look());
     return keys;

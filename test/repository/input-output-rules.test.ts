@@ -1,0 +1,61 @@
+// The lint rules that keep all input in one reader and all output in one writer, run with the repository's own configuration.
+
+import { execFileSync } from 'node:child_process';
+import { describe, expect, it } from '@jest/globals';
+
+const root = new URL('../..', import.meta.url).pathname;
+const [reader, writer] = ['skein/one-reader', 'skein/one-writer'];
+const command = 'apps/cli/src/commands/planted.ts';
+
+/** File, code, and the rule that refuses it. */
+const planted: [string, string, string | null][] = [
+  [command, "import { readFileSync } from 'node:fs';", reader],
+  [command, "import { readFile as load } from 'fs/promises';", reader],
+  [command, "import { createReadStream } from 'node:fs';", reader],
+  [command, "import * as fs from 'node:fs';", reader],
+  [command, "import fs from 'node:fs/promises';", reader],
+  [command, "export { readFileSync } from 'node:fs';", reader],
+  [command, "const { readFileSync } = await import('node:fs');", reader],
+  [command, "require('node:fs');", reader],
+  [command, '(await open(path)).readFile();', reader],
+  [command, 'text(process.stdin);', reader],
+  [command, 'process.stdout.write(name);', writer],
+  [command, "globalThis.process['stderr'].write(name);", writer],
+  [command, 'const { stderr } = process;', writer],
+  [command, "import { stdout } from 'node:process';", writer],
+  [command, 'console.log(name);', writer],
+  [command, 'writeSync(1, name);', writer],
+  [command, "writeFileSync('/dev/stdout', name);", writer],
+  [command, "import pc from 'picocolors';", writer],
+  ['apps/host-agent/src/planted.ts', "import { readFileSync } from 'node:fs';", reader],
+  ['libs/store-etcd/src/planted.ts', "import { readFileSync } from 'node:fs';", reader],
+  ['libs/files/src/planted.ts', 'console.error(name);', writer],
+  [command, "import { existsSync, writeFileSync } from 'node:fs';", null],
+  [command, 'writeSync(file, text); child.stdout.pipe(log); process.stdin.isTTY;', null],
+  ['libs/files/src/planted.ts', "import { readFileSync } from 'node:fs';", null],
+];
+
+// In its own process, because Jest can't load the configuration. Without types, which these rules don't need.
+const script = `
+  import { ESLint } from 'eslint';
+  const eslint = new ESLint({
+    ruleFilter: ({ ruleId }) => ruleId.startsWith('skein/'),
+    overrideConfig: { languageOptions: { parserOptions: { projectService: false } } },
+  });
+  const found = [];
+  for (const [filePath, code] of JSON.parse(process.argv[1])) {
+    const [{ messages }] = await eslint.lintText(code, { filePath });
+    found.push([...new Set(messages.map(({ ruleId, message }) => ruleId ?? message))]);
+  }
+  console.log(JSON.stringify(found));`;
+const args = ['--input-type=module', '--eval', script, JSON.stringify(planted)];
+const found = JSON.parse(
+  execFileSync(process.execPath, args, { cwd: root, encoding: 'utf8' }),
+) as string[][];
+
+describe('lint', () => {
+  it.each(planted.map((row, at) => [...row, found[at]] as const))(
+    'in %s, for %s, reports %s',
+    (_file, _code, rule, reported) => expect(reported).toEqual(rule === null ? [] : [rule]),
+  );
+});
