@@ -45,6 +45,7 @@ it('counts commits, pushes and the committed objects', async () => {
   expect(registry).toMatch(/^skein_push_duration_seconds_count{code="ok"} [1-9]/m);
   expect(registry).toMatch(/^skein_hosts{state="up"} 1$/m);
   expect(registry).toMatch(/^skein_endpoints 1$/m);
+  expect(registry).toMatch(/^skein_history_bytes [1-9]/m);
   expect(registry).toMatch(/^skein_registry_in_office 1$/m);
   const ipam = await read('ipam');
   expect(ipam).toMatch(/^skein_answer_duration_seconds_count{.*"ipam.create-network".*} 1$/m);

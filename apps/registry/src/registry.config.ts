@@ -5,6 +5,7 @@ import { defaultHostLeaseMs, type StandingToken } from '@skein/registry';
 import { jsonText, wholeNumber } from '@skein/service-boot';
 import * as z from 'zod';
 
+const yearMs = 365 * 86_400_000;
 const maxStandingTokens = 1_024;
 const standingTokenSchema = z.strictObject({
   id: idSchema,
@@ -23,6 +24,10 @@ export const registryConfigSchema = z.object({
 
   /** Folder of `registry.db`, which contains the history. */
   dataDir: z.string().default('.skein/registry'),
+  /** Older history is removed. Default: a year. */
+  historyMaxAgeMs: wholeNumber({ min: 1_000, max: 100 * yearMs }).default(yearMs),
+  /** The oldest history is removed above this size. The default holds about a million attaches and detaches. */
+  historyMaxBytes: wholeNumber({ min: 2 ** 20, max: 2 ** 40 }).default(2 ** 30),
   /** For this long after a replica becomes active, it declares no host down. */
   holdDownMs: wholeNumber({ min: 0, max: 600_000 }).default(3_000),
   /** How long a host counts as alive after its last answered heartbeat. A longer lease delays `fence`. */

@@ -39,7 +39,8 @@ export class RegistryModule implements OnApplicationBootstrap, OnApplicationShut
     const { config, messenger, logger, store } = parts;
     const time = systemTime;
     const { dataDir, replicaId, activationTtlMs: ttlMs } = config;
-    const replica = Replica.open({ store, messenger, time, logger, dataDir });
+    const historyLimits = { maxAgeMs: config.historyMaxAgeMs, maxBytes: config.historyMaxBytes };
+    const replica = Replica.open({ store, messenger, time, logger, dataDir, historyLimits });
     const service = {
       config,
       messenger,
@@ -53,7 +54,11 @@ export class RegistryModule implements OnApplicationBootstrap, OnApplicationShut
       signer: hostSignerOf(config, time),
     };
     let isServing = false;
-    measureView(parts.meter ?? silentMeter, { view: replica.view, isServing: () => isServing });
+    measureView(parts.meter ?? silentMeter, {
+      view: replica.view,
+      history: replica.history,
+      isServing: () => isServing,
+    });
     const activeReplica = new ActiveReplica({
       store,
       time,

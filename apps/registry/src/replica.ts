@@ -3,27 +3,30 @@
 
 import { join } from 'node:path';
 import { mkdirSync } from 'node:fs';
-import type { KeyValue, RevisionEvents } from '@skein/contracts';
+import { settingsContract, type KeyValue, type RevisionEvents } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { FreshView, StoreFollower } from '@skein/registry';
 import type { Store } from '@skein/store-client';
 import { EventPublisher } from './history/event-publisher';
 import { HistoryStore } from './history/history-store';
+import { HistoryTrimmer, type HistoryLimits } from './history/history-trimmer';
 import { HistoryWriter } from './history/history-writer';
 import type { Time } from '@skein/time';
 
 export interface ReplicaOptions {
   readonly store: Store;
-  readonly messenger: Pick<Messenger, 'publishEvent'>;
+  readonly messenger: Pick<Messenger, 'publishEvent' | 'request'>;
   readonly time: Time;
   readonly logger: Logger;
   readonly dataDir: string;
+  readonly historyLimits: HistoryLimits;
 }
 
 export class Replica {
   readonly view: FreshView;
   readonly history: HistoryStore;
   readonly writer: HistoryWriter;
+  readonly trimmer: HistoryTrimmer;
   readonly publisher: EventPublisher;
   readonly #follower: StoreFollower;
   readonly #time: Time;
@@ -38,6 +41,11 @@ export class Replica {
     this.writer = parts.writer;
     this.publisher = new EventPublisher(messenger, time);
     this.#time = time;
+    this.trimmer = new HistoryTrimmer({
+      ...options.historyLimits,
+      ...{ store: this.history, time, logger },
+      clusterMaxAgeMs: async () => (await messenger.request(settingsContract, {})).historyMs,
+    });
     this.#follower = new StoreFollower({ store, time, logger }, this.#following());
   }
 
@@ -45,16 +53,23 @@ export class Replica {
     const { store, time, logger, dataDir } = options;
     mkdirSync(dataDir, { recursive: true });
     const view = new FreshView({ store, time, logger });
-    const history = HistoryStore.open(join(dataDir, 'registry.db'));
+    let replica: Replica | undefined = undefined;
+    const history = HistoryStore.open(join(dataDir, 'registry.db'), (reason) => {
+      logger.error({ reason }, 'registry.db is damaged: rebuilding the history from the store');
+      replica?.writer.startOver();
+      void replica?.reload();
+    });
     const networkName = (id: string): string | undefined => view.state.network(id)?.name;
     const endpointName = (id: string): string | undefined => view.state.endpoint(id)?.name;
     const names = { networkName, endpointName };
     const writer = HistoryWriter.open({ store: history, logger, ...names });
-    return new Replica(options, { view, history, writer });
+    replica = new Replica(options, { view, history, writer });
+    return replica;
   }
 
   /** Resolves when the state has been read. */
   start(): Promise<void> {
+    this.trimmer.start();
     return this.#follower.start();
   }
 
@@ -65,6 +80,7 @@ export class Replica {
 
   async close(): Promise<void> {
     this.#follower.stop();
+    this.trimmer.stop();
     await this.writer.close();
     this.history.close();
   }

@@ -1,12 +1,16 @@
-// Metrics of a replica of the registry, computed from the committed state.
+// Metrics of a replica of the registry, computed from the committed state and the history.
 
 import type { Meter } from '@skein/telemetry';
 import type { FreshView } from '@skein/registry';
+import type { HistoryStore } from './history/history-store';
 
-export function measureView(
-  meter: Meter,
-  { view, isServing }: { readonly view: FreshView; readonly isServing: () => boolean },
-): void {
+interface Measured {
+  readonly view: FreshView;
+  readonly history: Pick<HistoryStore, 'bytes'>;
+  readonly isServing: () => boolean;
+}
+
+export function measureView(meter: Meter, { view, history, isServing }: Measured): void {
   const hosts = (state: 'up' | 'down'): number =>
     [...view.state.hosts()].filter((host) => host.state === state).length;
   meter.gauge('inOffice', () => Number(isServing()));
@@ -14,6 +18,7 @@ export function measureView(
     [{ state: 'up' }, hosts('up')],
     [{ state: 'down' }, hosts('down')],
   ]);
+  meter.gauge('historyBytes', () => history.bytes());
   meter.gauge('networks', () => [...view.state.networks()].length);
   meter.gauge('endpoints', () => [...view.state.endpoints()].length);
 }

@@ -168,6 +168,16 @@ export const holdingSchema = z.object({
 });
 export type Holding = z.output<typeof holdingSchema>;
 
+/** A part of the history that was removed, or that the store had compacted before it was recorded. */
+export const historyGapSchema = z.object({
+  fromRevision: revisionSchema,
+  throughRevision: revisionSchema,
+  /** Absent: since the cluster was created. */
+  since: timeSchema.optional(),
+  until: timeSchema,
+});
+export type HistoryGap = z.output<typeof historyGapSchema>;
+
 export const addressHistoryContract = defineContract({
   service,
   verb: 'address-history',
@@ -185,7 +195,10 @@ export const addressHistoryContract = defineContract({
     revision: revisionSchema,
     /** One entry for each network in which the address is held, or was held at that time. */
     holders: z.array(holdingSchema),
+    /** At most the latest 1,000. */
     past: z.array(holdingSchema),
+    /** Parts of the history before that time whose holders may be missing here. */
+    missing: z.array(historyGapSchema).optional(),
   }),
   idempotent: true,
 });

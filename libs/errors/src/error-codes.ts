@@ -63,7 +63,7 @@ export const errorCodes = {
     'The endpoint created with this idempotency key has been deleted',
   ),
   service_not_found: entry(404, 'notFound', 'Service not found'),
-  address_not_found: entry(404, 'notFound', 'Address never allocated'),
+  address_not_found: entry(404, 'notFound', 'Address has no known holder'),
   lease_not_found: entry(404, 'notFound', 'Lease not found'),
   key_not_found: entry(404, 'notFound', 'Key not found'),
   token_not_found: entry(404, 'notFound', 'Token not found'),

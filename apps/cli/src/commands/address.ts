@@ -1,6 +1,6 @@
 // skein address show, skein address audit, skein explain
 
-import type { Holding } from '@skein/contracts';
+import type { HistoryGap, Holding } from '@skein/contracts';
 import { colors } from '../output/colors';
 import { parseMoment } from '../output/moment';
 import { time } from '../output/table';
@@ -26,9 +26,17 @@ export async function show(
   out.show(found, () => {
     const when = at === undefined ? 'now' : `at ${at}`;
     const holders = out.table(head, found.holders.map(row), `${address} is not allocated ${when}`);
-    if (found.past.length === 0) return holders;
-    return `${holders}\n\n${colors.bold('before')}\n${out.table(head, found.past.map(row), '')}`;
+    const before = `${colors.bold('before')}\n${out.table(head, found.past.map(row), '')}`;
+    const missing = (found.missing ?? []).map(gapText);
+    return [holders, found.past.length === 0 ? '' : before, missing.join('\n')]
+      .filter((part) => part !== '')
+      .join('\n\n');
   });
+}
+
+function gapText({ fromRevision, throughRevision, since, until }: HistoryGap): string {
+  const start = since === undefined ? '' : `from ${time(since)} (${fromRevision}) `;
+  return `history is missing ${start}until ${time(until)} (${throughRevision})`;
 }
 
 /** Exit code 4 if differences remain. */

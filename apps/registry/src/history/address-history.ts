@@ -2,6 +2,7 @@
 
 import {
   SkeinError,
+  type HistoryGap,
   type Holding,
   type ParsedRequestOf,
   type ReplyOf,
@@ -44,24 +45,34 @@ export class AddressHistory {
     }
     const networkId = await this.#networkIdOf(request.network, context);
     await this.#demandWritten(view.revision, context.deadline);
-    const rows = store.holdings({ sortable, networkId });
-    const began = rows.filter((row) => hasBegun(row, request));
-    if (began.length === 0) {
-      throw new SkeinError(
-        'address_not_found',
-        `Address ${address} has no current or earlier holder`,
-        {
-          field: 'address',
-          facts: { address, ...(networkId === undefined ? {} : { network: networkId }) },
-        },
-      );
-    }
-    return {
+    const missing = store.gaps().filter((gap) => hasBegun(gap, request));
+    const gap = missing.findLast((each) => isInside(each, request));
+    const rows = store.holdings({ ...request, sortable, networkId });
+    const past = rows.filter((row) => hasEnded(row, request));
+    // A holding that ended somewhere in the gap may have ended before that moment.
+    const holders = rows.filter(
+      (row) =>
+        !hasEnded(row, request) && (row.untilRevision ?? Infinity) > (gap?.throughRevision ?? 0),
+    );
+    const lacking = missing.length === 0 ? {} : { missing };
+    const facts = {
       address,
-      revision: view.revision,
-      holders: began.filter((row) => !hasEnded(row, request)),
-      past: began.filter((row) => hasEnded(row, request)),
+      ...(networkId === undefined ? {} : { network: networkId }),
+      ...lacking,
     };
+    if (gap !== undefined && holders.length === 0) {
+      const message = `The holder of ${address} at that time is unknown: the history is missing ${gapText(gap)}`;
+      throw new SkeinError('revision_compacted', message, { field: 'at', facts });
+    }
+    if (rows.length === 0) {
+      const last = missing.at(-1);
+      const message =
+        last === undefined
+          ? `Address ${address} has no current or earlier holder`
+          : `Address ${address} is free, and earlier holders are unknown: the history is missing ${gapText(last)}`;
+      throw new SkeinError('address_not_found', message, { field: 'address', facts });
+    }
+    return { address, revision: view.revision, holders, past, ...lacking };
   }
 
   /** Without this wait, an answer could lack a holder that a client already knows. */
@@ -84,15 +95,28 @@ export class AddressHistory {
   }
 }
 
-function hasBegun(row: Holding, { atTime, atRevision }: Request): boolean {
-  if (atRevision !== undefined) return row.sinceRevision <= atRevision;
-  return atTime === undefined || row.since <= atTime;
+function hasBegun({ fromRevision, since }: HistoryGap, { atTime, atRevision }: Request): boolean {
+  if (atRevision !== undefined) return fromRevision <= atRevision;
+  return atTime === undefined || since === undefined || since < atTime;
+}
+
+/** For a gap that has begun. The holders at its end are known. */
+function isInside({ throughRevision, until }: HistoryGap, request: Request): boolean {
+  const { atTime = Infinity, atRevision = Infinity } = request;
+  return atRevision < throughRevision || atTime < until;
 }
 
 function hasEnded(row: Holding, { atTime, atRevision }: Request): boolean {
   if (row.untilRevision === undefined || row.until === undefined) return false;
   if (atRevision !== undefined) return row.untilRevision <= atRevision;
   return atTime === undefined || row.until <= atTime;
+}
+
+/** Continues "the history is missing". */
+function gapText({ fromRevision, throughRevision, since, until }: HistoryGap): string {
+  const end = `${new Date(until).toISOString()} (revision ${throughRevision})`;
+  if (since === undefined) return `before ${end}`;
+  return `from ${new Date(since).toISOString()} (revision ${fromRevision}) to ${end}`;
 }
 
 function canonical(text: string): { sortable: string; address: string } {

@@ -44,7 +44,7 @@ export interface LedgerEntries {
   readonly closed: Closed[];
 }
 
-interface Moment {
+export interface Moment {
   readonly revision: number;
   readonly at: number;
 }
@@ -65,8 +65,15 @@ export class AddressLedger {
     return entries;
   }
 
-  /** Compares the holdings with `records`, which are all addresses at `moment`: adds missing holdings and ends those without a record. */
-  reconcile(records: readonly StoreEvent['kv'][], moment: Moment): LedgerEntries {
+  /**
+   * Compares the holdings with `records`, which are all addresses at `moment`: adds missing holdings and ends those without a record. The
+   * holdings are right up to `knownThrough`, so an older record that differs from them has come back with a restore, at `moment`.
+   */
+  reconcile(
+    records: readonly StoreEvent['kv'][],
+    moment: Moment,
+    knownThrough: number,
+  ): LedgerEntries {
     const entries: LedgerEntries = { opened: [], closed: [] };
     const present = new Set(records.map((kv) => kv.key));
     for (const holding of [...this.#open.values()]) {
@@ -75,7 +82,8 @@ export class AddressLedger {
     }
     for (const kv of records) {
       const at = recordOf(kv.value)?.cause.at ?? moment.at;
-      this.#take({ type: 'put', kv }, { revision: kv.modRevision, at }, entries);
+      const since = kv.modRevision > knownThrough ? { revision: kv.modRevision, at } : moment;
+      this.#take({ type: 'put', kv }, since, entries);
     }
     return entries;
   }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
-import { silentLogger } from '@skein/messaging';
+import { silentLogger, type Messenger } from '@skein/messaging';
 import { createMemoryStore } from '@skein/store-client';
 import { systemTime } from '@skein/time';
 import { hostRecord, settled } from '../../../../libs/registry/src/testing/records';
@@ -21,9 +21,17 @@ it('publishes committed changes as events while the replica is active', async ()
   const messenger = {
     publishEvent: ({ noun, verb }: { noun: string; verb: string }) =>
       void published.push(`${noun}.${verb}`),
-  };
+  } as unknown as Messenger;
+  const historyLimits = { maxAgeMs: Infinity, maxBytes: Infinity };
   const logger = silentLogger;
-  const replica = Replica.open({ store, messenger, time: systemTime, logger, dataDir });
+  const replica = Replica.open({
+    store,
+    messenger,
+    time: systemTime,
+    logger,
+    dataDir,
+    historyLimits,
+  });
   await replica.start();
   const put = async (state: 'up' | 'down') => {
     const value = JSON.stringify(hostRecord('h1', { state }));

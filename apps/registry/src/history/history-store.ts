@@ -1,9 +1,9 @@
 // The history in SQLite: the holders of each address, and events. Each batch is written in one transaction.
 
-import type { HistoryEvent, Holding } from '@skein/contracts';
-import { openDatabase, type Connection } from '@skein/sqlite';
-import type { Closed, HoldingKey, OpenHolding, Opened } from './address-ledger';
-import { migrate } from './migrations';
+import { SkeinError, type HistoryEvent, type HistoryGap, type Holding } from '@skein/contracts';
+import { isDamage, type Connection } from '@skein/sqlite';
+import type { Closed, HoldingKey, Moment, OpenHolding, Opened } from './address-ledger';
+import { endsInsidePage, openHistoryFile, setAside } from './history-file';
 
 export interface HistoryBatch {
   /** Last revision that the batch covers. */
@@ -25,6 +25,8 @@ export interface Named extends Omit<HoldingKey, 'sinceRevision'> {
 export interface HoldingQuery {
   readonly sortable: string;
   readonly networkId?: string | undefined;
+  readonly atTime?: number | undefined;
+  readonly atRevision?: number | undefined;
 }
 
 export interface EventQuery {
@@ -43,58 +45,71 @@ interface EventRow extends Omit<HistoryEvent, 'body'> {
   readonly body: string;
 }
 
-export class HistoryStore {
-  readonly #database: Connection;
-  /** Atomic. Writing a batch again changes nothing. */
-  readonly write: (batch: HistoryBatch) => void;
+interface GapRow extends Omit<HistoryGap, 'since'> {
+  readonly since: number | null;
+}
 
-  private constructor(database: Connection) {
-    this.#database = database;
-    this.write = batchWriter(database);
+/** Called when a damaged file has been replaced by an empty one. */
+type OnReplaced = (reason: string) => void;
+
+export class HistoryStore {
+  readonly #path: string;
+  #database: Connection;
+  #write: (batch: HistoryBatch) => void;
+  readonly #onReplaced: OnReplaced;
+
+  private constructor(path: string, onReplaced: OnReplaced) {
+    this.#onReplaced = onReplaced;
+    this.#path = path;
+    this.#database = openHistoryFile(path);
+    this.#write = batchWriter(this.#database);
   }
 
-  /** Creates the database or migrates it. Throws if a migration does not match. */
-  static open(path: string): HistoryStore {
-    const database = openDatabase(path);
+  /** Throws if a migration does not match. */
+  static open(path: string, onReplaced: OnReplaced = () => undefined): HistoryStore {
+    let reason = 'the file is truncated';
     try {
-      database.pragma('journal_mode = WAL');
-      database.pragma('synchronous = NORMAL');
-      // 16 MB: most of the indexes of 50,000 endpoints.
-      database.pragma('cache_size = -16000');
-      migrate(database);
-      return new HistoryStore(database);
-    } catch (error) {
-      database.close();
-      throw error;
+      if (!endsInsidePage(path)) return new HistoryStore(path, onReplaced);
+    } catch (thrown) {
+      if (!isDamage(thrown)) throw thrown;
+      reason = String(thrown);
     }
+    setAside(path);
+    onReplaced(reason);
+    return new HistoryStore(path, onReplaced);
   }
 
   close(): void {
     this.#database.close();
   }
 
+  /** Atomic. Writing a batch again changes nothing. */
+  write(batch: HistoryBatch): void {
+    this.#use(() => this.#write(batch));
+  }
+
   /** Last revision written, or 0. */
   progress(): number {
-    const revision = this.#database.prepare('SELECT "revision" FROM "Progress"').pluck().get();
-    return (revision as number | undefined) ?? 0;
+    const [row] = this.#rows<{ revision: number }>('SELECT "revision" FROM "Progress"');
+    return row?.revision ?? 0;
   }
 
   /** All current holdings, one for each address in use. */
   openHoldings(): OpenHolding[] {
-    return this.#database.prepare(selectOpen).all() as OpenHolding[];
+    return this.#rows(selectOpen);
   }
 
   /** False for a database of version 0.1. It may lack holdings, since that version did not read large commits completely. */
   get isComplete(): boolean {
-    const version = this.#database.pragma('user_version', { simple: true }) as number;
-    return version >= completeVersion;
+    return this.#pragma('user_version') >= completeVersion;
   }
 
-  /** All holdings of the address, latest first. */
-  holdings({ sortable, networkId }: HoldingQuery): Holding[] {
+  /** The holdings of the address that had begun at that time or revision, latest first. */
+  holdings({ sortable, networkId, atTime, atRevision }: HoldingQuery): Holding[] {
     const network = networkId ?? null;
-    const rows = this.#database.prepare(selectHoldings).all(sortable, network, network);
-    return (rows as HoldingRow[]).map(({ until, untilRevision, ...row }) => ({
+    const latest = [atRevision, atTime].map((each) => each ?? Number.MAX_SAFE_INTEGER);
+    const rows = this.#rows<HoldingRow>(selectHoldings, sortable, network, network, ...latest);
+    return rows.map(({ until, untilRevision, ...row }) => ({
       ...row,
       ...(until === null ? {} : { until }),
       ...(untilRevision === null ? {} : { untilRevision }),
@@ -103,18 +118,78 @@ export class HistoryStore {
 
   /** Id of a deleted network, by its id or its last name. */
   networkIdOf(reference: string): string | undefined {
-    const id = this.#database.prepare(selectNetwork).pluck().get(reference, reference);
-    return id as string | undefined;
+    return this.#rows<{ networkId: string }>(selectNetwork, reference, reference)[0]?.networkId;
   }
 
   events({ from, prefix = '', limit }: EventQuery): HistoryEvent[] {
-    const rows = this.#database.prepare(selectEvents).all(from, prefix, prefix, limit);
-    return (rows as EventRow[]).map((row) => ({
+    return this.#rows<EventRow>(selectEvents, from, prefix, prefix, limit).map((row) => ({
       ...row,
       body: JSON.parse(row.body) as Record<string, unknown>,
     }));
   }
+
+  /** The parts that were never recorded or have been removed, oldest first. */
+  gaps(): HistoryGap[] {
+    return this.#rows<GapRow>(selectGaps).map(({ since, ...gap }) =>
+      since === null ? gap : { ...gap, since },
+    );
+  }
+
+  /** Without the file's free pages. */
+  bytes(): number {
+    const pages = this.#pragma('page_count') - this.#pragma('freelist_count');
+    return pages * this.#pragma('page_size');
+  }
+
+  /** When the oldest events happened and the oldest holdings ended, in the order of revisions. */
+  oldest(limit: number): Moment[] {
+    return this.#rows(selectOldest, limit, limit, limit);
+  }
+
+  /** Removes events and ended holdings up to this moment, and leaves a gap in their place. */
+  removeThrough(end: Moment): void {
+    const remove = (database: Connection): void => {
+      database.prepare('DELETE FROM "Holding" WHERE "untilRevision" <= ?').run(end.revision);
+      database.prepare('DELETE FROM "HistoryEvent" WHERE "revision" <= ?').run(end.revision);
+      database.prepare(insertEvent).run(...eventValues(gapEvent(1, end)));
+      database.exec('PRAGMA incremental_vacuum');
+    };
+    this.#use((database) => database.transaction(remove)(database));
+  }
+
+  #rows<Row>(sql: string, ...values: (string | number | null)[]): Row[] {
+    return this.#use((database) => database.prepare(sql).all(...values) as Row[]);
+  }
+
+  #pragma(name: string): number {
+    return this.#use((database) => database.pragma(name, { simple: true }) as number);
+  }
+
+  /** SQLite finds most damage only when it reads the page. */
+  #use<Result>(work: (database: Connection) => Result): Result {
+    try {
+      return work(this.#database);
+    } catch (thrown) {
+      if (!isDamage(thrown)) throw thrown;
+      this.#database.close();
+      setAside(this.#path);
+      this.#database = openHistoryFile(this.#path);
+      this.#write = batchWriter(this.#database);
+      this.#onReplaced(String(thrown));
+      throw new SkeinError('unavailable', 'The history was damaged and is being rebuilt', {
+        cause: thrown,
+      });
+    }
+  }
 }
+
+/** The event which says that the history lacks the revisions from `from` to `end`. The holders at `end` are known. */
+export function gapEvent(from: number, { revision, at }: Moment): HistoryEvent {
+  const body = { from, through: revision };
+  return { revision, position: 0, at, type: gapType, subject: 'history', body };
+}
+
+const gapType = 'history.gap';
 
 /** SQLite's `user_version` of databases whose holdings were compared with the store's addresses. */
 const completeVersion = 1;
@@ -141,7 +216,7 @@ const selectOpen = `
 const selectHoldings = `
   SELECT "address", "networkId", "network", "kind", "endpointId", "endpointName", "host", "request", "since", "sinceRevision",
     "until", "untilRevision"
-  FROM "Holding" WHERE "sortable" = ? AND (? IS NULL OR "networkId" = ?)
+  FROM "Holding" WHERE "sortable" = ? AND (? IS NULL OR "networkId" = ?) AND "sinceRevision" <= ? AND "since" <= ?
   ORDER BY "sinceRevision" DESC LIMIT ${maxHoldings}`;
 const selectNetwork = `
   SELECT "networkId" FROM "Holding" WHERE "networkId" = ? OR "network" = ?
@@ -150,6 +225,16 @@ const selectEvents = `
   SELECT "revision", "position", "at", "type", "subject", "body" FROM "HistoryEvent"
   WHERE "revision" >= ? AND substr("type", 1, length(?)) = ?
   ORDER BY "revision", "position" LIMIT ?`;
+/** A gap has begun after the last event before it. */
+const selectGaps = `
+  SELECT "body" ->> 'from' AS "fromRevision", "revision" AS "throughRevision", "at" AS "until",
+    (SELECT "at" FROM "HistoryEvent" WHERE "revision" < gap."body" ->> 'from' ORDER BY "revision" DESC LIMIT 1) AS "since"
+  FROM "HistoryEvent" AS gap WHERE "type" = '${gapType}' ORDER BY "revision"`;
+const selectOldest = `
+  SELECT * FROM (SELECT "revision", "at" FROM "HistoryEvent" WHERE "type" <> '${gapType}' ORDER BY "revision" LIMIT ?)
+  UNION ALL
+  SELECT * FROM (SELECT "untilRevision", "until" FROM "Holding" WHERE "untilRevision" IS NOT NULL ORDER BY "untilRevision" LIMIT ?)
+  ORDER BY "revision" LIMIT ?`;
 const setProgress = `
   INSERT INTO "Progress" ("id", "revision") VALUES (1, ?)
   ON CONFLICT ("id") DO UPDATE SET "revision" = max("revision", excluded."revision")`;
@@ -166,12 +251,14 @@ function batchWriter(database: Connection): (batch: HistoryBatch) => void {
       end.run(until, untilRevision, networkId, sortable, sinceRevision);
     }
     for (const row of batch.named) name.run(row.name, row.networkId, row.sortable, row.endpointId);
-    for (const { revision, position, at, type, subject, body } of batch.events) {
-      tell.run(revision, position, at, type, subject, JSON.stringify(body));
-    }
+    for (const event of batch.events) tell.run(...eventValues(event));
     progress.run(batch.through);
     if (batch.isComplete === true) database.pragma(`user_version = ${completeVersion}`);
   });
+}
+
+function eventValues({ revision, position, at, type, subject, body }: HistoryEvent): unknown[] {
+  return [revision, position, at, type, subject, JSON.stringify(body)];
 }
 
 function valuesOf(row: HistoryBatch['opened'][number]): unknown[] {

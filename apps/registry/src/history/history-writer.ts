@@ -12,7 +12,7 @@ import { parseAddress, sortableAddress } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { AddressLedger } from './address-ledger';
 import { factsOf, typeOf, type Fact } from './facts';
-import type { HistoryBatch, HistoryStore, Named } from './history-store';
+import { gapEvent, type HistoryBatch, type HistoryStore, type Named } from './history-store';
 
 export interface HistoryWriterOptions {
   readonly store: HistoryStore;
@@ -46,7 +46,7 @@ interface WaitingReader {
 
 export class HistoryWriter {
   readonly #options: HistoryWriterOptions;
-  readonly #ledger: AddressLedger;
+  #ledger: AddressLedger;
   readonly #batches: HistoryBatch[] = [];
   readonly #readers = new Set<WaitingReader>();
   readonly #networkNames = new Map<string, string>();
@@ -71,8 +71,15 @@ export class HistoryWriter {
   }
 
   static open(options: HistoryWriterOptions): HistoryWriter {
-    const ledger = new AddressLedger(options.store.openHoldings());
-    return new HistoryWriter(options, ledger, options.store.progress());
+    const { store } = options;
+    const read = (): HistoryWriter =>
+      new HistoryWriter(options, new AddressLedger(store.openHoldings()), store.progress());
+    try {
+      return read();
+    } catch {
+      // If the file was damaged, it is empty now.
+      return read();
+    }
   }
 
   /** First revision to read. */
@@ -121,17 +128,19 @@ export class HistoryWriter {
   /** The events up to `revision` are lost. `addresses` are all addresses at that revision. */
   gap(revision: number, at: number, addresses: readonly KeyValue[]): void {
     if (revision <= this.#taken) return;
-    const from = this.#taken + 1;
-    const event: HistoryEvent = {
-      revision,
-      position: 0,
-      at,
-      type: 'history.gap',
-      subject: 'history',
-      body: { from, through: revision },
-    };
+    const event = gapEvent(this.#taken + 1, { revision, at });
+    // With a pending comparison, the holdings may have been incomplete before the gap.
+    const knownThrough = this.#comparison === undefined ? this.#taken : 0;
     this.#comparison = undefined;
-    this.#reconcile({ revision, at, addresses }, [event]);
+    this.#reconcile({ revision, at, addresses }, [event], knownThrough);
+  }
+
+  /** The database is empty again. The caller must then watch the store from `resumeAt`. */
+  startOver(): void {
+    this.#ledger = new AddressLedger();
+    this.#batches.length = 0;
+    this.#comparison = undefined;
+    this.#taken = this.#written = this.#persisted = 0;
   }
 
   /** Runs a pending comparison when all revisions before `next` have been taken. */
@@ -139,12 +148,16 @@ export class HistoryWriter {
     const comparison = this.#comparison;
     if (comparison === undefined || comparison.revision >= next) return;
     this.#comparison = undefined;
-    this.#reconcile(comparison, []);
+    this.#reconcile(comparison, [], 0);
   }
 
-  #reconcile({ revision, at, addresses }: AddressesAt, events: HistoryEvent[]): void {
+  #reconcile(
+    { revision, at, addresses }: AddressesAt,
+    events: HistoryEvent[],
+    knownThrough: number,
+  ): void {
     const { endpointName } = this.#options;
-    const { opened, closed } = this.#ledger.reconcile(addresses, { revision, at });
+    const { opened, closed } = this.#ledger.reconcile(addresses, { revision, at }, knownThrough);
     this.#taken = Math.max(this.#taken, revision);
     this.#enqueue({
       through: this.#taken,

@@ -66,6 +66,12 @@ CREATE INDEX "HistoryEvent_type_revision_idx" ON "HistoryEvent"("type", "revisio
 DROP INDEX "Holding_endpointId_idx";
 `,
   },
+  {
+    name: '20261226000000_holdings_by_end',
+    sql: `-- The holdings that ended first are removed first.
+CREATE INDEX "Holding_untilRevision_idx" ON "Holding"("untilRevision") WHERE "untilRevision" IS NOT NULL;
+`,
+  },
 ];
 
 interface AppliedMigration {

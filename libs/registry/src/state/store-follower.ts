@@ -80,6 +80,8 @@ export class StoreFollower {
     const onCompacted = (): void => void this.#restartAfterCompaction();
     const prefix = stateRoot;
     const request = { prefix, fromRevision, previous: true, onEvents, onProgress, onCompacted };
+    // A restart may have overlapped a start.
+    this.#watch?.close();
     this.#watch = this.#store.watch(request);
     this.#watch.opened.catch((thrown: unknown) => {
       this.#logger.warn({ error: String(thrown) }, 'failed to open the watch');

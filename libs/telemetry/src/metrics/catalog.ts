@@ -158,6 +158,12 @@ export const catalog = {
   hosts: gauge('skein_hosts', ['registry'], ['state'], 'Number of hosts by state: up, down.'),
   networks: gauge('skein_networks', ['registry'], [], 'Number of networks.'),
   endpoints: gauge('skein_endpoints', ['registry'], [], 'Number of endpoints in all networks.'),
+  historyBytes: gauge(
+    'skein_history_bytes',
+    ['registry'],
+    [],
+    'Size of the history in registry.db.',
+  ),
   programDuration: histogram(
     'skein_program_duration_seconds',
     ['host-agent'],

@@ -50,7 +50,9 @@ export function AddressStory(props: {
       {story === undefined || (!(story instanceof Error) && story.address !== address) ? (
         <p className="soft">…</p>
       ) : story instanceof SkeinError && story.code === 'address_not_found' ? (
-        <StateMark tone="idle">Never allocated</StateMark>
+        <StateMark tone="idle">
+          {'missing' in story.facts ? story.message : 'Never allocated'}
+        </StateMark>
       ) : story instanceof Error ? (
         <StateMark tone="bad">{story.message}</StateMark>
       ) : (
@@ -59,6 +61,12 @@ export function AddressStory(props: {
           <Holders holders={story.holders} />
           {story.past.length === 0 ? null : <h3>Earlier holders</h3>}
           <Holders holders={story.past} />
+          {story.missing?.map((gap) => (
+            <p key={gap.throughRevision} className="soft">
+              History is missing {gap.since === undefined ? '' : `from ${dateText(gap.since)} `}
+              until {dateText(gap.until)}
+            </p>
+          ))}
         </>
       )}
     </div>
