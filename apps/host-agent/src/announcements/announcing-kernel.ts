@@ -1,5 +1,6 @@
-// Programs the kernel, and tells this host's containers when an address has a new MAC. They would otherwise send to the previous one until
-// their neighbor entries expire (P6). Each host announces to its own containers, since broadcasts stay on their host.
+// Programs the kernel, and tells this host's containers the MAC of each address that becomes reachable (P6). They would otherwise send to a
+// previous MAC until their neighbor entries expire, or lose packets while they wait for the answer to a request that came too early.
+// Each host announces to its own containers, since broadcasts stay on their host.
 
 import { close } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -8,7 +9,7 @@ import { bridgeName, type Change, type KernelFault } from '@skein/vxlan';
 import { IprouteKernel, type ApplyOptions, type KernelSettings } from '@skein/vxlan-iproute';
 import { check, inNamespace, loadLibc, openSocket, type Libc } from '../libc';
 import { announcementPacket, type Packet } from './announcement-packet';
-import { MacHistory, type Announcement } from './mac-history';
+import { announcementsOf, type Announcement } from './announcements';
 
 // From the Linux headers.
 const AF_PACKET = 17;
@@ -26,7 +27,6 @@ interface BridgeSocket {
 }
 
 export class AnnouncingKernel extends IprouteKernel {
-  readonly #history = new MacHistory();
   readonly #sockets = new Map<string, BridgeSocket>();
 
   constructor(
@@ -38,14 +38,14 @@ export class AnnouncingKernel extends IprouteKernel {
 
   /** Announces first: an agent that is killed in between does both again, and a new container does not hear of its own address. */
   override async apply(changes: readonly Change[], options?: ApplyOptions): Promise<KernelFault[]> {
-    await this.#announce(this.#history.record(changes));
+    await this.#announce(announcementsOf(changes));
     for (const change of changes) {
       if (change.kind === 'namespace' || change.kind === 'bridge') await this.#close(change.netns);
     }
     return super.apply(changes, options);
   }
 
-  /** Never rejects: without an announcement, containers only find the new MAC later. */
+  /** Never rejects: without an announcement, containers only find the MAC later. */
   async #announce(announcements: readonly Announcement[]): Promise<void> {
     const failed = new Set<string>();
     for (const [at, { netns, address, mac }] of announcements.entries()) {
@@ -55,7 +55,7 @@ export class AnnouncingKernel extends IprouteKernel {
       } catch (thrown) {
         failed.add(netns);
         const facts = { netns, address, fault: String(thrown) };
-        this.logger.warn(facts, 'failed to announce the new MAC of an address');
+        this.logger.warn(facts, 'failed to announce the MAC of an address');
       }
       if ((at + 1) % packetsPerTurn === 0) await nextTurn();
     }
