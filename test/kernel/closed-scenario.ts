@@ -7,7 +7,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { keyOf, vethName, type OverlayShare } from '@skein/vxlan';
 import { IprouteKernel } from '@skein/vxlan-iproute';
-import { forged, forgers, nft, trackConnections, trackedAt } from './forged-frames';
+import { borrowers, underlay4, underlay6 } from './borrowed-addresses';
+import {
+  forged,
+  forgers,
+  nft,
+  sendWithoutAddress,
+  trackConnections,
+  trackedAt,
+} from './forged-frames';
 import { heard, hello } from './greetings';
 import type { HostReply, HostRequest } from './overlay-host';
 
@@ -104,6 +112,7 @@ async function askedAgain(): Promise<boolean> {
 async function impostors(h1: Host, share: OverlayShare) {
   const drops = async () => (await h1.ask('plan', share)).dropped['sk-h1-100'] ?? 0;
   const before = await drops();
+  sendWithoutAddress();
   const observed: Record<string, unknown> = {
     'nothing dropped before': before,
     'own address': await heard({ from: 'a', to: 'c' }, hello('10.1.0.7')),
@@ -177,6 +186,9 @@ async function rulesDrift(h1: Host, share: OverlayShare) {
       `${host} add counter inet sk-h1-members from-100-c0000203
       ${host} add element inet sk-h1-members version4-100 '{ 192.0.2.3 : "from-100-c0000203" }'`,
     ],
+    ['peer', `${host} delete element inet sk-h1-members peers4 '{ 192.0.2.2 }'`],
+    ['rules for senders', `${host} flush chain inet sk-h1-members leaving`],
+    ['rules of the tunnel', `${inside} flush chain ${table} vxlan0`],
     ['vni', `${host} flush chain inet sk-h1-members vni100`],
   ];
   const observed: Record<string, unknown> = {};
@@ -337,6 +349,8 @@ async function observe() {
   await h1.ask('program', onH1);
   observed['outsider'] = await outsider(h1, onH1, { from: '192.0.2.3', to: '192.0.2.1' });
   observed['tracking'] = await tracking(h1, onH1);
+  observed['borrowers'] = await borrowers(underlay4);
+  await Promise.all([h1.ask('program', onH1), h2.ask('program', onH2)]);
   observed['multicast'] = await multicast(h1, h2, all);
   await h2.ask('program', onH2);
   observed['segment'] = await segment();
@@ -383,6 +397,7 @@ async function observe() {
       to: '2001:db8::1',
     }),
   };
+  observed['borrowers, v6'] = await borrowers(underlay6);
   for (const host of [w1, w2]) {
     await host.ask('program', none);
     host.stop();

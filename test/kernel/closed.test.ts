@@ -1,4 +1,4 @@
-import { beforeAll, expect, it } from '@jest/globals';
+import { beforeAll, describe, expect, it } from '@jest/globals';
 import { describeWherePossible } from '../support/where-possible';
 import { runScenario, lackingNamespaces } from './run-scenario';
 
@@ -47,6 +47,9 @@ describeWherePossible(await lackingNamespaces(), 'networks with spoofed and fore
     ['port tracking', 'underlay 1'],
     ['member', 'member 1'],
     ['stranger', 'member 1'],
+    ['peer', 'member 1'],
+    ['rules for senders', 'underlay 1'],
+    ['rules of the tunnel', 'filter 1'],
     ['vni', 'vni 1'],
   ])('repair the filter’s %s and count it as one repair', (drift, repair) => {
     expect(observed['drifts']?.[drift]).toEqual({ repairs: [repair], faults: [], left: [] });
@@ -63,6 +66,28 @@ describeWherePossible(await lackingNamespaces(), 'networks with spoofed and fore
     const expected = { heard: false, counted: true, 'heard without the filter': true };
     expect(observed['outsider']).toEqual(expected);
     expect(observed['wide underlay']?.['outsider']).toEqual(expected);
+  });
+
+  describe.each([
+    ['IPv4', 'borrowers'],
+    ['IPv6', 'borrowers, v6'],
+  ])('on an %s underlay with NAT', (_, key) => {
+    const senders = (part: string, isHeard: boolean): string[] =>
+      Object.entries(observed[key]?.[part] as Record<string, boolean>)
+        .filter(([, found]) => found === isHeard)
+        .map(([name]) => name);
+
+    it('accept frames under a member’s address only from its VXLAN devices', () => {
+      expect(senders('filtered', true)).toEqual(['the real endpoint']);
+      expect(senders('unfiltered', false)).toEqual([]);
+    });
+
+    it('leave the tunnels of other products alone', () => {
+      expect(observed[key]?.['others']).toEqual({
+        'between members': true,
+        'from a masqueraded container to another host': true,
+      });
+    });
   });
 
   it('accept no forged frame, whole or in fragments, with or without connection tracking', () => {

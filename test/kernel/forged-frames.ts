@@ -37,6 +37,17 @@ export async function forgers(): Promise<string[]> {
   return through;
 }
 
+/** Sends an ARP probe (RFC 5227) and a datagram from 0.0.0.0, as a DHCP client does, from the endpoint a. */
+export function sendWithoutAddress(): void {
+  const payload = udp(67, Buffer.from('hello'));
+  const request = ip({ from: '0.0.0.0', to: '255.255.255.255', id: 1, fragment: 0, payload });
+  const probe = '0806 0001 0800 06 04 0001 02420a010005 00000000 000000000000 0a010005';
+  const frames = [probe.replaceAll(' ', ''), `0800${request.toString('hex')}`];
+  const sender = `socket(S,17,SOCK_RAW,0)||die;my $to=pack('Sni@20',17,0,0+\`ip -o link show eth0\`);
+    for(@ARGV){send(S,pack('H*','ffffffffffff02420a010005'.$_),0,$to)||die}`;
+  execFileSync('nsenter', ['--net=/run/netns/a', 'perl', '-MSocket', '-e', sender, ...frames]);
+}
+
 /** Makes each datagram's id unique, so that fragments of different datagrams are never combined. */
 let lastId = 0;
 
@@ -59,8 +70,11 @@ function packetsOf({ to, cut, first }: Forgery, id: number): string[] {
 const shown = ({ vni, length }: { vni: number; length: number }) =>
   datagram(vni).subarray(0, length);
 
-function datagram(vni: number): Buffer {
-  const inner = udp(9, Buffer.from('hello'));
+const datagram = (vni: number): Buffer => udp(4789, vxlanPayload(vni, 'hello'));
+
+/** A VXLAN header and a frame with a datagram from b to a. */
+export function vxlanPayload(vni: number, text: string): Buffer {
+  const inner = udp(9, Buffer.from(text));
   const frame = Buffer.concat([
     Buffer.from('02420a01000502420a0100060800', 'hex'),
     ip({ from: '10.1.0.6', to: '10.1.0.5', id: 1, fragment: 0, payload: inner }),
@@ -68,7 +82,7 @@ function datagram(vni: number): Buffer {
   const header = Buffer.alloc(8);
   header[0] = 0x08;
   header.writeUInt32BE(vni << 8, 4);
-  return udp(4789, Buffer.concat([header, frame]));
+  return Buffer.concat([header, frame]);
 }
 
 function udp(port: number, payload: Buffer): Buffer {

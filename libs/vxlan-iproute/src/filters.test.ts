@@ -4,6 +4,7 @@ import { describe, expect, it } from '@jest/globals';
 import { isSameSource, sourceOf } from '@skein/vxlan';
 import { MemberFilter } from './member-filter';
 import { filterOfPort, parseFilter, sharedFilter, withoutPort } from './source-filter';
+import { hooks, underlayRules } from './underlay-rules';
 
 const source = sourceOf('v0123456789ab', '02:42:0a:01:00:05', ['10.1.0.5', 'fd00:1::5']);
 const port = filterOfPort(source);
@@ -31,7 +32,7 @@ function printed(script: string): string {
     '',
     ...names.flatMap((name) => [
       `\tchain ${name} {`,
-      ...(name === source.port
+      ...(name === source.port || name === 'vxlan0'
         ? [`\t\ttype filter hook ingress device "${name}" priority -200; policy accept;`]
         : []),
       ...chains.filter(([of]) => of === name).map((words) => `\t\t${words.slice(1).join(' ')}`),
@@ -55,8 +56,8 @@ describe('filter of sources', () => {
 
   it('is incomplete if any rule is missing', () => {
     const lines = printed(sharedFilter(1450)).split('\n');
-    const rules = lines.flatMap((line, at) => (line.includes('mtu 1450') ? [at] : []));
-    expect(rules).toHaveLength(4);
+    const rules = lines.flatMap((line, at) => (/mtu 1450|hook ingress/.test(line) ? [at] : []));
+    expect(rules).toHaveLength(9);
     for (const gone of rules) {
       const rest = lines.filter((_, at) => at !== gone).join('\n');
       expect([gone, parseFilter(rest)?.mtu]).toEqual([gone, null]);
@@ -65,7 +66,7 @@ describe('filter of sources', () => {
 
   it('does not include a port if a rule or the hook is missing, or rules are in another order', () => {
     const lines = printed(`${sharedFilter(1450)}\n${port}`).split('\n');
-    const rules = lines.flatMap((line, at) => (/ of 02:|hook ingress/.test(line) ? [at] : []));
+    const rules = lines.flatMap((line, at) => (/ of 02:|device "v0/.test(line) ? [at] : []));
     expect(rules.length).toBeGreaterThan(8);
     const isThere = (some: readonly string[]) => {
       const found = parseFilter(some.join('\n'))?.sources.get(source.port);
@@ -131,15 +132,20 @@ describe('filter of members', () => {
     '\t\ttype ipv6_addr : counter',
     '\t\telements = { 2001:db8::2 : "from-70000-20010db8000000000000000000000002" }',
     '\t}',
-    ...['prerouting', 'output', 'input'].flatMap((hook, index) => [
+    '\tset peers4 {',
+    '\t\telements = { 192.0.2.1, 192.0.2.2,',
+    '\t\t\t     192.0.2.3 }',
+    '\t}',
+    ...Object.keys(hooks).flatMap((hook) => [
       `\tchain ${hook} {`,
       `\t\ttype filter hook ${hook} priority raw; policy accept;`,
-      `\t\tnotrack comment "192.0.2.1 4789 ${index}"`,
       '\t}',
     ]),
+    ...underlayRules('192.0.2.1', 4789).map((_, at) => `\t\taccept comment "192.0.2.1 4789 ${at}"`),
     '\tchain vxlan {',
     '\t\t@th,96,24 vmap { 0x64 : goto vni100, 0x11170 : goto vni70000 } comment "networks"',
     '\t}',
+    '\t\t@th,96,24 { 0x64, 0x11170 } drop comment "own networks"',
     ...network(100),
     ...network(70_000),
     '}',
@@ -151,6 +157,7 @@ describe('filter of members', () => {
       local: '192.0.2.1',
       vnis: new Set([100, 70_000]),
       members: new Set(['100 192.0.2.2', '100 192.0.2.3', '70000 2001:db8::2']),
+      peers: new Set(['192.0.2.1', '192.0.2.2', '192.0.2.3']),
       dropped: 3,
     });
     expect(new MemberFilter('other-').parse(text.join('\n'))).toBeNull();
@@ -164,7 +171,7 @@ describe('filter of members', () => {
 
   it('is incomplete without a rule or hook, or with a wrong counter name', () => {
     const needed = text.flatMap((line, at) => (/ hook |4789|networks/.test(line) ? [at] : []));
-    expect(needed).toHaveLength(7);
+    expect(needed).toHaveLength(20);
     for (const gone of needed) {
       const rest = text.filter((_, at) => at !== gone).join('\n');
       expect([gone, filter.parse(rest)?.vxlanPort]).toEqual([gone, null]);

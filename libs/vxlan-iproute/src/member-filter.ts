@@ -1,6 +1,6 @@
 // The nftables rules for a host's VXLAN port: frames of networks on this host are accepted only from the VTEPs of
-// their members, and are excluded from connection tracking. Frames of other VNIs on the same port are not affected.
-// Only creates and parses text.
+// their members. Frames of other VNIs on the same port pass. The rules that all networks share are in
+// underlay-rules.ts. Only creates and parses text.
 
 import { address, addressBytes, formatAddress } from '@skein/ip';
 import {
@@ -10,6 +10,15 @@ import {
   type Member,
   type ObservedUnderlay,
 } from '@skein/vxlan';
+import {
+  chains,
+  dropStranger,
+  families,
+  familyOf,
+  hooks,
+  tags,
+  underlayRules,
+} from './underlay-rules';
 
 export interface Received {
   readonly frames: number;
@@ -51,10 +60,15 @@ export class MemberFilter {
     const comments = [...text.matchAll(/comment "([^"]*)"/g)].map(([, comment = '']) => comment);
     const ofNetworks = new Set(comments.filter((comment) => comment.startsWith('vni ')));
     const found = comments.filter((comment) => !ofNetworks.has(comment));
-    const wanted = [...rulesFor(local, port).map((_, at) => commentOf(local, port, at)), dispatch];
+    const wanted = [
+      ...underlayRules(local, port).map((_, at) => commentOf(local, port, at)),
+      ...Object.values(dispatch),
+    ];
+    const peers = peersIn(text);
     const members = membersIn(text);
     const isWhole =
       port > 0 &&
+      peers.has(local) &&
       found.join() === wanted.join() &&
       Object.keys(hooks).every((hook) => text.includes(`hook ${hook} priority`)) &&
       members.every(({ member, counter }) => counter === counterOf(member));
@@ -66,6 +80,7 @@ export class MemberFilter {
       local: isWhole ? local : null,
       vnis: new Set(dispatched.filter(hasRules)),
       members: new Set(members.map(({ member }) => member)),
+      peers,
       dropped: Number(/counter strangers \{\s*packets (\d+)/.exec(text)?.[1] ?? 0),
     };
   }
@@ -111,8 +126,10 @@ export class MemberFilter {
         ([hook, priority]) =>
           `add chain ${table} ${hook} { type filter hook ${hook} priority ${priority}; policy accept; }`,
       ),
-      `add chain ${table} vxlan`,
-      ...rulesFor(local, vxlanPort).map(
+      ...chains.map((chain) => `add chain ${table} ${chain}`),
+      ...families.map(({ peers, type }) => `add set ${table} ${peers} { type ${type}; }`),
+      this.#peer(local),
+      ...underlayRules(local, vxlanPort).map(
         (rule, index) =>
           `add rule ${table} ${rule} comment "${commentOf(local, vxlanPort, index)}"`,
       ),
@@ -124,11 +141,20 @@ export class MemberFilter {
 
   /** Sends frames of these VNIs to the rules of their networks. Other VNIs do not belong to Skein. */
   #dispatch(vnis: ReadonlySet<number>): string[] {
-    const chains = [...vnis].map((each) => `${each} : goto vni${each}`).join(', ');
+    const table = this.#table;
+    const targets = [...vnis].map((each) => `${each} : goto vni${each}`).join(', ');
+    const isOwn = `${vniBits} { ${[...vnis].join(', ')} }`;
     return [
-      `flush chain ${this.#table} vxlan`,
-      `add rule ${this.#table} vxlan ${vniBits} vmap { ${chains} } comment "${dispatch}"`,
+      `flush chain ${table} vxlan`,
+      `add rule ${table} vxlan ${vniBits} vmap { ${targets} } comment "${dispatch.received}"`,
+      `flush chain ${table} vnis`,
+      `add rule ${table} vnis ${isOwn} ${dropStranger} comment "${dispatch.sent}"`,
     ];
+  }
+
+  /** A peer stays when it leaves the host's networks: its agent may be away, so that it still accepts this host. */
+  #peer(vtep: string): string {
+    return `add element ${this.#table} ${familyOf(vtep).peers} { ${vtep} }`;
   }
 
   #network(vni: number): string[] {
@@ -156,53 +182,35 @@ export class MemberFilter {
 
   #member(action: 'put' | 'remove', member: Member): string[] {
     const { vni, vtep } = memberParts(member);
-    const map = `${vtep.includes(':') ? 'version6' : 'version4'}-${vni}`;
+    const map = `${familyOf(vtep).name}-${vni}`;
     const counter = `counter ${this.#table} ${counterOf(member)}`;
     const source = formatAddress(address(vtep));
     const element = `element ${this.#table} ${map} { ${source} : "${counterOf(member)}" }`;
     const put = [`add ${counter}`, `add ${element}`];
+    if (action === 'put') return [...put, this.#peer(source)];
     // Deleting something that does not exist would fail, so add it first.
-    return action === 'put' ? put : [...put, `delete ${element}`, `delete ${counter}`];
+    return [...put, `delete ${element}`, `delete ${counter}`];
   }
 }
 
 /** Position of the VNI: after eight bytes of UDP header and VXLAN's flags and reserved bits (RFC 7348 §5). */
 const vniBits = '@th,96,24';
 
-/** Priorities by hook, in the order in which nftables prints them. -300 is before connection tracking. */
-const hooks = { prerouting: -300, output: -300, input: -10 };
-
-/** Comment of the rule that sends frames to their network's rules. */
-const dispatch = 'networks';
+/** Comments of the rules that list the host's VNIs. */
+const dispatch = { received: 'networks', sent: 'own networks' };
 
 /**
  * One map for each network and address family, from a member's address to its counter. A single set of addresses and
  * VNIs would need nftables 1.0.3, and Linux 5.7 for counting its elements.
  */
-const families = [
-  { name: 'version4', type: 'ipv4_addr', source: 'ip saddr' },
-  { name: 'version6', type: 'ipv6_addr', source: 'ip6 saddr' },
-] as const;
-
 function networkRules(vni: number): string[] {
+  const accept = `meta priority set ${tags.accepted} accept`;
   return [
-    ...families.map(({ name, source }) => `counter name ${source} map @${name}-${vni} accept`),
-    'counter name strangers drop',
-  ];
-}
-
-/**
- * Each rule with its chain. Frames of other senders are dropped only at `input`: earlier, a first fragment may be too
- * short to contain its VNI, and the destination may still be changed to the host's own address. Forwarded frames are
- * tracked as usual.
- */
-function rulesFor(local: string, vxlanPort: number): string[] {
-  const family = local.includes(':') ? 'ip6' : 'ip';
-  const isVxlan = `udp dport ${vxlanPort}`;
-  return [
-    `prerouting ${isVxlan} ${family} daddr ${local} notrack`,
-    `output ${isVxlan} notrack`,
-    `input ${isVxlan} goto vxlan`,
+    ...families.map(
+      ({ name, header }) =>
+        `meta priority ${tags.direct} counter name ${header} saddr map @${name}-${vni} ${accept}`,
+    ),
+    dropStranger,
   ];
 }
 
@@ -218,6 +226,12 @@ function commentOfNetwork(vni: number, index: number): string {
 function counterOf(member: Member): string {
   const { vni, vtep } = memberParts(member);
   return `from-${vni}-${Buffer.from(addressBytes(address(vtep))).toString('hex')}`;
+}
+
+function peersIn(text: string): Set<string> {
+  const sets = [...text.matchAll(/set peers[46] \{[^}]*elements = \{([^}]*)\}/g)];
+  const elements = sets.flatMap(([, listed = '']) => listed.split(','));
+  return new Set(elements.map((each) => formatAddress(address(each.trim()))));
 }
 
 function membersIn(text: string): { member: Member; counter: string }[] {

@@ -16,6 +16,7 @@ const iproute2 = `add addr address addrgenmode append bridge bridge_slave del de
 const nftables = `@heard accept add arp bridge chain comment counter daddr delete device drop element ether filter flags flush forward goto heard
   hook iifname ifname inet ingress input ip length map maxseg meta name nd-neighbor-advert nd-redirect nd-router-advert netdev notrack
   oifname option output policy prerouting priority rst rule saddr set size sk-members skein-guard skein-sources spoofed strangers syn
+  arriving fib iif iifkind impostor leaving missing oif postrouting skuid vnis .
   table tcp time timeout type udp dport vmap vxlan { } ( ) & | : :: ; == != > >=`;
 
 const web = {

@@ -3,7 +3,8 @@
 // its ingress hook, so a frame passes one hook without a lookup. Only creates and parses text.
 
 import { addressBytes, address } from '@skein/ip';
-import type { ObservedFilter, Source } from '@skein/vxlan';
+import { vxlanName, type ObservedFilter, type Source } from '@skein/vxlan';
+import { tags } from './underlay-rules';
 
 const table = 'netdev skein-sources';
 /** The table of an earlier version. It would block new ports. */
@@ -22,7 +23,15 @@ function sharedRules(mtu: number): readonly (readonly [chain: string, rules: rea
   const clamp = (size: number) =>
     `tcp flags & (syn | rst) == syn tcp option maxseg size > ${size} tcp option maxseg size set ${size}`;
   return [
-    ['spoofed', ['counter name spoofed drop']],
+    [
+      'spoofed',
+      [
+        // ARP probes (RFC 5227), as Docker 28 sends them, and DHCP requests claim no address, so they are not counted.
+        'arp saddr ip 0.0.0.0 drop',
+        'ip saddr 0.0.0.0 drop',
+        'counter name spoofed drop',
+      ],
+    ],
     ['version4', [clamp(mtu - tcpHeaders.ip)]],
     [
       'version6',
@@ -32,6 +41,8 @@ function sharedRules(mtu: number): readonly (readonly [chain: string, rules: rea
         clamp(mtu - tcpHeaders.ip6),
       ],
     ],
+    // Frames that passed the host's filter as those of another VNI. Without that filter, no frame has a tag.
+    [vxlanName, [`meta priority ${tags.direct} drop`, `meta priority ${tags.indirect} drop`]],
   ];
 }
 
@@ -93,7 +104,7 @@ function commentOfPort(mac: string, comment: string): string {
   return `${comment} of ${mac}`;
 }
 
-/** One batch: creates or repairs the shared rules. The rules of ports stay in force meanwhile. */
+/** One batch: creates or repairs the shared rules. The rules of ports stay in force meanwhile. The VXLAN device must exist. */
 export function sharedFilter(mtu: number): string {
   const rules = sharedRules(mtu);
   return [
@@ -103,6 +114,7 @@ export function sharedFilter(mtu: number): string {
     '  counter spoofed { }',
     ...rules.map(([chain]) => `  chain ${chain} { }`),
     '}',
+    emptyChainOf(vxlanName),
     ...rules.map(([chain]) => `flush chain ${table} ${chain}`),
     ...rules.flatMap(([chain, lines]) =>
       lines.map((rule, at) => ruleLine(chain, rule, commentOfShared(chain, at, mtu))),
@@ -114,15 +126,18 @@ export function sharedFilter(mtu: number): string {
 /** One batch that replaces the port's rules. The port must exist. */
 export function filterOfPort(source: Source): string {
   const { port, mac } = checked(source);
-  const hook = `type filter hook ingress device "${port}" priority -200 ; policy accept ;`;
   return [
-    withoutPort(port),
-    `add chain ${table} ${port} { ${hook} }`,
+    emptyChainOf(port),
     ...portRules(source).map(([rule, comment]) =>
       ruleLine(port, rule, commentOfPort(mac, comment)),
     ),
     '',
   ].join('\n');
+}
+
+function emptyChainOf(port: string): string {
+  const hook = `type filter hook ingress device "${port}" priority -200 ; policy accept ;`;
+  return `${withoutPort(port)}\nadd chain ${table} ${port} { ${hook} }`;
 }
 
 /**
@@ -169,10 +184,11 @@ export function parseFilter(ruleset: string): ObservedFilter | undefined {
     ]),
   );
   const mtu = Number(/comment "version4 0 mtu (\d+)"/.exec(text)?.[1] ?? 0);
-  const isWhole = sharedRules(mtu).every(([chain, rules]) => {
+  const hasRules = sharedRules(mtu).every(([chain, rules]) => {
     const wanted = rules.map((_, index) => commentOfShared(chain, index, mtu));
     return commentsIn(chains.get(chain) ?? '').join() === wanted.join();
   });
+  const isWhole = hasRules && hasHook(vxlanName, chains.get(vxlanName) ?? '');
   const sources = [...chains].flatMap(([port, body]) => sourceIn(port, body));
   return {
     mtu: isWhole && mtu > 0 ? mtu : null,
@@ -183,13 +199,16 @@ export function parseFilter(ruleset: string): ObservedFilter | undefined {
 
 /** Empty for a chain that is incomplete or not a port's. */
 function sourceIn(port: string, body: string): Source[] {
-  const hook = new RegExp(`hook ingress device(s = \\{)? "?${port}"? `);
-  if (!hook.test(body)) return [];
+  if (!hasHook(port, body)) return [];
   const found = commentsIn(body);
   const mac = / of (\S+)$/.exec(found[0] ?? '')?.[1] ?? '';
   const addresses = found.flatMap((comment) => /^ip (\S+) of /.exec(comment)?.[1] ?? []);
   const wanted = portRules({ mac, addresses }).map(([, comment]) => commentOfPort(mac, comment));
   return found.join() === wanted.join() ? [{ port, mac, addresses }] : [];
+}
+
+function hasHook(port: string, body: string): boolean {
+  return new RegExp(`hook ingress device(s = \\{)? "?${port}"? `).test(body);
 }
 
 function commentsIn(body: string): string[] {

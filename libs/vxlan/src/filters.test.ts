@@ -156,8 +156,7 @@ describe('filters', () => {
   it('are created with a new namespace, even if filters are not read', () => {
     const gone = { ...settled(desired), networks: new Map() };
     const steps = (seen: typeof desired) => plan(seen, gone).map(({ kind }) => kind);
-    expect(steps(trustingFilters(desired, (netns) => netns === 'sk-7'))).toContain('filter');
-    expect(steps(trustingFilters(desired, () => false))).not.toContain('filter');
+    expect(steps(trustingFilters(desired))).toContain('filter');
   });
 
   it('are created with a new port, even if filters are not read', () => {

@@ -86,6 +86,8 @@ export interface ObservedUnderlay {
   readonly local: string | null;
   readonly vnis: ReadonlySet<number>;
   readonly members: ReadonlySet<Member>;
+  /** VTEPs to which only the host's VXLAN devices can send. Absent: at least those of all members. */
+  readonly peers?: ReadonlySet<string>;
   /** Packets that it has dropped since it was created. */
   readonly dropped: number;
 }

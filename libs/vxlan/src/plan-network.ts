@@ -40,7 +40,9 @@ export function planNetwork(
   if (desired.isFenced === true && found.hasGuard !== true) {
     add({ kind: 'guard', action: 'put', netns }, 'guard missing', isNew);
   }
-  planFilter(desired, found, isNew, add);
+  const replaces = found.vxlan !== null && identityReason(desired, found.vxlan) !== null;
+  const isVxlanNew = found.vxlan === null || replaces;
+  planFilter(desired, found, { isNew, isVxlanNew }, add);
 
   const bridgeFault = bridgeReason(desired, found.bridge);
   const isBridgeMissing = found.bridge === null;
@@ -54,8 +56,6 @@ export function planNetwork(
       isNew,
     );
   }
-  const replaces = found.vxlan !== null && identityReason(desired, found.vxlan) !== null;
-  const isVxlanNew = found.vxlan === null || replaces;
   const vxlanFault = vxlanReason(desired, found.vxlan);
   if (vxlanFault !== null) {
     const { vni, local, vxlanPort, mtu } = desired;
@@ -316,12 +316,16 @@ function withoutVxlanRows(found: ObservedNetwork): ObservedNetwork {
 function planFilter(
   { netns, mtu, sources, trustsFilter }: DesiredNetwork,
   { filter, veths }: ObservedNetwork,
-  isNew: boolean,
+  { isNew, isVxlanNew }: { readonly isNew: boolean; readonly isVxlanNew: boolean },
   add: Add,
 ): void {
-  if (sources === undefined || trustsFilter === true) return;
-  const fault = filterFault(filter, mtu);
-  if (fault !== null) add({ kind: 'filter', action: 'put', netns, mtu }, fault, isNew);
+  if (sources === undefined) return;
+  const fault = trustsFilter === true ? null : filterFault(filter, mtu);
+  // The filter has a chain on the VXLAN device, which the kernel may delete with the device.
+  if (fault !== null || isVxlanNew) {
+    add({ kind: 'filter', action: 'put', netns, mtu }, fault ?? 'port is new', isNew || isVxlanNew);
+  }
+  if (trustsFilter === true) return;
   for (const [port, source] of sources) {
     const known = filter?.sources.get(port);
     if (!veths.has(port) || (known !== undefined && isSameSource(known, source))) continue;

@@ -3,6 +3,7 @@
 
 import { inOrder, type Change, type ChangeStep } from './change';
 import type { Desired, DesiredUnderlay } from './desired';
+import { memberParts } from './members';
 import type { Observed, ObservedUnderlay } from './observed';
 import { planNetwork } from './plan-network';
 import { planSandboxes } from './plan-sandbox';
@@ -52,7 +53,9 @@ function planUnderlay(
     if (!vnis.has(vni)) add({ kind: 'vni', action: 'remove', vni, vnis }, 'no network here has it');
   }
   for (const member of members) {
-    if (!found.members.has(member)) add({ kind: 'member', action: 'put', member }, 'not let in');
+    const put = { kind: 'member', action: 'put', member } as const;
+    if (!found.members.has(member)) add(put, 'not let in');
+    else if (found.peers?.has(memberParts(member).vtep) === false) add(put, 'not a peer');
   }
   for (const member of found.members) {
     if (members.has(member)) continue;

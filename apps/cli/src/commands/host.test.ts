@@ -6,10 +6,10 @@ describe('frames that a host has dropped', () => {
     [undefined, undefined],
     [{ spoofed: 0, strangers: 0 }, undefined],
     [{ spoofed: 3, strangers: 0 }, '3 frames from its endpoints with a spoofed source address'],
-    [{ spoofed: 0, strangers: 2 }, '2 frames from hosts that are not in the network'],
+    [{ spoofed: 0, strangers: 2 }, '2 frames from outside the network'],
     [
       { spoofed: 1, strangers: 2 },
-      '1 frame from its endpoints with a spoofed source address, 2 frames from hosts that are not in the network',
+      '1 frame from its endpoints with a spoofed source address, 2 frames from outside the network',
     ],
   ])('%j are shown as %s', (dropped, text) => {
     expect(droppedText(dropped)).toBe(text);

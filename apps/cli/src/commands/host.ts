@@ -69,9 +69,7 @@ export function droppedText(dropped: HostView['dropped']): string | undefined {
     ...(spoofed === 0
       ? []
       : [`${counted(spoofed, 'frame')} from its endpoints with a spoofed source address`]),
-    ...(strangers === 0
-      ? []
-      : [`${counted(strangers, 'frame')} from hosts that are not in the network`]),
+    ...(strangers === 0 ? [] : [`${counted(strangers, 'frame')} from outside the network`]),
   ];
   return texts.length === 0 ? undefined : texts.join(', ');
 }

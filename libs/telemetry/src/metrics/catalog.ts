@@ -192,7 +192,7 @@ export const catalog = {
     'skein_stranger_frames',
     ['host-agent'],
     [],
-    'Dropped VXLAN frames from hosts that are not in the network.',
+    'Dropped VXLAN frames that no tunnel of a member host has sent.',
   ),
   members: gauge(
     'skein_gossip_members',
