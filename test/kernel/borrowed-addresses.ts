@@ -63,6 +63,9 @@ function sh(script: string): void {
   execFileSync('/bin/bash', ['-ec', script]);
 }
 
+/** Containers have a neighbor entry for it, so that no packet waits for one. */
+const bridgeMac = '02:00:00:00:00:17';
+
 /** Gives h1 and h2 a bridge with a container, and NAT. Returns a function that removes them. */
 function addContainers({ header, hosts, bridge, prefixLength }: Underlay): () => void {
   const length = `/${prefixLength}${header === 'ip6' ? ' nodad' : ''}`;
@@ -72,9 +75,11 @@ function addContainers({ header, hosts, bridge, prefixLength }: Underlay): () =>
       ip netns exec $h sh -ec 'cd /proc/sys/net; echo 1 >${forward}; echo 1 >ipv4/conf/all/accept_local
         echo 0 | tee ipv4/conf/*/rp_filter ipv6/conf/default/accept_dad'
       ip netns add on-$h; ip -n $h link add docker0 type bridge; ip -n $h link add guest type veth peer name eth0 netns on-$h
-      ip -n $h link set guest master docker0 up; ip -n $h link set docker0 up; ip -n on-$h link set eth0 up
+      ip -n $h link set guest master docker0 up; ip -n $h link set docker0 address ${bridgeMac} up; ip -n on-$h link set eth0 up
       ip -n $h addr add ${bridge}1${length} dev docker0; ip -n on-$h addr add ${bridge}2${length} dev eth0
-      ip -n on-$h route add default via ${bridge}1
+      ip -n on-$h route add default via ${bridge}1; ip -n on-$h neigh add ${bridge}1 lladdr ${bridgeMac} dev eth0
+      # Makes the kernel process the link's event now, so that the bridge forwards.
+      ip -n $h link show guest; ip -n on-$h link show eth0
     done
     ip -n h1 addr add ${hosts}11${length} dev eth0 preferred_lft 0`);
   const rewrite = (hook: string, port: number) =>
@@ -132,11 +137,11 @@ async function passesOtherTunnel(from: string, to: number, { hosts }: Underlay):
 /** Leaves h1 and h2 without their filters of members. */
 export async function borrowers(underlay: Underlay) {
   const remove = addContainers(underlay);
-  const filtered = await reachers(underlay);
   const others = {
     'between members': await passesOtherTunnel('h2', 1, underlay),
     'from a masqueraded container to another host': await passesOtherTunnel('on-h2', 3, underlay),
   };
+  const filtered = await reachers(underlay);
   for (const host of ['h1', 'h2']) nft(host, ['delete', 'table', 'inet', `sk-${host}-members`]);
   const unfiltered = await reachers(underlay);
   remove();
