@@ -300,7 +300,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
   );
 
   it(
-    'keep their names if another container has their alias',
+    'keep their names if other containers have their alias, which resolves to all',
     async () => {
       const options = (runtime: RuntimeName): Partial<ContainerSpec> => ({
         alias: 'shared',
@@ -308,6 +308,13 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       });
       expect(await starts('old', runtimeNames, options).start()).toEqual([]);
       await expectAttached('old');
+      const sharing = (await docker.endpoints('web')).filter(({ name }) => name !== 'peer');
+      await soon(async () => {
+        const answer = await docker.engines.h1.run('exec', 'peer', 'nslookup', '-type=a', 'shared');
+        expect(answer.match(/(?<=^Address: ).*$/gm)?.toSorted()).toEqual(
+          sharing.map(({ addresses }) => addresses[0]?.split('/')[0]).toSorted(),
+        );
+      });
     },
     timeoutMs,
   );

@@ -3,12 +3,18 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
 import { enginePaths, imageName, lackingForCni } from '@skein/docker-engines';
 import { resolverAddress } from '@skein/names';
 import { eventually } from '../support/eventually';
 import { describeWherePossible } from '../support/where-possible';
+import {
+  followContainer,
+  leaveOutTasks,
+  serveOnlyWhenReady,
+  startAskers,
+} from './container-states';
 import { DockerStack, hostIds, type HostId } from './docker-stack';
 import { openRuntimes, output, type HostRuntimes } from './runtimes';
 import {
@@ -101,6 +107,16 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
     const fetched = await control.call('run', { netns: 'host-h1', argv: fetch });
     expect(fetched).toMatchObject({ code: 0 });
   }, 60_000);
+
+  describe('and other containers', () => {
+    beforeAll(() => startAskers(docker), 60_000);
+
+    it.each([
+      ['are tasks of their service only while they can serve', leaveOutTasks],
+      ['are in services and shared aliases only while they can serve', serveOnlyWhenReady],
+      ['keep the right names through every change', followContainer],
+    ])('%s', (_, run) => run(docker), 120_000);
+  });
 
   it('move to other engines when theirs dies or leaves the swarm, and their addresses become free', async () => {
     const { control } = docker.stack.cluster;

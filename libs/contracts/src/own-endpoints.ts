@@ -24,6 +24,7 @@ import {
   networkRecordSchema,
   sandboxSchema,
   subnetRecordSchema,
+  unreadySchema,
 } from './state';
 
 const service = 'registry';
@@ -101,11 +102,14 @@ export const attachOwnContract = defineContract({
   timeoutMs: 8_000,
 });
 
+const readinessSchema = z.enum(['ready', ...unreadySchema.options]);
+export type Readiness = z.output<typeof readinessSchema>;
+
 export const describeOwnContract = defineContract({
   service,
   verb: 'describe-own',
   description:
-    'Updates names, labels, container and sandbox of an endpoint of the requesting host. Omits names that other endpoints have, and returns them.',
+    'Updates names, labels, container, sandbox and readiness of an endpoint of the requesting host. Absent fields stay unchanged. Names that other endpoints hold are shared with them, and returned.',
   request: z.strictObject({
     host: idSchema,
     network: referenceSchema,
@@ -116,6 +120,7 @@ export const describeOwnContract = defineContract({
     labels: labelsSchema.optional(),
     container: containerSchema.optional(),
     sandbox: sandboxSchema.optional(),
+    readiness: readinessSchema.optional(),
   }),
   speaker,
   reply: z.object({

@@ -1,5 +1,6 @@
 // Requests to `registry` about services: a name on a network for all endpoints that were attached with it. A service
-// exists without a record while it has backends. A declared service also exists, and is monitored, without any.
+// exists without a record while it has backends. A declared service also exists, and is monitored, without any. A name or
+// alias that several containers share is a service too.
 
 import * as z from 'zod';
 import { defineContract } from './contract';
@@ -15,7 +16,7 @@ import {
 } from './names';
 import { page, pageReply } from './page';
 import { ifRevisionsSchema } from './precondition';
-import { serviceRecordSchema } from './state';
+import { serviceRecordSchema, unreadySchema } from './state';
 
 const service = 'registry';
 
@@ -24,8 +25,10 @@ export const backendSchema = z.object({
   name: endpointNameSchema,
   host: idSchema,
   addresses: z.array(cidrSchema),
-  /** Names resolve only to `live` backends. A backend is `suspended` while its host is down. */
+  /** The service's name resolves only to `live` backends. */
   state: z.enum(['live', 'suspended']),
+  /** Why it is suspended. */
+  reason: z.enum(['host_down', ...unreadySchema.options]).optional(),
 });
 export type Backend = z.output<typeof backendSchema>;
 

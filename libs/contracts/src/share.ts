@@ -10,7 +10,7 @@ import {
   macSchema,
   nameSchema,
 } from './names';
-import { engineSchema, sandboxSchema, subnetRecordSchema } from './state';
+import { engineSchema, sandboxSchema, subnetRecordSchema, unreadySchema } from './state';
 
 export const shareHostSchema = z.object({
   id: idSchema,
@@ -55,6 +55,11 @@ export const shareEndpointSchema = z.object({
       service: endpointNameSchema.optional(),
     })
     .optional(),
+  /**
+   * Why it cannot serve. Not in the digest either. Its aliases and its service are then only in `given`, so that the digest still shows
+   * whether it can serve.
+   */
+  unready: unreadySchema.optional(),
   /** Only for the endpoint's own host. */
   sandbox: sandboxSchema.optional(),
   /** Only for the endpoint's own host. */
@@ -75,8 +80,8 @@ function isWhole(value: unknown): boolean {
 function isPlain(value: Partial<ShareEndpoint> | null): boolean {
   if (typeof value !== 'object' || value === null) return false;
   const { id, networkId, host, name, mac, addresses, aliases } = value;
-  const { service, sandbox, engine, given } = value;
-  const isBare = (service ?? sandbox ?? engine ?? given) === undefined;
+  const { service, sandbox, engine, given, unready } = value;
+  const isBare = (service ?? sandbox ?? engine ?? given ?? unready) === undefined;
   return (
     isBare &&
     isText(id, plainId) &&

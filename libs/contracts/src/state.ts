@@ -239,6 +239,13 @@ export const containerSchema = z.object({
 });
 export type ContainerReference = z.output<typeof containerSchema>;
 
+/**
+ * Why a container cannot serve. `starting`: its health check has not passed yet. `stopping`: it has been told to end. `stopped`: it has
+ * ended, but its runtime has not released the endpoint yet.
+ */
+export const unreadySchema = z.enum(['starting', 'unhealthy', 'paused', 'stopping', 'stopped']);
+export type Unready = z.output<typeof unreadySchema>;
+
 export const endpointRecordSchema = z.object({
   id: idSchema,
   networkId: idSchema,
@@ -246,6 +253,15 @@ export const endpointRecordSchema = z.object({
   name: endpointNameSchema,
   aliases: z.array(endpointNameSchema),
   service: endpointNameSchema.optional(),
+  /**
+   * Names of its container that other endpoints hold. They resolve to this endpoint too, and it takes each over when it is free. Absent:
+   * none.
+   */
+  shared: z
+    .object({ name: endpointNameSchema.optional(), aliases: z.array(endpointNameSchema) })
+    .optional(),
+  /** It is left out of its service and of names that several endpoints have. Absent: it can serve. */
+  unready: unreadySchema.optional(),
   /** Addresses with the prefix length of their subnet: `10.1.0.5/24`. */
   addresses: z.array(cidrSchema).min(1),
   mac: macSchema,

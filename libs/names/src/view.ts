@@ -16,6 +16,8 @@ export interface View {
   readonly others: readonly Zone[];
   /** Whether names that no zone has may be forwarded to an upstream server. */
   readonly forwards: boolean;
+  /** The client's sandbox, if it is a container of this host. */
+  readonly asker?: string | undefined;
 }
 
 /** `refused`: the query must not be forwarded. */
@@ -27,13 +29,13 @@ export type ViewAnswer =
 
 export function lookUp(
   question: { readonly name: string; readonly type: string },
-  { home, others, forwards }: View,
+  { home, others, forwards, asker }: View,
   turn: number,
 ): ViewAnswer {
   let isOurs = false;
   let mayBeOurs = false;
   for (const zone of home === null ? others : [home, ...others]) {
-    const answer = zone.answer(question, { turn, isOutside: home === null });
+    const answer = zone.answer(question, { turn, isOutside: home === null, asker });
     if (answer.code === 'found') return answer;
     if (home === null) continue;
     if (answer.code === 'nameUnknown') isOurs = true;

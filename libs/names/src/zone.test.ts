@@ -109,6 +109,40 @@ describe('zone', () => {
     expect(changing.hasSandbox('/run/netns/e')).toBe(false);
   });
 
+  describe('with endpoints that cannot serve', () => {
+    const member = (name: string, host: number, more: object) =>
+      endpoint(name, [`10.1.0.${host}/24`], { sandbox: { netns: name }, ...more });
+    const mixed = new Zone(network, [
+      member('api-1', 1, { service: 'api', aliases: ['pool'] }),
+      member('api-2', 2, { service: 'api', aliases: ['pool', 'own'], unready: 'unhealthy' }),
+      member('joined', 3, { aliases: ['api', 'pool'] }),
+      member('db-1', 4, { service: 'db', aliases: ['twin'], unready: 'starting' }),
+      member('twin', 5, { service: 'db', unready: 'starting' }),
+      member('old', 6, { unready: 'stopping' }),
+      member('new', 7, { aliases: ['old'] }),
+    ]);
+
+    it.each([
+      ['a service has those that can, and those with its name as an alias', 'api', [1, 3]],
+      ['so has the list of its tasks', 'tasks.api', [1]],
+      ['so has a shared alias', 'pool.web', [1, 3]],
+      ['their own name resolves', 'api-2', [2]],
+      ['so does an alias that no other has', 'own', [2]],
+      ['a service without any still exists', 'db', []],
+      ['a shared name without any resolves to its holder', 'twin', [5]],
+      ['a replacement takes over at once', 'old', [7]],
+    ])('%s', (_, name, hosts) => {
+      const records = hosts.map((host) => ({ type: 'A', data: `10.1.0.${host}` }));
+      expect(mixed.answer({ name, type: 'A' })).toEqual({ code: 'found', records });
+    });
+
+    it('the first backend finds itself, so that its health check can pass', () => {
+      expect(mixed.answer({ name: 'db', type: 'A' }, { asker: 'db-1' })).toMatchObject({
+        records: [{ data: '10.1.0.4' }],
+      });
+    });
+  });
+
   it('rotates the backends of a service', () => {
     expect(dataOf('shop', 'A', 1)).toEqual(['10.1.0.7', '10.1.0.6']);
   });

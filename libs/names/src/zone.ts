@@ -1,4 +1,5 @@
-// The DNS names of one network, built from the network's part of the share.
+// The DNS names of one network, built from the network's part of the share. A name or alias that one endpoint has always
+// resolves to it. A service, and a name that several endpoints have, resolves to those that can serve.
 
 import {
   cidr,
@@ -25,6 +26,8 @@ interface Names {
 export interface NamedEndpoint extends Names {
   /** The original names. Elsewhere, characters that DNS labels don't allow are replaced by dashes. */
   readonly given?: Names | undefined;
+  /** Why it cannot serve. Absent: it can. */
+  readonly unready?: string | undefined;
   /** With prefix length. */
   readonly addresses: readonly string[];
   /** Only set on the endpoint's own host. */
@@ -52,6 +55,8 @@ interface Asking {
   readonly turn?: number;
   /** Clients outside the network must use names with the network, such as `db.web`. */
   readonly isOutside?: boolean;
+  /** The sandbox of the client, if it is a container of this host. */
+  readonly asker?: string | undefined;
 }
 
 export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
@@ -113,13 +118,13 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 
   answer(
     question: { readonly name: string; readonly type: string },
-    { turn = 0, isOutside = false }: Asking = {},
+    { turn = 0, isOutside = false, asker }: Asking = {},
   ): ZoneAnswer {
     const name = question.name.toLowerCase().replace(/\.$/, '');
     const isBelow = name.endsWith(this.#suffix);
     const bare = isBelow ? name.slice(0, -this.#suffix.length) : name;
-    const own = isOutside ? undefined : this.#named(name);
-    const endpoints = own ?? (isBelow ? this.#named(bare) : undefined);
+    const own = isOutside ? undefined : this.#named(name, asker);
+    const endpoints = own ?? (isBelow ? this.#named(bare, asker) : undefined);
     if (endpoints === undefined) {
       if (/\.(in-addr|ip6)\.arpa$/.test(name)) return this.#pointer(name, question.type);
       return { code: isBelow || !name.includes('.') ? 'absent' : 'foreign' };
@@ -153,12 +158,19 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     if (endpoint.service !== undefined) yield [this.#dashed, endpoint.service];
   }
 
-  #named(name: string): readonly Endpoint[] | undefined {
+  #named(name: string, asker: string | undefined): readonly Endpoint[] | undefined {
+    const named = this.#names.get(name) ?? [];
     // An endpoint's name takes precedence over a service.
-    const found = this.#names.get(name) ?? this.#services.get(name);
-    if (found !== undefined) return found;
-    if (name.startsWith(tasksPrefix)) return this.#services.get(name.slice(tasksPrefix.length));
-    return this.#dashed.get(name);
+    const isOwnName = named.some((endpoint) => ownNameOf(endpoint) === name);
+    const backends = isOwnName ? [] : (this.#services.get(name) ?? []);
+    if (named.length === 1 && backends.length === 0) return named;
+    if (named.length + backends.length > 0) {
+      return serving([...new Set([...backends, ...named])], name, asker);
+    }
+    const others = name.startsWith(tasksPrefix)
+      ? this.#services.get(name.slice(tasksPrefix.length))
+      : this.#dashed.get(name);
+    return others && serving(others, name, asker);
   }
 
   #pointer(name: string, type: string): ZoneAnswer {
@@ -189,6 +201,29 @@ function remove<Endpoint>(names: Map<string, Endpoint[]>, name: string, endpoint
 
 const tasksPrefix = 'tasks.';
 
+/**
+ * Those that can serve. If none can, a container is still found by its own name, and it finds itself: its health check may connect to the
+ * name of its service.
+ */
+function serving<Endpoint extends NamedEndpoint>(
+  endpoints: readonly Endpoint[],
+  name: string,
+  asker: string | undefined,
+): readonly Endpoint[] {
+  const ready = endpoints.filter(({ unready }) => unready === undefined);
+  if (ready.length > 0) return ready;
+  return endpoints.filter(
+    (endpoint) =>
+      endpoint.name === name ||
+      ownNameOf(endpoint) === name ||
+      (asker !== undefined && endpoint.sandbox?.netns === asker),
+  );
+}
+
+function ownNameOf(endpoint: NamedEndpoint): string {
+  return (endpoint.given ?? endpoint).name;
+}
+
 function addressesOf(endpoint: NamedEndpoint): Address[] {
   return endpoint.addresses.flatMap((text) => {
     const parsed = parsePrefixedAddress(text);
@@ -205,7 +240,7 @@ function pointersOf(
     pointers.set(reverseName(address(gateway)), `gateway.${network.name}`);
   }
   for (const endpoint of endpoints) {
-    const name = `${(endpoint.given ?? endpoint).name}.${network.name}`;
+    const name = `${ownNameOf(endpoint)}.${network.name}`;
     for (const own of addressesOf(endpoint)) pointers.set(reverseName(own), name);
   }
   return pointers;

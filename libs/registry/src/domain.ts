@@ -10,6 +10,7 @@ import { Attachments } from './endpoints/attachments';
 import { Detachments } from './endpoints/detachments';
 import { OwnEndpoints } from './endpoints/own-endpoints';
 import { LastHolder } from './endpoints/last-holder';
+import { NameHandover } from './endpoints/name-handover';
 import { Explainer } from './explain/explainer';
 import { Feeds } from './feeds/feeds';
 import type { Program } from './feeds/agent-programs';
@@ -91,6 +92,14 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     messenger,
     demandDeclares: parts.demandDeclares,
   });
+  const ownEndpoints = new OwnEndpoints({
+    view,
+    attachments,
+    enrolments,
+    release: addressRelease,
+    send,
+    time,
+  });
   return {
     view,
     feeds,
@@ -107,14 +116,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       silentInMs,
     }),
     enrolments,
-    ownEndpoints: new OwnEndpoints({
-      view,
-      attachments,
-      enrolments,
-      release: addressRelease,
-      send,
-      time,
-    }),
+    ownEndpoints,
+    nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
     traffic: new TrafficQuery({ view, messenger, time }),
     queries: new Queries({ view, roster, feeds, time, leaseMs, registry }),
@@ -140,16 +143,19 @@ export function startDomain({
   liveness,
   fencing,
   addressRelease,
+  nameHandover,
   commands,
 }: Domain): () => void {
   feeds.start();
   liveness.start();
   fencing.start();
   addressRelease.start();
+  nameHandover.start();
   return () => {
     fencing.stop();
     liveness.stop();
     addressRelease.stop();
+    nameHandover.stop();
     commands.stop();
     feeds.stop();
   };

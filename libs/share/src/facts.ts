@@ -36,6 +36,8 @@ export interface HostFact {
   readonly state: 'up' | 'down';
 }
 
+export type UnreadyFact = 'starting' | 'unhealthy' | 'paused' | 'stopping' | 'stopped';
+
 /** A committed endpoint. */
 export interface EndpointFact {
   readonly id: string;
@@ -44,6 +46,9 @@ export interface EndpointFact {
   readonly name: string;
   readonly aliases: string[];
   readonly service?: string | undefined;
+  /** Names that it shares with the endpoints that hold them. */
+  readonly shared?: { readonly name?: string | undefined; readonly aliases: string[] } | undefined;
+  readonly unready?: UnreadyFact | undefined;
   readonly addresses: string[];
   readonly mac: string;
   readonly sandbox?: SandboxFact | undefined;
@@ -82,8 +87,10 @@ export interface SharedEndpoint {
   service?: string | undefined;
   addresses: string[];
   mac: string;
-  /** The original names, if one is not a DNS label. Not part of the digest. */
+  /** The original names, if one is not a DNS label or the endpoint cannot serve. Not part of the digest. */
   given?: GivenNames | undefined;
+  /** Not part of the digest. */
+  unready?: UnreadyFact | undefined;
   sandbox?: SandboxFact | undefined;
   engine?: 'docker' | undefined;
 }

@@ -7,6 +7,7 @@ import type {
   SharedEndpoint,
   SharedHost,
   SharedNetwork,
+  UnreadyFact,
 } from './facts';
 import { withLabels } from './given-names';
 
@@ -52,12 +53,32 @@ export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork 
 
 /** `hostId`: the host whose share contains the item. */
 export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEndpoint {
-  const { id, networkId, host, name, aliases, service, addresses, mac } = endpoint;
-  const { sandbox, engine } = endpoint;
+  const { id, networkId, host, name, service, addresses, mac } = endpoint;
+  const { sandbox, engine, shared, unready } = endpoint;
+  const aliases = shared ? [...endpoint.aliases, ...sharedNamesOf(endpoint)] : endpoint.aliases;
   const given: SharedEndpoint = { id, networkId, host, name, aliases, addresses, mac };
   if (service !== undefined) given.service = service;
   const item = withLabels(given);
+  if (unready !== undefined) markUnready(item, unready);
   if (sandbox !== undefined && host === hostId) item.sandbox = sandbox;
   if (engine !== undefined && host === hostId) item.engine = engine;
   return item;
+}
+
+/** The names that an endpoint shares with the endpoints that hold them. */
+export function sharedNamesOf({ shared }: Pick<EndpointFact, 'shared'>): string[] {
+  if (shared === undefined) return [];
+  return shared.name === undefined ? shared.aliases : [shared.name, ...shared.aliases];
+}
+
+/**
+ * A new registry sends nothing to an agent that has the right digest, and the digest cannot cover a new field. So aliases and service move
+ * out of the fields that it covers.
+ */
+function markUnready(item: SharedEndpoint, unready: UnreadyFact): void {
+  const { name, aliases, service } = item;
+  item.given ??= { name, aliases, ...(service === undefined ? {} : { service }) };
+  item.aliases = [];
+  delete item.service;
+  item.unready = unready;
 }

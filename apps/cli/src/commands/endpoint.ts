@@ -123,6 +123,8 @@ function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
     ['host', endpoint.host],
     ['addresses', endpoint.addresses.join(', ')],
     ['mac', endpoint.mac],
+    ['shared name', endpoint.shared?.name],
+    ['not ready', endpoint.unready],
     ['aliases', endpoint.aliases.length === 0 ? undefined : endpoint.aliases.join(', ')],
     ['service', endpoint.service],
     ['container', containerText(endpoint)],

@@ -1,7 +1,17 @@
 // skein service …: names for several endpoints of a network.
 
+import type { Backend } from '@skein/contracts';
 import { fields, time } from '../output/table';
 import { demandConsent, type Session } from '../session';
+
+const reasons: Readonly<Record<NonNullable<Backend['reason']>, string>> = {
+  host_down: 'its host is down',
+  starting: 'starting: its health check has not passed yet',
+  unhealthy: 'unhealthy: its health check fails',
+  paused: 'paused',
+  stopping: 'stopping',
+  stopped: 'stopped',
+};
 
 export async function list({ api, out }: Session, network: string) {
   const services = await api.list('/v1/networks/{network}/services', 'services', { network });
@@ -32,8 +42,14 @@ export async function show({ api, out }: Session, network: string, service: stri
       ['revision', found.revision],
     ]);
     const backends = out.table(
-      ['backend', 'host', 'addresses', 'state'],
-      found.backends.map((each) => [each.name, each.host, each.addresses.join(', '), each.state]),
+      ['backend', 'host', 'addresses', 'state', 'reason'],
+      found.backends.map((each) => [
+        each.name,
+        each.host,
+        each.addresses.join(', '),
+        each.state,
+        each.reason && reasons[each.reason],
+      ]),
       'no backends',
     );
     return `${facts}\n\n${backends}`;

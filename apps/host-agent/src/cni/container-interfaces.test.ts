@@ -88,7 +88,7 @@ it('detaches what an earlier run of the agent attached for a caller that has end
   expect(endpoints).toEqual([]);
 });
 
-it('asks for the free names if one is taken, under another id, and leaves out those that cannot be resolved', async () => {
+it('shares its names if one is taken, under another id, and leaves out those that cannot be resolved', async () => {
   beforeAttach = async ({ name }) => {
     if (name === 'db') throw new SkeinError('endpoint_name_taken', 'taken');
   };

@@ -181,7 +181,7 @@ export class ContainerInterfaces {
             if (SkeinError.from(thrown).code !== 'endpoint_name_taken') throw thrown;
             return ask({ endpointId: ids.unnamed });
           }));
-      if (endpoint.id === ids.unnamed) await this.#addFreeNames(spec, ids.unnamed, isWanted);
+      if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed, isWanted);
       return this.#describe(endpoint);
     } catch (thrown) {
       await detachOwn().catch(() => undefined);
@@ -190,8 +190,8 @@ export class ContainerInterfaces {
     }
   }
 
-  /** Gives the endpoint those of its names that no other endpoint has. */
-  async #addFreeNames(
+  /** An attach is refused if another endpoint has one of its names. A description shares them with that endpoint. */
+  async #shareNames(
     spec: InterfaceSpec,
     endpointId: string,
     isWanted: () => boolean,
@@ -202,10 +202,9 @@ export class ContainerInterfaces {
       ({ messenger }, timeoutMs) => messenger.request(describeOwnContract, request, { timeoutMs }),
       this.#withinLimit(isWanted),
     );
-    logger.warn(
-      { container: spec.containerId, taken },
-      'names of a container are used by other endpoints',
-    );
+    if (!taken.some(({ name }) => name === request.name)) return;
+    const facts = { container: spec.containerId, taken };
+    logger.warn(facts, 'another endpoint has the name of a container too');
   }
 
   #describe({ networkId, addresses, mac }: CommittedEndpoint): AttachedInterface {

@@ -113,11 +113,11 @@ export class DockerPlugin implements RuntimePlugin {
     this.#file.close(this.#plugin.pluginState);
   }
 
-  #linkTo({ messenger, share, isShareKnown }: ClusterSide, enrolment: Enrolment) {
+  #linkTo({ messenger, share, isShareKnown, committed }: ClusterSide, enrolment: Enrolment) {
     const { hostId, logger, dockerSocket: socket } = this.#options;
     if (socket === undefined) return undefined;
     return new EngineLink({
-      ...{ hostId, socket, messenger, logger, enrolment },
+      ...{ hostId, socket, messenger, logger, enrolment, committed },
       pluginState: this.#plugin.pluginState,
       share: () => (isShareKnown() ? share() : undefined),
       release: (id, network) => this.#detach(id, network),

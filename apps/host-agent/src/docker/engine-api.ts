@@ -112,8 +112,19 @@ const portsSchema = z
 const containerSchema = z.object({
   Id: z.string(),
   Name: z.string(),
-  State: z.object({ Running: z.boolean(), Pid: z.int().default(0) }),
-  Config: z.object({ Labels: textMap }),
+  State: z.object({
+    Running: z.boolean(),
+    Paused: z.boolean().default(false),
+    Pid: z.int().default(0),
+    StartedAt: z.string().default(''),
+    Health: z.object({ Status: z.string() }).nullish(),
+  }),
+  Config: z.object({
+    Labels: textMap,
+    StopSignal: z.string().default(''),
+    /** In seconds. */
+    StopTimeout: z.int().nullish(),
+  }),
   /** The container's resolv.conf, as a path on the host. */
   ResolvConfPath: z.string().default(''),
   NetworkSettings: z.object({
@@ -130,6 +141,7 @@ const eventSchema = z.object({
   Type: z.string(),
   Action: z.string(),
   Actor: z.object({ ID: z.string(), Attributes: textMap }),
+  timeNano: z.number().default(0),
 });
 export type EngineEvent = z.output<typeof eventSchema>;
 
@@ -192,9 +204,12 @@ export class EngineApi {
     await this.#call('POST', `/plugins/${name}/enable?timeout=0`);
   }
 
-  /** Ends when the engine stops or `signal` aborts. Skips events that cannot be parsed. */
+  /**
+   * Begins with the events that the engine remembers, which are its last 256. Ends when the engine stops or `signal` aborts. Skips events
+   * that cannot be parsed.
+   */
   async *events(signal: AbortSignal): AsyncGenerator<EngineEvent> {
-    const query = filters({ type: ['container', 'network', 'plugin'] });
+    const query = `since=1&${filters({ type: ['container', 'network', 'plugin'] })}`;
     const { statusCode, body } = await this.#pool.request({
       method: 'GET',
       path: `/events?${query}`,

@@ -1,12 +1,12 @@
 // The link to the Docker engine, with a simulated engine.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
+import { createServer, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import type { Share } from '@skein/contracts';
+import { SkeinError, type Share, type ShareEndpoint } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
 import { EngineLink } from './engine-link';
 import type { Enrolment } from './enrolment';
@@ -19,8 +19,12 @@ let version: string;
 /** How often the engine's state was read. */
 let comparisons = 0;
 let asked: Record<string, unknown>[];
-/** Names that other endpoints have. */
-let taken: object[];
+/** The container's endpoint in the host's share. */
+let stored: Partial<ShareEndpoint> | undefined;
+let isRegistryOld: boolean;
+/** What the engine reports of the container in addition. */
+let inspected: { State?: object; Config?: object };
+let events: ServerResponse | undefined;
 /** Networks of the container, by the ids of the engine's objects. */
 let networks: string[];
 let state: string;
@@ -31,8 +35,8 @@ let released: string[];
 const container = () => ({
   Id: 'c1',
   Name: '/My_db',
-  State: { Running: true, Pid: 0 },
-  Config: { Labels: {} },
+  State: { Running: true, Pid: 0, StartedAt: new Date(Date.now() - 3_600_000), ...inspected.State },
+  Config: { Labels: labels, ...inspected.Config },
   ResolvConfPath: join(folder, 'resolv.conf'),
   NetworkSettings: {
     Networks: Object.fromEntries(
@@ -46,13 +50,16 @@ const container = () => ({
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-engine-'));
-  [asked, taken, released, state, labels] = [[], [], [], 'running', {}];
+  [asked, released, state, labels] = [[], [], 'running', {}];
+  [stored, isRegistryOld, inspected, events] = [undefined, false, {}, undefined];
+  [version, networks] = ['28.5.2', ['vault']];
   writeFileSync(join(folder, 'resolv.conf'), 'nameserver 127.0.0.11\noptions ndots:0\n');
   engine = createServer((request, response) => {
     const path = request.url?.split('?')[0];
     if (path === '/info') comparisons += 1;
     if (path === '/events') {
       response.flushHeaders();
+      events = response;
       return;
     }
     const object = (id: string) => ({
@@ -81,12 +88,15 @@ beforeEach(async () => {
     ...{ hostId: 'h1', socket, pluginState, logger: silentLogger },
     messenger: {
       request: async (_contract: unknown, body: Record<string, unknown>) => {
+        if (isRegistryOld && 'readiness' in body)
+          throw new SkeinError('invalid_request', 'unknown');
         asked.push(body);
-        return { taken };
+        return { taken: [] };
       },
     } as unknown as Messenger,
     enrolment: { networks: null, find } as unknown as Enrolment,
     share: () => ({ endpoints: committed }) as unknown as Share,
+    committed: (id) => (id === 'own-vault' ? (stored as ShareEndpoint) : undefined),
     release: async (id) => void released.push(id),
     save: () => undefined,
   });
@@ -118,18 +128,79 @@ it('sends all names by which the engine resolves a container', async () => {
   expect(asked[0]).toMatchObject({ name: 'my_db', aliases: ['db', 'ledger'] });
 });
 
-it('requests a name that another endpoint has until it is free', async () => {
-  [version, networks, taken] = ['28.5.2', ['vault'], [{ name: 'my_db', endpointId: 'other' }]];
+it('sends a description again until the share has it', async () => {
+  stored = { name: 'ep-1', aliases: [] };
   link.start();
-  while (asked.length === 0) await turn();
-  for (const count of [2, 3]) {
-    link.compare();
-    while (asked.length < count) await turn();
-    taken = [];
-  }
+  await compared();
+  await compared();
+  expect(asked.length).toBeGreaterThan(1);
+  stored = { name: 'my_db', aliases: ['db', 'ledger'] };
+  await compared();
   const before = asked.length;
   await compared();
   expect(asked).toHaveLength(before);
+});
+
+it('sends the names to a registry that does not know the readiness', async () => {
+  isRegistryOld = true;
+  link.start();
+  await compared();
+  expect(asked).toMatchObject([{ name: 'my_db' }]);
+});
+
+it.each([
+  ['starting', { Health: { Status: 'starting' } }, {}],
+  ['unhealthy', { Health: { Status: 'unhealthy' } }, {}],
+  ['ready', { Health: { Status: 'healthy' } }, {}],
+  ['ready', { Health: { Status: 'starting' } }, { 'skein.health': 'ignore' }],
+  ['paused', { Paused: true, Health: { Status: 'unhealthy' } }, {}],
+])('reports a container as %s without an event: %j %j', async (readiness, State, given) => {
+  [inspected, labels] = [{ State }, given];
+  link.start();
+  await compared();
+  expect(asked.at(-1)).toMatchObject({ readiness });
+});
+
+it.each([
+  ['stopping', 'SIGTERM', 15, 0, {}],
+  ['ready', 'SIGHUP', 1, 0, {}],
+  ['ready', 'SIGQUIT', 3, 0, {}],
+  ['stopping', 'its own stop signal', 3, 0, { StopSignal: 'SIGQUIT' }],
+  ['stopping', 'the stop signal of systemd', 37, 0, { StopSignal: 'RTMIN+3' }],
+  ['ready', 'a signal that it has ignored', 15, 600, {}],
+  ['stopping', 'a signal within its own timeout', 15, 600, { StopTimeout: 900 }],
+  ['ready', 'a signal before its start', 15, 4_000, { StopTimeout: 9_000 }],
+])('reports a container as %s after %s', async (readiness, _, signal, ageSeconds, Config) => {
+  inspected = { Config };
+  link.start();
+  await compared();
+  const Actor = { ID: 'c1', Attributes: { signal: String(signal) } };
+  const timeNano = (Date.now() - ageSeconds * 1_000) * 1e6;
+  const before = comparisons;
+  // The second event starts a comparison, which shows that the first was read.
+  for (const event of [
+    { Type: 'container', Action: 'kill', Actor, timeNano },
+    { Type: 'network', Action: 'create', Actor: { ID: 'n', Attributes: { type: 'skein' } } },
+  ]) {
+    events?.write(`${JSON.stringify(event)}\n`);
+  }
+  while (comparisons === before) await turn();
+  await compared();
+  expect(asked.at(-1)).toMatchObject({ readiness });
+});
+
+it('knows from the share that a container is stopping, after a restart of the agent', async () => {
+  stored = { name: 'my_db', aliases: ['db', 'ledger'], unready: 'stopping' };
+  link.start();
+  await compared();
+  expect(asked).toMatchObject([{ readiness: 'stopping' }]);
+});
+
+it('reports a container as stopped whose endpoint the engine has not released', async () => {
+  [state, stored] = ['exited', { sandbox: { netns: '/run/docker/netns/1' } }];
+  link.start();
+  await compared();
+  expect(asked[0]).toMatchObject({ endpointId: 'own-vault', readiness: 'stopped' });
 });
 
 it('adds a name server for containers that have only internal networks, if their engine forwards no queries', async () => {

@@ -1,12 +1,12 @@
 // Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: creates network objects for the
-// networks that the host may attach to, sends the names of containers to the registry, and releases endpoints without a container.
+// networks that the host may attach to, has its containers reported to the registry, and releases endpoints without a container.
 
-import { readlinkSync, statfsSync, writeFileSync } from 'node:fs';
-import { describeOwnContract, swarmDriver, type Share } from '@skein/contracts';
+import { writeFileSync } from 'node:fs';
+import { swarmDriver, type Share, type ShareEndpoint } from '@skein/contracts';
 import { readOwnFile } from '@skein/files';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
-import { portLabels } from '../runtimes/published-ports';
+import { ContainerReporter } from './container-reporter';
 import {
   EngineApi,
   type Container,
@@ -16,7 +16,6 @@ import {
 } from './engine-api';
 import type { Enrolment } from './enrolment';
 import {
-  endpointNames,
   namedNetwork,
   needsSecondNameserver,
   OrphanWatch,
@@ -37,6 +36,7 @@ export interface EngineLinkOptions {
   readonly pluginState: PluginState;
   /** Undefined until the registry has sent this host its share. */
   readonly share: () => Share | undefined;
+  readonly committed: (endpointId: string) => ShareEndpoint | undefined;
   readonly release: (id: string, network: string) => Promise<void>;
   /** Saves the plugin's state. */
   readonly save: () => void;
@@ -53,27 +53,15 @@ const compareEveryMs = 10_000;
 const reconnectMs = 1_000;
 /** Time until an endpoint without a container is released. The engine repeats an unanswered call for up to 15 s. */
 const orphanGraceMs = 30_000;
-/** Delay after the engine's event that it connects a container. It answers its client some milliseconds after the event. */
-const describeDelayMs = 25;
-/** statfs type of a mounted namespace. */
-const namespaceFileSystem = 0x6e736673;
-
-const containerActions: ReadonlySet<string> = new Set(['start', 'rename', 'unpause']);
 
 export class EngineLink {
   readonly #options: EngineLinkOptions;
   readonly #api: EngineApi;
+  readonly #reporter: ContainerReporter;
   readonly #stopped = new AbortController();
   readonly #orphans = new OrphanWatch(orphanGraceMs);
-  /** The last description that was sent of an endpoint, by its id. */
-  readonly #described = new Map<string, string>();
-  /** The last log entry about names that an endpoint did not get, by its id. */
-  readonly #missing = new Map<string, string>();
   /** The last error of each task, to log it only once. */
   readonly #faults = new Map<string, string>();
-  /** Containers to describe when the engine has answered its client. */
-  readonly #connected = new Set<string>();
-  #describing: NodeJS.Timeout | undefined;
   /** Whether containers that have only internal networks need a name server in addition to the engine's. */
   #needsNameserver = false;
   /** Checked once after each start of the agent or the engine. If the plugin is disabled later, an operator has done that. */
@@ -85,6 +73,14 @@ export class EngineLink {
   constructor(options: EngineLinkOptions) {
     this.#options = options;
     this.#api = new EngineApi(options.socket);
+    this.#reporter = new ContainerReporter({
+      ...options,
+      api: this.#api,
+      onRunning: (container) => {
+        if (this.#needsNameserver) this.#updateNameservers(container);
+      },
+      onFault: (thrown) => this.#fault('names', thrown),
+    });
   }
 
   start(): void {
@@ -94,7 +90,7 @@ export class EngineLink {
 
   async stop(): Promise<void> {
     clearInterval(this.#timer);
-    clearTimeout(this.#describing);
+    this.#reporter.stop();
     this.#stopped.abort();
     await this.#api.close();
     await this.#comparing;
@@ -125,7 +121,7 @@ export class EngineLink {
         const events = this.#api.events(signal);
         this.#isSwarmPluginChecked = false;
         this.compare();
-        for await (const event of events) await this.#handle(event);
+        for await (const event of events) this.#handle(event);
       } catch (thrown) {
         this.#fault('events', thrown);
       }
@@ -133,49 +129,14 @@ export class EngineLink {
     }
   }
 
-  async #handle({ Type: type, Action: action, Actor: actor }: EngineEvent): Promise<void> {
-    const { ID: id, Attributes: attributes } = actor;
+  #handle(event: EngineEvent): void {
+    const { Type: type, Action: action } = event;
+    const attributes = event.Actor.Attributes;
     if (type === 'plugin') {
       if (attributes['name'] === swarmDriver) this.compare();
-      return;
-    }
-    if (type === 'network' && (action === 'create' || action === 'destroy')) {
+    } else if (type === 'network' && (action === 'create' || action === 'destroy')) {
       if (attributes['type'] === driverName) this.compare();
-      return;
-    }
-    const isConnect = type === 'network' && action === 'connect';
-    const containerId = isConnect
-      ? attributes['container']
-      : type === 'container' && containerActions.has(action)
-        ? id
-        : undefined;
-    if (containerId === undefined) return;
-    if (isConnect) {
-      this.#describeSoon(containerId);
-      return;
-    }
-    this.#connected.delete(containerId);
-    await this.#tryDescribe(containerId);
-  }
-
-  /** The engine's client is waiting, but not for the names. Committing them later leaves the CPU to the engine. */
-  #describeSoon(containerId: string): void {
-    this.#connected.add(containerId);
-    this.#describing ??= setTimeout(() => {
-      this.#describing = undefined;
-      void this.#describeConnected();
-    }, describeDelayMs);
-  }
-
-  async #describeConnected(): Promise<void> {
-    const ids = [...this.#connected];
-    this.#connected.clear();
-    for (const id of ids) await this.#tryDescribe(id);
-  }
-
-  async #tryDescribe(containerId: string): Promise<void> {
-    if (this.#stopped.signal.aborted) return;
-    await this.#describe(containerId).catch((thrown: unknown) => this.#fault('names', thrown));
+    } else this.#reporter.handle(event);
   }
 
   async #compareOnce(): Promise<void> {
@@ -199,12 +160,7 @@ export class EngineLink {
     save();
     await this.#updateObjects(networks, engine);
     await this.#release(containers);
-    for (const { Id: id, NetworkSettings: settings } of containers) {
-      const attachments = settings?.Networks ?? [];
-      if (attachments.some(({ EndpointID }) => this.#holdOf(EndpointID) !== undefined)) {
-        await this.#describe(id);
-      }
-    }
+    await this.#reporter.reportAll(containers);
   }
 
   async #checkSwarmPlugin(): Promise<void> {
@@ -280,18 +236,6 @@ export class EngineLink {
     save();
   }
 
-  /** Only for running containers: before that, the engine is still setting up the sandbox. */
-  async #describe(containerId: string): Promise<void> {
-    const container = await this.#api.container(containerId);
-    if (container?.State.Running !== true) return;
-    for (const { EndpointID: engineId, Aliases, DNSNames } of container.NetworkSettings.Networks) {
-      const hold = this.#holdOf(engineId);
-      const aliases = [...(Aliases ?? []), ...(DNSNames ?? [])];
-      if (hold !== undefined) await this.#sendNames(hold, container, aliases);
-    }
-    if (this.#needsNameserver) this.#updateNameservers(container);
-  }
-
   #updateNameservers({
     ResolvConfPath: path,
     NetworkSettings: { Networks: attachments },
@@ -303,40 +247,6 @@ export class EngineLink {
     const next = withResolver(text, attachments.every(isInternal));
     // Written in place, because this file is mounted in the container.
     if (next !== text) writeFileSync(path, next);
-  }
-
-  async #sendNames(hold: Hold, container: Container, aliases: readonly string[]): Promise<void> {
-    const { hostId: host, messenger, logger } = this.#options;
-    const { Id: id, Name: name, Config: config } = container;
-    const { names, refused } = endpointNames({ name, aliases, labels: config.Labels });
-    const netns = sandboxPath(container);
-    const asked = {
-      ...{ host, network: hold.network, endpointId: hold.id, ...names },
-      labels: { ...names.labels, ...portLabels(container.NetworkSettings.Ports) },
-      container: { runtime: 'docker' as const, id },
-      ...(netns === null ? {} : { sandbox: { netns } }),
-    };
-    const text = JSON.stringify(asked);
-    if (this.#described.get(hold.id) === text) return;
-    const { taken } = await messenger.request(describeOwnContract, asked);
-    // A name that another endpoint has is requested until it is free, for example when a container moves to another host.
-    if (taken.length === 0) this.#described.set(hold.id, text);
-    for (const known of [this.#described, this.#missing]) {
-      for (const id of known.keys()) if (!this.#options.pluginState.holds.has(id)) known.delete(id);
-    }
-    const missing = JSON.stringify({ taken, refused });
-    if (this.#missing.get(hold.id) === missing) return;
-    this.#missing.set(hold.id, missing);
-    if (taken.length > 0) {
-      logger.warn({ container: name, taken }, 'names of a container are used by other endpoints');
-    }
-    if (refused.length > 0) {
-      logger.warn({ container: name, refused }, 'names of a container cannot be resolved');
-    }
-  }
-
-  #holdOf(engineId: string): Hold | undefined {
-    return engineId === '' ? undefined : this.#options.pluginState.byEngineId(engineId);
   }
 
   #fault(about: string, thrown: unknown): void {
@@ -354,19 +264,4 @@ export class EngineLink {
  */
 function isEndedTask({ State: state, Labels: labels }: ContainerSummary): boolean {
   return labels['com.docker.swarm.task.id'] !== undefined && ['exited', 'dead'].includes(state);
-}
-
-/** The network namespace: the engine's mount if it is visible here, else that of the container's process. Null if neither exists. */
-function sandboxPath({ State: { Pid: pid }, NetworkSettings: { SandboxKey: key } }: Container) {
-  try {
-    if (key !== '' && statfsSync(key).type === namespaceFileSystem) return key;
-  } catch {
-    // The engine's mounts may not be visible here.
-  }
-  try {
-    readlinkSync(`/proc/${pid}/ns/net`);
-    return pid === 0 ? null : `/proc/${pid}/ns/net`;
-  } catch {
-    return null;
-  }
 }

@@ -206,7 +206,12 @@ export class NameService {
     const sandbox = home.zone.holderOf(from)?.sandbox;
     const others = sandbox === undefined ? [] : this.#entriesIn(sandbox.netns, home);
     const forwards = [home, ...others].some(({ network }) => !network.internal);
-    return { home: home.zone, others: others.map(({ zone }) => zone), forwards };
+    return {
+      home: home.zone,
+      others: others.map(({ zone }) => zone),
+      forwards,
+      asker: sandbox?.netns,
+    };
   }
 
   #viewOfHost(): View {

@@ -52,12 +52,69 @@ describe('attach', () => {
 });
 
 describe('describe', () => {
-  it('assigns names that are free, and returns the others as taken', async () => {
+  it('assigns names that are free, and shares the others', async () => {
     await world.attach('web', 'h2', { name: 'db', aliases: ['store'] });
     await attach('h1', 'd1');
     const { endpoint, taken } = await describe_('d1', { name: 'db', aliases: ['store', 'front'] });
     expect(endpoint).toMatchObject({ name: 'ep-d1', aliases: ['front'] });
     expect(taken.map(({ name }) => name)).toEqual(['db', 'store']);
+  });
+
+  it('shares an alias among 300 containers of two hosts, and sends it to each host with all', async () => {
+    await world.network('n4', 'wide', {
+      subnets: [{ cidr: '10.9.0.0/16', gateway: '10.9.0.1', reserved: {} }],
+    });
+    const ids = Array.from({ length: 300 }, (_, at) => `d${at}`);
+    await Promise.all(
+      ids.map(async (id, at) => {
+        const host = at % 2 === 0 ? 'h1' : 'h2';
+        await attach(host, id, 'wide');
+        await describe_(id, { network: 'wide', name: id, aliases: ['pool'] }, host);
+      }),
+    );
+    for (const host of ['h1', 'h2']) {
+      const { endpoints } = world.view.state.shareOf(host);
+      expect(endpoints.map(({ aliases }) => aliases)).toEqual(ids.map(() => ['pool']));
+    }
+  }, 60_000);
+
+  it('gives shared names to one of the others when their holder is gone', async () => {
+    for (const id of ['d1', 'd2', 'd3']) {
+      await attach('h1', id);
+      await describe_(id, { name: 'db', aliases: ['pool'], readiness: 'starting' });
+    }
+    await detach('h1', 'd1');
+    await world.domain.nameHandover.handOverFree();
+    const [second, third] = ['d2', 'd3'].map((id) => world.view.state.endpoint(id));
+    expect(second).toMatchObject({ name: 'db', aliases: ['pool'], unready: 'starting' });
+    expect(second).not.toHaveProperty('shared');
+    expect(third).toMatchObject({ name: 'ep-d3', shared: { name: 'db', aliases: ['pool'] } });
+  });
+
+  it('frees the former name of a container that is renamed to the name of another', async () => {
+    await world.attach('web', 'h2', { name: 'db' });
+    await attach('h1', 'd1');
+    await describe_('d1', { name: 'db-next' });
+    await describe_('d1', { name: 'db' });
+    expect(await codeOf(world.attach('web', 'h2', { name: 'db-next' }))).toBe('none');
+    expect(world.view.state.endpoint('d1')?.shared?.name).toBe('db');
+  });
+
+  it('changes the digest with the readiness, so that a new registry notices an agent that has missed it', async () => {
+    await attach('h1', 'd1');
+    await attach('h2', 'd2');
+    await describe_('d1', { name: 'one', service: 'shop' });
+    const ready = world.view.state.digestOf('h2');
+    await describe_('d1', { readiness: 'unhealthy' });
+    expect(world.view.state.digestOf('h2')).not.toBe(ready);
+    expect(world.view.state.shareOf('h2').endpoints).toContainEqual(
+      expect.objectContaining({
+        unready: 'unhealthy',
+        given: { name: 'one', aliases: [], service: 'shop' },
+      }),
+    );
+    await describe_('d1', { readiness: 'ready' });
+    expect(world.view.state.digestOf('h2')).toBe(ready);
   });
 
   it('replaces the names, and writes nothing without changes', async () => {

@@ -21,6 +21,7 @@ import type { FreshView } from '../state/fresh-view';
 import type { AddressRelease } from './address-release';
 import { planned, type Planned } from './attachment-plan';
 import { isRefusal, Repeats, waitOf, type Attachments } from './attachments';
+import { describedRecord, type TakenName } from './described-record';
 
 export interface OwnEndpointsOptions {
   readonly view: FreshView;
@@ -41,7 +42,7 @@ export interface OwnAttached extends Programmed {
 
 export interface Described {
   readonly endpoint: EndpointEntry;
-  readonly taken: { name: string; endpointId: string }[];
+  readonly taken: TakenName[];
 }
 
 const maxAttempts = 3;
@@ -108,25 +109,26 @@ export class OwnEndpoints {
   async describe(request: Describe, context: RequestContext): Promise<Described> {
     const { view, send, time } = this.#options;
     const { deadline } = context;
-    const network = await view.findNetwork(request.network, deadline);
+    const { id: networkId } = await view.findNetwork(request.network, deadline);
+    const holderOf = (name: string): string | undefined => view.endpointNamed(networkId, name)?.id;
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-      const known = await view.findEndpoint(network.id, request.endpointId, deadline);
+      const known = await view.findEndpoint(networkId, request.endpointId, deadline);
       this.#demandOwn(known, request);
       const { revision: before, ...record } = known;
-      const { next, taken } = this.#described(record, request);
+      const { next, taken } = describedRecord(record, request, holderOf);
       if (canonicalJson(next) === canonicalJson(record)) return { endpoint: known, taken };
       const cause = { request: context.requestId, at: time.wallMs() };
       try {
         const command = { kind: 'update', record: next, ifRevision: before, cause } as const;
-        const { revision } = await send(network.id, command, context);
+        const { revision } = await send(networkId, command, context);
         await view.demandReached(revision, deadline);
         return { endpoint: { ...next, revision }, taken };
       } catch (thrown) {
         // The record has changed, or another endpoint has taken one of the names.
         if (!outdated.has(SkeinError.from(thrown).code)) throw forAgent(thrown);
       }
-      await view.refresh(keys.endpoint(network.id, known.id), deadline);
-      await view.refresh(keys.endpointNames(network.id), deadline);
+      await view.refresh(keys.endpoint(networkId, known.id), deadline);
+      await view.refresh(keys.endpointNames(networkId), deadline);
     }
     throw new SkeinError('unavailable', 'Too many concurrent changes of the endpoint: try again');
   }
@@ -173,32 +175,6 @@ export class OwnEndpoints {
     if (host === asked.host && networkId === wanted) return;
     const message = `Endpoint ${id} does not belong to host ${asked.host} on this network`;
     throw new SkeinError('host_mismatch', message, { field: 'endpointId', facts: { id } });
-  }
-
-  /** Leaves out names of other endpoints. An endpoint without a name of its own keeps its current one. */
-  #described(record: EndpointRecord, request: Describe) {
-    const { view } = this.#options;
-    const taken: Described['taken'] = [];
-    const isFree = (name: string): boolean => {
-      const holder = view.endpointNamed(record.networkId, name)?.id;
-      if (holder === undefined || holder === record.id) return true;
-      taken.push({ name, endpointId: holder });
-      return false;
-    };
-    const { name, aliases, service, labels, container, sandbox } = request;
-    const named = name !== undefined && isFree(name) ? name : record.name;
-    const next: EndpointRecord = {
-      ...record,
-      name: named,
-      aliases: [
-        ...new Set(aliases?.filter((each) => each !== named && isFree(each)) ?? record.aliases),
-      ],
-      ...(service === undefined ? {} : { service }),
-      ...(labels === undefined ? {} : { labels }),
-      ...(container === undefined ? {} : { container }),
-      ...(sandbox === undefined ? {} : { sandbox }),
-    };
-    return { next, taken };
   }
 }
 

@@ -37,11 +37,33 @@ describe('services', () => {
     const down = await world.store.put({ key: keys.host('h2'), value });
     await world.view.reached(down.revision, 1_000);
     const { backends, live, suspended, declared } = await show('api');
-    expect(backends.map(({ name, state }) => [name, state])).toEqual([
-      ['a', 'suspended'],
-      ['b', 'live'],
+    expect(backends.map(({ name, state, reason }) => [name, state, reason])).toEqual([
+      ['a', 'suspended', 'host_down'],
+      ['b', 'live', undefined],
     ]);
     expect({ live, suspended, declared }).toEqual({ live: 1, suspended: 1, declared: undefined });
+  });
+
+  it('include shared aliases, and tell why a container is left out', async () => {
+    const { ownEndpoints } = world.domain;
+    for (const [name, readiness] of [
+      ['a', 'stopping'],
+      ['b', 'ready'],
+    ] as const) {
+      const endpoint = { host: 'h1', network: 'web', endpointId: name };
+      await ownEndpoints.attach({ ...endpoint, engine: 'docker', waitMs: 300 }, context());
+      const aliases = ['pool', `only-${name}`];
+      await ownEndpoints.describe({ ...endpoint, name, aliases, readiness }, context());
+    }
+    expect(await names()).toEqual(['pool']);
+    expect(await show('pool')).toMatchObject({
+      live: 1,
+      suspended: 1,
+      backends: [
+        { name: 'a', state: 'suspended', reason: 'stopping' },
+        { name: 'b', state: 'live' },
+      ],
+    });
   });
 
   it('are listed without a backend when declared, and can be declared only once', async () => {

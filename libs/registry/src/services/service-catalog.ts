@@ -10,7 +10,6 @@ import {
   pageOf,
   SkeinError,
   storedServiceSchema,
-  type Backend,
   type declareServiceContract,
   type getServiceContract,
   type KeyValue,
@@ -28,6 +27,7 @@ import { Repeats } from '../endpoints/attachments';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import { backendOf, backendsByService } from './backends';
 
 export interface ServiceCatalogOptions {
   readonly store: Store;
@@ -132,14 +132,7 @@ export class ServiceCatalog {
   }
 
   #backendsOf({ id }: NetworkEntry): Map<string, EndpointEntry[]> {
-    const backends = new Map<string, EndpointEntry[]>();
-    for (const endpoint of this.#options.view.state.endpointsOf(id).values()) {
-      if (endpoint.service === undefined) continue;
-      const known = backends.get(endpoint.service);
-      if (known === undefined) backends.set(endpoint.service, [endpoint]);
-      else known.push(endpoint);
-    }
-    return backends;
+    return backendsByService(this.#options.view, id);
   }
 
   #view(
@@ -148,12 +141,7 @@ export class ServiceCatalog {
     declared: Declared | undefined,
     endpoints: readonly EndpointEntry[],
   ): ServiceView {
-    const { state } = this.#options.view;
-    const all = endpoints.map(({ id, name: endpointName, host, addresses }): Backend => {
-      const isLive = state.host(host)?.state === 'up';
-      const named = { endpointId: id, name: endpointName, host, addresses };
-      return { ...named, state: isLive ? 'live' : 'suspended' };
-    });
+    const all = endpoints.map((endpoint) => backendOf(this.#options.view, endpoint));
     all.sort((a, b) => (a.name < b.name ? -1 : 1));
     const live = all.filter((each) => each.state === 'live').length;
     return {

@@ -102,6 +102,10 @@ export class FreshView {
     return id === undefined ? undefined : this.state.endpoint(id);
   }
 
+  endpointsWithSharedNames(): EndpointEntry[] {
+    return [...this.#names.sharing].flatMap((id) => this.state.endpoint(id) ?? []);
+  }
+
   /** Called after each change, before calls that wait for its revision continue. */
   onChange(listener: (change: ViewChange) => void): () => void {
     this.#listeners.add(listener);

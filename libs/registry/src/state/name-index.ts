@@ -11,6 +11,12 @@ export class NameIndex {
   readonly #endpoints = new NamesOfNetworks();
   /** Endpoint names that are not DNS labels, such as `my_db`, by the label `my-db` under which earlier releases listed them. */
   readonly #labels = new NamesOfNetworks();
+  readonly #sharing = new Set<string>();
+
+  /** Ids of the endpoints that share names with their holders. */
+  get sharing(): ReadonlySet<string> {
+    return this.#sharing;
+  }
 
   network(name: string): string | undefined {
     return this.#networks.get(name);
@@ -57,6 +63,8 @@ export class NameIndex {
   }
 
   #replaceEndpoint(id: string, known: EndpointEntry | null, record: EndpointEntry | null): void {
+    if (record?.shared === undefined) this.#sharing.delete(id);
+    else this.#sharing.add(id);
     if (known !== null) {
       this.#endpoints.delete(known.networkId, namesOf(known), id);
       this.#labels.delete(known.networkId, labelsOf(known), id);

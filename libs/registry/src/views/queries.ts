@@ -129,6 +129,7 @@ export class Queries {
       .map(({ code, message }) => ({ endpointId: endpoint.id, code, message }));
     return {
       ...endpoint,
+      aliases: [...endpoint.aliases, ...(endpoint.shared?.aliases ?? [])],
       network: network?.name ?? endpoint.networkId,
       state: isLive ? 'live' : 'suspended',
       ...(faults.length === 0 ? {} : { faults }),

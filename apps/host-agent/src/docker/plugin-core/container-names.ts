@@ -39,8 +39,8 @@ export function endpointNames(attachment: ContainerAttachment): {
     .map((label) => labels[label])
     .find((text) => text !== undefined);
   const service = serviceLabel === undefined ? undefined : usable(serviceLabel);
-  // Compose gives all containers of a service its name as an alias. Several endpoints may share a service name, but not an alias.
-  const aliases = [...new Set(attachment.aliases)]
+  // Compose gives all containers of a service its name as an alias.
+  const aliases = [...new Set([...attachment.aliases, ...nameInStack(labels)])]
     .flatMap((alias) => usable(alias) ?? [])
     .filter((alias) => alias !== name && alias !== service);
   const names = {
@@ -50,6 +50,13 @@ export function endpointNames(attachment: ContainerAttachment): {
     labels: fittingLabels(labels),
   };
   return { names, refused: [...new Set(refused)] };
+}
+
+/** `docker stack deploy` gives the service `shop_db` the alias `db`, but engines do not report the aliases of tasks. */
+function nameInStack(labels: Readonly<Record<string, string>>): string[] {
+  const { 'com.docker.stack.namespace': stack, 'com.docker.swarm.service.name': service } = labels;
+  if (stack === undefined || service?.startsWith(`${stack}_`) !== true) return [];
+  return [service.slice(stack.length + 1)];
 }
 
 function fittingLabels(labels: Readonly<Record<string, string>>): Record<string, string> {

@@ -124,6 +124,16 @@ describe('names of a container', () => {
     expect(names).toMatchObject({ name: 'shop_api.1.k2f', service: 'shop_api' });
   });
 
+  it('contain the name of a service in its stack', () => {
+    const labels = {
+      'com.docker.swarm.service.name': 'shop_db',
+      'com.docker.stack.namespace': 'shop',
+    };
+    expect(endpointNames({ name: '/shop_db.1.k2f', aliases: [], labels }).names.aliases).toEqual([
+      'db',
+    ]);
+  });
+
   it('exclude those that cannot be resolved, with the reason', () => {
     const { names, refused } = endpointNames({ name: '/10', aliases: ['a b', 'db'], labels: {} });
     expect(names).toEqual({ aliases: ['db'], labels: {} });

@@ -1,0 +1,42 @@
+// Tells the registry what a runtime knows about the container of an endpoint, for all runtimes.
+
+import {
+  describeOwnContract,
+  SkeinError,
+  type Readiness,
+  type ReplyOf,
+  type RequestOf,
+  type ShareEndpoint,
+} from '@skein/contracts';
+import type { Messenger } from '@skein/messaging';
+
+export type Description = RequestOf<typeof describeOwnContract>;
+
+/** Older registries refuse the readiness. They still get the names. */
+export async function describeEndpoint(
+  messenger: Pick<Messenger, 'request'>,
+  description: Description,
+): Promise<ReplyOf<typeof describeOwnContract>> {
+  try {
+    return await messenger.request(describeOwnContract, description);
+  } catch (thrown) {
+    const { readiness, ...older } = description;
+    if (readiness === undefined || SkeinError.from(thrown).code !== 'invalid_request') throw thrown;
+    return messenger.request(describeOwnContract, older);
+  }
+}
+
+/** Whether the endpoint in this host's share has these names and this readiness. */
+export function isCommitted(
+  { name, aliases = [], readiness }: Pick<Description, 'name' | 'aliases' | 'readiness'>,
+  endpoint: ShareEndpoint,
+): boolean {
+  const committed = endpoint.given ?? endpoint;
+  const names = [committed.name, ...committed.aliases];
+  const hasNames = [name ?? committed.name, ...aliases].every((each) => names.includes(each));
+  return hasNames && (readiness === undefined || readiness === readinessOf(endpoint));
+}
+
+export function readinessOf({ unready }: ShareEndpoint): Readiness {
+  return unready ?? 'ready';
+}

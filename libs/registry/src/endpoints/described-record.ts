@@ -1,0 +1,50 @@
+// Applies a host's description of a container to the record of its endpoint. Pure. One endpoint holds each name of a network, so that a
+// name in a request means one endpoint. Containers that have the same name or alias share it with the holder.
+
+import type { describeOwnContract, EndpointRecord, ParsedRequestOf } from '@skein/contracts';
+import { hashText, hashToHex } from '@skein/share';
+
+type Description = Omit<
+  ParsedRequestOf<typeof describeOwnContract>,
+  'host' | 'network' | 'endpointId'
+>;
+
+export interface TakenName {
+  readonly name: string;
+  /** The endpoint that holds it. */
+  readonly endpointId: string;
+}
+
+export function describedRecord(
+  { shared, unready, ...record }: EndpointRecord,
+  description: Description,
+  holderOf: (name: string) => string | undefined,
+): { readonly next: EndpointRecord; readonly taken: TakenName[] } {
+  const { service, labels, container, sandbox, readiness = unready ?? 'ready' } = description;
+  const name = description.name ?? shared?.name ?? record.name;
+  const all = description.aliases ?? [...record.aliases, ...(shared?.aliases ?? [])];
+  const aliases = [...new Set(all)].filter((alias) => alias !== name);
+  const taken = [name, ...aliases].flatMap((each): TakenName[] => {
+    const endpointId = holderOf(each) ?? record.id;
+    return endpointId === record.id ? [] : [{ name: each, endpointId }];
+  });
+  const isTaken = (each: string): boolean => taken.some((other) => other.name === each);
+  const nextShared = { ...(isTaken(name) ? { name } : {}), aliases: aliases.filter(isTaken) };
+  const next: EndpointRecord = {
+    ...record,
+    name: isTaken(name) ? generatedName(record) : name,
+    aliases: aliases.filter((alias) => !isTaken(alias)),
+    ...(taken.length === 0 ? {} : { shared: nextShared }),
+    ...(service === undefined ? {} : { service }),
+    ...(labels === undefined ? {} : { labels }),
+    ...(container === undefined ? {} : { container }),
+    ...(sandbox === undefined ? {} : { sandbox }),
+    ...(readiness === 'ready' ? {} : { unready: readiness }),
+  };
+  return { next, taken };
+}
+
+/** A renamed container must not keep its former name. */
+function generatedName({ id, name }: Pick<EndpointRecord, 'id' | 'name'>): string {
+  return name.startsWith('ep-') ? name : `ep-${hashToHex(hashText(id)).slice(0, 12)}`;
+}

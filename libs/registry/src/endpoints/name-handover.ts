@@ -1,0 +1,59 @@
+// When the holder of a shared name is detached or renamed, gives the name to an endpoint that shares it. So a container that replaces
+// another gets its name, in every runtime. Resolvers do not wait for this: they answer with shared names too.
+
+import { describeOwnContract } from '@skein/contracts';
+import { Deadline, type Logger } from '@skein/messaging';
+import { sharedNamesOf } from '@skein/share';
+import { every, type Time } from '@skein/time';
+import type { FreshView } from '../state/fresh-view';
+import type { OwnEndpoints } from './own-endpoints';
+
+export interface NameHandoverOptions {
+  readonly view: FreshView;
+  readonly ownEndpoints: OwnEndpoints;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+const intervalMs = 1_000;
+const updateTimeoutMs = 5_000;
+
+export class NameHandover {
+  readonly #options: NameHandoverOptions;
+  #cancel: (() => void) | undefined;
+  #isRunning = false;
+
+  constructor(options: NameHandoverOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#cancel = every(this.#options.time, intervalMs, () => void this.handOverFree());
+  }
+
+  stop(): void {
+    this.#cancel?.();
+  }
+
+  /** Never rejects. */
+  async handOverFree(): Promise<void> {
+    const { view, ownEndpoints, time, logger } = this.#options;
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    for (const endpoint of view.endpointsWithSharedNames()) {
+      const isFree = (name: string): boolean => !view.endpointNamed(endpoint.networkId, name);
+      if (!sharedNamesOf(endpoint).some(isFree)) continue;
+      const { host, networkId: network, id: endpointId } = endpoint;
+      const deadline = Deadline.after(updateTimeoutMs, () => time.monotonicMs());
+      const context = { requestId: 'name-handover', subject: describeOwnContract.verb, deadline };
+      // An empty description assigns the stored names again.
+      await ownEndpoints
+        .describe({ host, network, endpointId }, context)
+        .catch((thrown: unknown) => {
+          const facts = { endpoint: endpointId, error: String(thrown) };
+          logger.warn(facts, 'failed to give an endpoint a name that is free: trying again');
+        });
+    }
+    this.#isRunning = false;
+  }
+}
