@@ -60,6 +60,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'SKEIN_STORE=': 'test/store/local-cluster.test.ts',
     'skein store copy --from managers --to etcd://': 'test/stack/operators.test.ts',
     'skein store copy': 'test/stack/recovery.test.ts',
+    etcdctl: 'test/support/etcd-administration.ts',
   },
   'docs/install.md': {
     './skein setup': 'not tried: tests run in a clone that was set up',

@@ -2,8 +2,10 @@
 
 import { compactContract } from '@skein/contracts';
 import { KVService } from '@skein/etcd-protocol';
+import type { EtcdStore } from '@skein/store-etcd';
 import { ConsensusCluster } from '../consensus/consensus-cluster';
-import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
+import { enableAuthentication, rootUser, skeinUser } from '../support/etcd-administration';
+import { EtcdCluster, lacksEtcd, newerEtcd } from '../support/etcd-cluster';
 import { describeWherePossible } from '../support/where-possible';
 import { describeStore } from './store-contract';
 
@@ -20,15 +22,23 @@ describeWherePossible(lacksEtcd, 'external', () => {
   describeStore('etcd', async () => {
     const cluster = await EtcdCluster.start(1);
     const store = cluster.store({ prefix: 'shared/' });
-    return {
-      store,
-      compact: (revision) =>
-        store.connection.call(
-          KVService.compact,
-          { revision: BigInt(revision), physical: false },
-          5_000,
-        ),
-      stop: () => cluster.stop(),
-    };
+    return { store, compact: compactionBy(store), stop: () => cluster.stop() };
   });
 });
+
+describeWherePossible(newerEtcd.lacking, 'external, with authentication', () => {
+  describeStore(newerEtcd.name, async () => {
+    const cluster = await EtcdCluster.start(1, newerEtcd);
+    await enableAuthentication(cluster, 'shared/');
+    const root = cluster.store({ user: rootUser });
+    const { lease } = await root.grantLease({ ttlMs: 600_000 });
+    await root.put({ key: 'neighbor', value: '', lease });
+    const store = cluster.store({ prefix: 'shared/', user: skeinUser });
+    return { store, compact: compactionBy(root), stop: () => cluster.stop() };
+  });
+});
+
+function compactionBy({ connection }: EtcdStore): (revision: number) => Promise<unknown> {
+  return (revision) =>
+    connection.call(KVService.compact, { revision: BigInt(revision), physical: false }, 5_000);
+}

@@ -1,4 +1,4 @@
-// Others' programs with which Skein is tested as their users would: on PATH, or unpacked by `node tools/setup/provide.mjs clients`.
+// Others' programs with which Skein is tested as their users would: on PATH, or unpacked by `node tools/setup/provide.mjs`.
 
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -10,10 +10,17 @@ export interface ClientProgram {
   readonly lacking: string | null;
 }
 
-export function clientProgram(name: 'traefik' | 'cnitool'): ClientProgram {
-  const unpacked = join(home, '.skein', 'tools', 'clients', 'bin');
+/** What `provide.mjs` calls each of them. */
+const provided = {
+  traefik: 'clients',
+  cnitool: 'clients',
+  'kube-apiserver': 'kubernetes',
+} as const;
+
+export function clientProgram(name: keyof typeof provided): ClientProgram {
+  const unpacked = join(home, '.skein', 'tools', provided[name], 'bin');
   const folders = [...(process.env['PATH'] ?? '').split(delimiter), unpacked];
   const path = folders.map((folder) => join(folder, name)).find((each) => existsSync(each));
   if (path !== undefined) return { path, lacking: null };
-  return { path: name, lacking: 'not installed: node tools/setup/provide.mjs clients' };
+  return { path: name, lacking: `not installed: node tools/setup/provide.mjs ${provided[name]}` };
 }

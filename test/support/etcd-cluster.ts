@@ -5,8 +5,10 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { ClusterService } from '@skein/etcd-protocol';
 import { EtcdStore, type EtcdStoreOptions } from '@skein/store-etcd';
 import { freePort } from './nats-server';
+import { home } from './skein-command';
 
 interface Member {
   readonly name: string;
@@ -22,22 +24,46 @@ export const lacksEtcd = (process.env['PATH'] ?? '')
   ? null
   : 'etcd is not installed';
 
+export interface EtcdRelease {
+  readonly name: string;
+  readonly program: string;
+  /** Why it can't run here, or null. */
+  readonly lacking: string | null;
+}
+
+const unpacked = join(home, '.skein', 'tools', 'etcd-3.5', 'usr', 'bin', 'etcd');
+
+export const newerEtcd: EtcdRelease = {
+  name: 'etcd 3.5',
+  program: unpacked,
+  lacking: existsSync(unpacked) ? null : 'not installed: node tools/setup/provide.mjs etcd-3.5',
+};
+
+export const etcdReleases: readonly EtcdRelease[] = [
+  { name: "the machine's etcd", program: 'etcd', lacking: lacksEtcd },
+  newerEtcd,
+];
+
+export interface EtcdClusterOptions {
+  /** Default: the one on PATH. */
+  readonly program?: string;
+  readonly quotaBytes?: number;
+}
+
 export class EtcdCluster {
   readonly #stores: EtcdStore[] = [];
 
   private constructor(
     private readonly folder: string,
-    private readonly members: readonly Member[],
+    private readonly members: Member[],
+    private readonly options: EtcdClusterOptions,
   ) {}
 
-  static async start(size: number): Promise<EtcdCluster> {
+  static async start(size: number, options: EtcdClusterOptions = {}): Promise<EtcdCluster> {
     const folder = await mkdtemp(join(tmpdir(), 'skein-etcd-'));
     const members: Member[] = [];
-    for (let n = 1; n <= size; n += 1) {
-      const [client, peer] = [await freePort(), await freePort()];
-      members.push({ name: `e${n}`, client: `127.0.0.1:${client}`, peer: `127.0.0.1:${peer}` });
-    }
-    const cluster = new EtcdCluster(folder, members);
+    for (let n = 1; n <= size; n += 1) members.push(await newMember(n));
+    const cluster = new EtcdCluster(folder, members, options);
     for (const { name } of members) cluster.launch(name);
     await cluster.ready();
     return cluster;
@@ -57,11 +83,22 @@ export class EtcdCluster {
     return store;
   }
 
-  launch(name: string): void {
+  /** Returns its address. */
+  async addLearner(): Promise<string> {
+    const learner = await newMember(this.members.length + 1);
+    const request = { peerURLs: [`http://${learner.peer}`], isLearner: true };
+    await this.store().connection.call(ClusterService.memberAdd, request, 10_000);
+    this.members.push(learner);
+    this.launch(learner.name, 'existing');
+    return learner.client;
+  }
+
+  launch(name: string, state: 'new' | 'existing' = 'new'): void {
+    const { program = 'etcd', quotaBytes = 0 } = this.options;
     const member = this.member(name);
     const urls = this.members.map((each) => `${each.name}=http://${each.peer}`).join(',');
     member.child = spawn(
-      'etcd',
+      program,
       [
         ['--name', name],
         ['--data-dir', join(this.folder, name)],
@@ -70,6 +107,9 @@ export class EtcdCluster {
         ['--listen-peer-urls', `http://${member.peer}`],
         ['--initial-advertise-peer-urls', `http://${member.peer}`],
         ['--initial-cluster', urls],
+        ['--initial-cluster-state', state],
+        ['--quota-backend-bytes', String(quotaBytes)],
+        ['--bcrypt-cost', '4'],
         ['--heartbeat-interval', '50'],
         ['--election-timeout', '500'],
         // The disk is not what these tests are about.
@@ -109,4 +149,9 @@ export class EtcdCluster {
     if (found === undefined) throw new Error(`no member ${name}`);
     return found;
   }
+}
+
+async function newMember(number: number): Promise<Member> {
+  const [client, peer] = [await freePort(), await freePort()];
+  return { name: `e${number}`, client: `127.0.0.1:${client}`, peer: `127.0.0.1:${peer}` };
 }

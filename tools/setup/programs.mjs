@@ -107,18 +107,42 @@ export const nodePrograms = Object.fromEntries(
   ]),
 );
 
-/** Others' clients of Skein's etcd API and CNI plugin, for tests with them. Debian has neither. */
+/** A newer etcd than the machine's, for tests of what differs between releases. */
+const storePrograms = {
+  'etcd-3.5': {
+    places: ['etcd-3.5/usr/bin/etcd'],
+    ways: [["Debian's package of forky", unpackNewerEtcd]],
+    remedy: 'Tests on this release of etcd are left out without it.',
+  },
+};
+
+/** Others' clients of Skein's etcd API and CNI plugin, for tests with them. Debian has none of them. */
 const clientPrograms = {
   clients: {
     places: ['clients/bin/traefik'],
-    ways: [["conda-forge's packages", unpackClients]],
+    ways: [
+      [
+        "conda-forge's packages",
+        (temporary) => unpackConda(temporary, 'clients', ['traefik', 'cni']),
+      ],
+    ],
     remedy: 'The tests with Traefik and cnitool are left out unless these are on PATH.',
+  },
+  kubernetes: {
+    places: ['kubernetes/bin/kube-apiserver'],
+    ways: [
+      [
+        "conda-forge's package",
+        (temporary) => unpackConda(temporary, 'kubernetes', ['kubernetes-server=1.34']),
+      ],
+    ],
+    remedy: 'The test with kube-apiserver is left out unless it is on PATH.',
   },
 };
 
 const known = {
   ...{ ...programs, ...peerPrograms, ...enginePrograms },
-  ...{ ...oldPrograms, ...nodePrograms, ...clientPrograms },
+  ...{ ...oldPrograms, ...nodePrograms, ...storePrograms, ...clientPrograms },
 };
 
 /** Path of the program, on PATH or unpacked; null if it is neither. */
@@ -196,13 +220,17 @@ async function unpackNode(temporary, name, version) {
   install(join(temporary, 'package'), name);
 }
 
-/** Both programs are linked statically. */
-async function unpackClients(temporary) {
-  const folder = join(temporary, 'clients');
+async function unpackNewerEtcd(temporary) {
+  install(await unpackDebianPackages(['etcd-server'], temporary, 'forky'), 'etcd-3.5');
+}
+
+/** For programs that need no library but libc. */
+async function unpackConda(temporary, name, packages) {
+  const folder = join(temporary, name);
   const places = ['--prefix', folder, '--root-prefix', join(temporary, 'cache')];
   const source = ['--override-channels', '--channel', 'conda-forge', '--no-deps'];
-  await run('micromamba', ['create', '--yes', ...places, ...source, 'traefik', 'cni']);
-  install(folder, 'clients');
+  await run('micromamba', ['create', '--yes', ...places, ...source, ...packages]);
+  install(folder, name);
 }
 
 async function fetchNatsRelease(temporary) {

@@ -1,6 +1,6 @@
 // Metrics of an external etcd, under the names that managers use for themselves, so that the same alerts work.
 
-import type { ClusterStatus } from '@skein/contracts';
+import type { ClusterStatus, MemberStatus } from '@skein/contracts';
 import type { GaugeReading, Meter } from '@skein/telemetry';
 
 export function measureEtcd(meter: Meter, ask: () => Promise<ClusterStatus>): void {
@@ -10,8 +10,13 @@ export function measureEtcd(meter: Meter, ask: () => Promise<ClusterStatus>): vo
   const ofStatus =
     (read: (status: ClusterStatus) => GaugeReading) => async (): Promise<GaugeReading> =>
       read(await status());
-  const ofMembers = (read: (member: ClusterStatus['members'][number]) => number) =>
-    ofStatus(({ members }) => members.map((each) => [{ member: each.id }, read(each)] as const));
+  // 0 would be wrong for what etcd shows only to root.
+  const ofFullStatus = (read: (status: ClusterStatus) => GaugeReading) =>
+    ofStatus((found) => (found.isPartial === true ? [] : read(found)));
+  const byMember =
+    (read: (member: MemberStatus) => number) =>
+    ({ members }: ClusterStatus): GaugeReading =>
+      members.map((each) => [{ member: each.id }, read(each)] as const);
   meter.gauge(
     'raftTerm',
     ofStatus(({ term }) => term),
@@ -22,32 +27,23 @@ export function measureEtcd(meter: Meter, ask: () => Promise<ClusterStatus>): vo
       () => 0,
     ),
   );
-  meter.gauge(
-    'raftMemberLag',
-    ofMembers(({ lag }) => lag),
-  );
-  meter.gauge(
-    'raftMemberHealthy',
-    ofMembers(({ healthy }) => Number(healthy)),
-  );
-  meter.gauge(
-    'etcdIsLeader',
-    ofMembers(({ role }) => Number(role === 'leader')),
-  );
+  meter.gauge('raftMemberLag', ofFullStatus(byMember(({ lag }) => lag)));
+  meter.gauge('raftMemberHealthy', ofStatus(byMember(({ healthy }) => Number(healthy))));
+  meter.gauge('etcdIsLeader', ofFullStatus(byMember(({ role }) => Number(role === 'leader'))));
   meter.gauge(
     'storeRevision',
     ofStatus(({ revision }) => revision),
   );
   meter.gauge(
     'storeBytes',
-    ofStatus(({ bytes = 0 }) => bytes),
+    ofStatus(({ bytes = NaN }) => bytes),
   );
   meter.gauge(
     'storeQuotaBytes',
-    ofStatus(({ quotaBytes = 0 }) => quotaBytes),
+    ofStatus(({ quotaBytes = NaN }) => quotaBytes),
   );
   meter.gauge(
     'storeAlarms',
-    ofStatus(({ alarms = [] }) => alarms.length),
+    ofStatus(({ alarms }) => alarms?.length ?? NaN),
   );
 }

@@ -14,7 +14,7 @@ import {
 import type { RunningApplication, ServiceLogger } from '@skein/service-boot';
 import type { RegistryConfig } from './registry.config';
 import type { Replica } from './replica';
-import { serveRegistry } from './requests';
+import { serveRegistry, type RequestHandlers } from './requests';
 
 export interface RegistryServiceParts extends Omit<DomainParts, 'view' | 'admit' | 'isActive'> {
   readonly config: RegistryConfig;
@@ -29,6 +29,26 @@ export function startService(
   fence: () => Compare,
   isActive: () => boolean,
 ): RunningApplication {
+  const handlers = handlersOf(parts, fence, isActive);
+  const { domain, replica } = handlers;
+  const stopDomain = startDomain(domain);
+  const servings = serveRegistry(handlers);
+  replica.publisher.start();
+  return {
+    close: async () => {
+      replica.publisher.stop();
+      stopDomain();
+      await stopServing(servings);
+    },
+  };
+}
+
+/** Starts nothing. */
+export function handlersOf(
+  parts: RegistryServiceParts,
+  fence: () => Compare,
+  isActive: () => boolean,
+): RequestHandlers {
   const { config, messenger, replica, store, time, ids, signer } = parts;
   const { view } = replica;
   const standing = config.joinTokens;
@@ -44,14 +64,5 @@ export function startService(
     },
     fence,
   );
-  const stopDomain = startDomain(domain);
-  const servings = serveRegistry({ messenger, domain, replica, joinService });
-  replica.publisher.start();
-  return {
-    close: async () => {
-      replica.publisher.stop();
-      stopDomain();
-      await stopServing(servings);
-    },
-  };
+  return { messenger, domain, replica, joinService };
 }

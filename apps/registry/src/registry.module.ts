@@ -14,6 +14,7 @@ import { silentMeter, type Meter } from '@skein/telemetry';
 import type { ServiceLogger } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import { systemTime } from '@skein/time';
+import { startReading } from './read-only-service';
 import { startService } from './registry-service';
 import { hostSignerOf } from './joining/host-signer';
 import type { RegistryConfig } from './registry.config';
@@ -66,6 +67,7 @@ export class RegistryModule implements OnApplicationBootstrap, OnApplicationShut
       ttlMs,
       logger,
       reached: (...given) => replica.view.reached(...given),
+      startReading: () => startReading(service),
       startService: async (fence, isActive) => {
         const { close } = startService(service, fence, isActive);
         isServing = true;

@@ -7,7 +7,16 @@ import { idSchema, revisionSchema, timeSchema } from './names';
 
 export const memberStatusSchema = z.object({
   id: idSchema,
-  role: z.enum(['leader', 'follower', 'candidate', 'preCandidate', 'learner', 'unreachable']),
+  /** `voter`: leader or follower, in a partial status of an external etcd. */
+  role: z.enum([
+    'leader',
+    'follower',
+    'candidate',
+    'preCandidate',
+    'learner',
+    'voter',
+    'unreachable',
+  ]),
   matchIndex: z.int(),
   /** Entries behind the leader's last one. */
   lag: z.int(),
@@ -57,6 +66,8 @@ export type Alarm = z.output<typeof alarmSchema>;
 export const clusterStatusSchema = z.object({
   /** Set if the store is an external etcd. Members and indexes are then those of etcd. */
   store: z.literal('etcd').optional(),
+  /** Set if etcd shows its status only to root. A leader then has the id `unknown`, indexes are 0, and sizes are absent. */
+  isPartial: z.boolean().optional(),
   clusterId: idSchema,
   replicaId: idSchema,
   leaderId: idSchema.nullable(),

@@ -59,9 +59,9 @@ export const alarmsContract = defineContract({
   reply: z.object({
     revision: revisionSchema,
     alarms: z.array(alarmSchema),
-    /** Logical size, and its limit. 0: no limit. */
-    bytes: z.int(),
-    quotaBytes: z.int(),
+    /** Logical size, and its limit. 0: no limit. Absent if an external etcd shows them only to root. */
+    bytes: z.int().optional(),
+    quotaBytes: z.int().optional(),
   }),
   idempotent: true,
 });

@@ -1,7 +1,7 @@
 // Makes one of the registry's replicas the active one: takes the activation when no replica has it, serves while it is valid, and tries
-// again after losing it.
+// again after losing it. Taking it is a write, which a full store refuses: until it succeeds, the replica answers reads.
 
-import { keys, type Compare } from '@skein/contracts';
+import { keys, SkeinError, type Compare } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { Activation, replicaOf, type Store } from '@skein/store-client';
 import type { Time } from '@skein/time';
@@ -15,10 +15,13 @@ export interface ActiveReplicaOptions {
   /** Whether this replica's view of the store reaches the revision in time. */
   readonly reached: (revision: number, timeoutMs: number) => Promise<boolean>;
   /** Starts the service and returns an object that stops it. `isActive` is false as soon as another replica may be active. */
-  readonly startService: (
-    fence: () => Compare,
-    isActive: () => boolean,
-  ) => Promise<{ close(): Promise<void> }>;
+  readonly startService: (fence: () => Compare, isActive: () => boolean) => Promise<Service>;
+  /** Starts to answer reads, while no replica can become active. */
+  readonly startReading?: () => Service;
+}
+
+interface Service {
+  close(): Promise<void>;
 }
 
 const kind = 'registry';
@@ -30,6 +33,7 @@ export class ActiveReplica {
   readonly #options: ActiveReplicaOptions;
   #stopped = false;
   #holding: Promise<void> | undefined;
+  #reading: Service | undefined;
   #wake: (() => void) | undefined;
 
   constructor(options: ActiveReplicaOptions) {
@@ -52,12 +56,27 @@ export class ActiveReplica {
     while (!this.#stopped) {
       try {
         const hasServed = await this.#serveIfFree();
+        await this.#stopReading();
         if (!hasServed) await this.#pause(pollMs);
       } catch (thrown) {
-        logger.warn({ error: String(thrown) }, 'failed to activate this replica');
+        if (SkeinError.from(thrown).code === 'no_space') this.#startReading();
+        else logger.warn({ error: String(thrown) }, 'failed to activate this replica');
         await this.#pause(pollMs);
       }
     }
+    await this.#stopReading();
+  }
+
+  #startReading(): void {
+    if (this.#reading !== undefined) return;
+    this.#options.logger.warn({}, 'the store is full: this replica answers only reads');
+    this.#reading = this.#options.startReading?.();
+  }
+
+  async #stopReading(): Promise<void> {
+    const reading = this.#reading;
+    this.#reading = undefined;
+    await reading?.close();
   }
 
   /** Returns false if another replica is active. Otherwise runs the service and returns true when it has ended. */
@@ -88,6 +107,7 @@ export class ActiveReplica {
       await activation.release().catch(() => undefined);
       return true;
     }
+    await this.#stopReading();
     const service = await this.#options.startService(
       () => activation.fence(),
       () => activation.isActive,

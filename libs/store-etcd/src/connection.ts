@@ -21,7 +21,7 @@ import {
   type Method,
   type StreamListener,
 } from './channel';
-import { asksForNewToken, skeinErrorOf } from './failures';
+import { asksForNewToken, isFromLearner, skeinErrorOf } from './failures';
 import { demandComplete, revisionsOf } from './origin';
 import { Revisions } from './revisions';
 
@@ -155,6 +155,7 @@ export class EtcdConnection {
     request: Request,
     timeoutMs: number,
     address?: string,
+    othersToTry = this.#members.length - 1,
   ): Promise<Response> {
     const member = this.#memberAt(address);
     const askedAt = this.#time.monotonicMs();
@@ -174,7 +175,8 @@ export class EtcdConnection {
       const error = skeinErrorOf(thrown);
       answered(error.code);
       if (error.code === 'unavailable') this.#leave(member);
-      throw error;
+      if (address !== undefined || othersToTry === 0 || !isFromLearner(error)) throw error;
+      return this.#send(method, request, timeoutMs, address, othersToTry - 1);
     }
   }
 

@@ -20,7 +20,13 @@ const refusals: readonly (readonly [string, ErrorCode, string])[] = [
     'invalid_request',
     'The transaction has more operations than etcd accepts',
   ],
-  ['permission denied', 'forbidden', "etcd's user may not access the keys of this cluster"],
+  [
+    'permission denied',
+    'forbidden',
+    "etcd's user may not access the keys of this cluster: grant it 'readwrite' on the prefix, without a leading slash",
+  ],
+  // A learner. Its code is UNAVAILABLE up to 3.5, and FAILED_PRECONDITION from 3.6 on.
+  ['not supported for learner', 'unavailable', 'The member of etcd is a learner'],
   ['authentication failed', 'forbidden', 'etcd refused the user or password of the store'],
   ['invalid user ID or password', 'forbidden', 'etcd refused the user or password of the store'],
   ['user name is empty', 'forbidden', 'etcd requires a user and password: set SKEIN_STORE_USER'],
@@ -36,10 +42,31 @@ const codesWithoutAnswer: ReadonlySet<number> = new Set([
   grpcStatus.INTERNAL,
 ]);
 
-/** Whether the token was refused, so that a new one may help. */
+/** The token is from before a change of the users, or there is none because authentication was off. */
+const tokenFaults = ['revision of auth store is old', 'user name is empty'];
+
+/** Whether the token was refused or missing, so that a new one may help. */
 export function asksForNewToken(thrown: unknown): boolean {
   const { code, details = '' } = thrown as Partial<ServiceError>;
-  return code === grpcStatus.UNAUTHENTICATED || details.includes('revision of auth store is old');
+  return code === grpcStatus.UNAUTHENTICATED || tokenFaults.some((text) => details.includes(text));
+}
+
+/** Whether a learner has refused the request. Takes the result of `skeinErrorOf`, like the next two. */
+export function isFromLearner(thrown: unknown): boolean {
+  return detailsOf(thrown).includes('not supported for learner');
+}
+
+/** Whether etcd knows the user, but does not permit the request. */
+export function isDenied(thrown: unknown): boolean {
+  return detailsOf(thrown).includes('permission denied');
+}
+
+export function undefinedIfDenied(thrown: unknown): undefined {
+  if (!isDenied(thrown)) throw thrown;
+}
+
+function detailsOf(thrown: unknown): string {
+  return (SkeinError.from(thrown).cause as Partial<ServiceError> | undefined)?.details ?? '';
 }
 
 export function skeinErrorOf(thrown: unknown): SkeinError {

@@ -29,9 +29,18 @@ export function decodeMarker(value: string): Marker | undefined {
 
 /** Whether one of the operations may change something. */
 export function hasWrites(operations: readonly Operation[]): boolean {
-  return operations.some((operation) =>
+  return typesOf(operations).some((type) => type !== 'range');
+}
+
+/** Whether one of the operations may need space. */
+export function hasPuts(operations: readonly Operation[]): boolean {
+  return typesOf(operations).includes('put');
+}
+
+function typesOf(operations: readonly Operation[]): Operation['type'][] {
+  return operations.flatMap((operation) =>
     operation.type === 'txn'
-      ? hasWrites(operation.success) || hasWrites(operation.failure)
-      : operation.type !== 'range',
+      ? typesOf([...operation.success, ...operation.failure])
+      : operation.type,
   );
 }

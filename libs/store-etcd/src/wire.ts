@@ -10,16 +10,21 @@ import {
   type KeyValue as EtcdKeyValue,
   type RangeResponse,
   type RequestOp,
+  type ResponseHeader,
   type ResponseOp,
+  type TxnRequest,
+  type TxnResponse,
   valueBytes,
   valueText,
 } from '@skein/etcd-protocol';
 import type { Compare, KeyValue, Operation, OperationResult } from '@skein/contracts';
-import type { RangeRequest } from '@skein/store-client';
+import type { RangeRequest, TransactionReply, TransactionRequest } from '@skein/store-client';
 import { leaseIdOf, leaseNameOf } from './lease-ids';
 
 const noBytes = Buffer.alloc(0);
 const zeroByte = Buffer.from([0]);
+
+export type Transaction = Required<TransactionRequest>;
 
 interface SpanRequest {
   readonly key: string;
@@ -137,14 +142,31 @@ export class Wire {
           requestDeleteRange: { ...this.spanOf(operation), prevKv: operation.previous === true },
         };
       case 'txn':
-        return {
-          requestTxn: {
-            compare: operation.compare.map((each) => this.compare(each)),
-            success: operation.success.map((each) => this.operation(each)),
-            failure: operation.failure.map((each) => this.operation(each)),
-          },
-        };
+        return { requestTxn: this.transaction(operation) };
     }
+  }
+
+  transaction({
+    compare,
+    success,
+    failure,
+  }: Omit<Extract<Operation, { type: 'txn' }>, 'type'>): TxnRequest {
+    return {
+      compare: compare.map((each) => this.compare(each)),
+      success: success.map((each) => this.operation(each)),
+      failure: failure.map((each) => this.operation(each)),
+    };
+  }
+
+  /** `skipped`: results at the start that are not those of the transaction. */
+  reply(
+    { succeeded, responses }: TxnResponse,
+    { success, failure }: Transaction,
+    revision: number,
+    skipped = 0,
+  ): TransactionReply {
+    const results = this.results(responses.slice(skipped), succeeded ? success : failure);
+    return { succeeded, revision, results };
   }
 
   result(response: ResponseOp, operation: Operation): OperationResult {
@@ -195,6 +217,10 @@ export class Wire {
       ...(lease === 0n ? {} : { lease: leaseNameOf(lease) }),
     };
   }
+}
+
+export function revisionOf({ header }: { readonly header?: ResponseHeader | undefined }): number {
+  return Number(header?.revision ?? 0);
 }
 
 /** The first key after all that start with these bytes. One zero byte stands for the end of all keys. */

@@ -24,12 +24,15 @@ export function isAbandoned(remainingSeconds: number): boolean {
 /** The lease of a process's markers. */
 export class Session {
   readonly lease: bigint;
-  /** Unique for all time, since the keys below are. */
-  readonly root: string;
 
-  constructor(id: string) {
+  /** `id`: unique for all time, so that the keys of its markers are too. */
+  constructor(private readonly id: string) {
     this.lease = ownLeaseIdOf(id);
-    this.root = `${markerRoot}${id}/`;
+  }
+
+  /** Slots count from 1. */
+  markerKey(slot: number): string {
+    return `${markerRoot}${this.id}/${slot}`;
   }
 }
 

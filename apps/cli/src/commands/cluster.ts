@@ -55,16 +55,16 @@ async function leaderView({ api, out }: Session): Promise<View> {
 
 function summary(cluster: ClusterStatus, quorum: string): string {
   const { leaderId, term, commitIndex, appliedIndex, lastIndex, epoch, protocolVersion } = cluster;
+  const log = `last ${lastIndex}, committed ${commitIndex}, applied ${appliedIndex}`;
+  const size = storeText(cluster);
+  const etcd = `external etcd, ${size ?? 'which shows its leader, log and size only to root'}`;
   return fields([
     ['cluster', cluster.clusterId],
     ['leader', `${leaderId ?? colors.red('none')}, term ${term}`],
     ['quorum', /no more|lost/.test(quorum) ? colors.yellow(quorum) : quorum],
-    ['log', `last ${lastIndex}, committed ${commitIndex}, applied ${appliedIndex}`],
+    ['log', cluster.isPartial === true ? undefined : log],
     ['revision', revisionText(cluster)],
-    [
-      'store',
-      cluster.store === 'etcd' ? `external etcd, ${storeText(cluster)}` : storeText(cluster),
-    ],
+    ['store', cluster.store === 'etcd' ? etcd : size],
     ['epoch', epoch],
     ['protocol', protocolVersion],
     ['members', jointText(cluster.configuration)],
@@ -295,7 +295,7 @@ export async function quota({ api, out }: Session, size: string | undefined) {
 }
 
 async function warnOfUse({ api, out }: Session, quotaBytes: number): Promise<void> {
-  const { bytes } = await api.get('/v1/cluster/alarms');
+  const { bytes = 0 } = await api.get('/v1/cluster/alarms');
   if (bytes < quotaBytes) return;
   out.note(
     `${colors.yellow('warning:')} the store already has ${formatBytes(bytes)}: the next write fails with no_space and ` +

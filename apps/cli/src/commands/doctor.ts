@@ -43,13 +43,8 @@ async function gateway(api: Api): Promise<Finding[]> {
 async function readiness(api: Api): Promise<Finding[]> {
   return examined('readiness', async () => {
     const { leaderId, revision } = await api.get('/readyz');
-    return [
-      finding(
-        'readiness',
-        'ok',
-        `NATS is connected, ${leaderId} is the leader, revision ${revision}`,
-      ),
-    ];
+    const leader = leaderId === 'unknown' ? 'etcd has a leader' : `${leaderId} is the leader`;
+    return [finding('readiness', 'ok', `NATS is connected, ${leader}, revision ${revision}`)];
   });
 }
 

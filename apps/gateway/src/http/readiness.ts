@@ -21,6 +21,9 @@ export async function checkReadiness(
   const { leaderId, revision } = await messenger
     .request(clusterStatusContract, {}, { requestId, timeoutMs: leaderTimeoutMs })
     .catch((cause: unknown) => {
+      const { code, message } = SkeinError.from(cause);
+      // An external etcd refuses the gateway's user, and the message says why.
+      if (code === 'forbidden') throw new SkeinError('unavailable', message, { cause });
       throw new SkeinError('no_leader', 'The leader does not answer', { cause });
     });
   if (leaderId === null) throw new SkeinError('no_leader', 'No leader');

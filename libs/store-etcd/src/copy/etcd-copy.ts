@@ -15,6 +15,7 @@ import {
 } from '@skein/etcd-protocol';
 import { SkeinError, stateRoot, withRetry, type KeyValue } from '@skein/contracts';
 import { EtcdConnection, type EtcdConnectionOptions } from '../connection';
+import { undefinedIfDenied } from '../failures';
 import { isOwnLeaseId, leaseNameOf } from '../lease-ids';
 import { markerRoot } from '../markers';
 import { decodeOrigin, originKey, revisionsOf, type Origin } from '../origin';
@@ -204,16 +205,22 @@ export class EtcdCopy {
   ): Promise<CopiedLease[]> {
     const used = new Set(kvs.flatMap(({ lease }) => lease ?? []));
     const { leaseLeases, leaseTimeToLive } = LeaseService;
-    const { leases } = await repeated(() => this.#connection.call(leaseLeases, {}, timeoutMs));
+    // etcd may refuse the list, or the keys of a lease, if other users have keys with leases.
+    const listed = await repeated(() => this.#connection.call(leaseLeases, {}, timeoutMs)).catch(
+      undefinedIfDenied,
+    );
+    const ids =
+      listed?.leases.map(({ ID }) => ID) ?? [...used].map((each) => this.#wire.leaseIdOf(each));
     const found: CopiedLease[] = [];
-    for (const { ID } of leases) {
+    for (const ID of ids) {
       const isUsed = used.has(leaseNameOf(ID));
       if (!isUsed && isOwnLeaseId(ID)) continue;
       const request = { ID, keys: !isUsed };
-      const { TTL, grantedTTL, keys } = await repeated(() =>
+      const lease = await repeated(() =>
         this.#connection.call(leaseTimeToLive, request, timeoutMs),
-      );
-      if (TTL < 0n || keys.length > 0) continue;
+      ).catch(undefinedIfDenied);
+      if (lease === undefined || lease.TTL < 0n || lease.keys.length > 0) continue;
+      const { TTL, grantedTTL } = lease;
       const seconds = isOwnLeaseId(ID) ? TTL : grantedTTL;
       found.push({ lease: nameOf(leaseNameOf(ID)), ttlMs: Math.max(1, Number(seconds)) * 1_000 });
     }

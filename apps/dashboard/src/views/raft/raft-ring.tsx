@@ -116,6 +116,7 @@ export function roleWord({ role, isRecovering }: Pick<Manager, 'role' | 'isRecov
     case 'follower':
     case 'candidate':
     case 'learner':
+    case 'voter':
     case 'unknown':
       return role;
   }
