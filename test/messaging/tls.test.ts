@@ -72,6 +72,12 @@ it.each([
   });
 });
 
+it('names a CA file without a certificate, instead of a server that does not answer', async () => {
+  await expect(reach('127.0.0.1', ['127.0.0.1'], authority.key)).rejects.toThrow(
+    /^SKEIN_NATS_CA: .* contains no certificate/,
+  );
+});
+
 it('reconnects after the certificate authority was replaced', async () => {
   const open = await reach('127.0.0.1', ['127.0.0.1'], authority.certificate);
   const until = async (isConnected: boolean) => {

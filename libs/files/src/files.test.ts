@@ -88,6 +88,7 @@ describe('a file that cannot be used', () => {
     ['is not UTF-8 in line 1', readPassword, saved(latin1('secret #ü'))],
     ['is empty', readPassword, saved('\ufeff\r\n')],
     ['must contain only the password', readPassword, saved('skein\nsecret\n')],
+    ['contains no settings', readSettings, saved('\n')],
     ['is not a key of 32 bytes', readKey, saved('secret')],
     ['is not valid JSON in line 3', readJson, saved('{\n"a": "secret",\n}')],
     ['has no setting of the form NAME=value in line 2', readSettings, saved('A=1\nB: secret')],

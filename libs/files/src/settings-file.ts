@@ -20,5 +20,6 @@ export function readSettings(path: string, field: string): string {
     const needsQuotes = /^[^'"]/.test(value) && /\s/.test(value);
     settings += needsQuotes ? `${name}='${value}'\n` : `${name}=${value}\n`;
   }
+  if (settings === '') throw fileError(path, field, 'contains no settings');
   return settings;
 }
