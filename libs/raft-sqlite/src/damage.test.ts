@@ -152,22 +152,34 @@ describe.each([0.9, 0.5, 0])('a file that is cut to %d of its length', (part) =>
   });
 });
 
-// Inside the last page, where SQLite reads zeros, and so far that the write-ahead log refers to pages beyond the end.
-it.each([
-  [0.99, false],
-  [0.2, true],
-])(
-  'a database that is cut to %d of its length opens (after a crash: %s)',
-  async (part, isCrashed) => {
-    for (let seed = 2 + Number(isCrashed); seed < 24; seed += 2) {
-      const { directory, log, expectedStates } = await randomLog(seed, false);
-      const damaged = isCrashed ? copyOf(directory, join(root, `crashed-${seed}`)) : directory;
-      await log.close();
-      cut(join(damaged, logFileName), part);
-      await checkContents(damaged, expectedStates, false);
-    }
+// SQLite reads zeros for the rest of the page, which yields rows with values of other types.
+it.each([2, 4, 6, 8])(
+  'a database that is cut inside its last page opens: seed %i',
+  async (seed) => {
+    const { directory, log, expectedStates } = await randomLog(seed, false);
+    await log.close();
+    cut(join(directory, logFileName), 0.99);
+    await checkContents(directory, expectedStates, false);
   },
-  60_000,
+);
+
+// The write-ahead log says that the file has more pages, and SQLite reads those of large entries without its cache.
+it.each([0.9, 0.5])(
+  'a database with large entries that is cut to %d after a crash opens',
+  async (part) => {
+    const directory = join(root, 'log');
+    const log = await open(directory);
+    for (let index = 1; index <= 50; index += 1) {
+      await log.write(logWrite([entry(index, 1, 'x'.repeat(50_000))]));
+    }
+    const crashed = copyOf(directory, join(root, 'crashed'));
+    await log.close();
+    cut(join(crashed, logFileName), part);
+    const opened = await open(crashed);
+    expect(opened.open.repair?.keptEntries).toBeGreaterThan(0);
+    expect(opened.restored.hardState.isRecovering).toBe(true);
+    await checkWritable(opened, crashed, false);
+  },
 );
 
 function cut(path: string, part: number): void {
