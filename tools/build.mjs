@@ -12,10 +12,11 @@ for (const app of readdirSync(`${root}apps`)) {
   if (existsSync(main)) entryPoints[app] = main;
 }
 // The worker thread of the Raft log; the supervisor of a local cluster and the relay for its traces; the relay that holds Docker's
-// plugin calls while the agent restarts.
+// plugin calls while the agent restarts; the DNS resolver, which outlives the agent too.
 entryPoints['raft-log-worker'] = `${root}libs/raft-sqlite/src/log-worker.ts`;
 entryPoints['local-supervisor'] = `${root}libs/local-cluster/src/supervisor-main.ts`;
 entryPoints['plugin-relay'] = `${root}apps/host-agent/src/docker/plugin-relay-main.ts`;
+entryPoints['resolver'] = `${root}apps/host-agent/src/names/resolver-main.ts`;
 entryPoints['local-trace-relay'] = `${root}libs/local-cluster/src/trace-relay-main.ts`;
 // Commands that need a clone. Releases leave them out, with all that they alone load.
 entryPoints['lab'] = `${root}apps/cli/src/lab/index.ts`;

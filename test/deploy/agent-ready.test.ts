@@ -50,6 +50,7 @@ describeWherePossible(lacking, 'the agent', () => {
           SKEIN_NATS_URL: `nats://127.0.0.1:${nobody.port}`,
           SKEIN_PLUGIN_SOCKET: plugin,
           SKEIN_STATE_DIR: folder,
+          SKEIN_NETNS_DIR: join(folder, 'netns'),
         },
         stdio: ['ignore', 'pipe', 'ignore'],
       });

@@ -94,8 +94,7 @@ function survival({ path, major }: TestedEngine, isSecond: boolean): void {
       'on a network with IPv6 only, by address and by name',
       async () => {
         await docker.network('six', 'fd00:86::/64');
-        // The common address of all resolvers is an IPv4 address.
-        await docker.run('h1', 's1', '--network', 'six', '--dns', 'fd00:86::1');
+        await docker.run('h1', 's1', '--network', 'six');
         await docker.run('h2', 's2', '--network', 'six');
         const six = '{{(index .NetworkSettings.Networks "six").GlobalIPv6Address}}';
         const second = await docker.engines.h2.run('inspect', '-f', six, 's2');

@@ -19,6 +19,7 @@ import {
 import { Messenger } from '@skein/messaging';
 import { diff, digestOf } from '@skein/share';
 import packet from 'dns-packet';
+import { installResolver } from './resolver-program';
 
 const run = promisify(execFile);
 
@@ -44,6 +45,7 @@ sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   done
   for c in a b; do ip netns add $c; done`);
 
+installResolver();
 const resolver = '169.254.83.107';
 /** The host's own name servers: Skein's resolver, which must be skipped, one without a route, and one that knows two names. */
 sh(`printf 'nameserver %s\\n' ${resolver} 2001:db8::53 192.0.2.254 > /run/resolv.conf`);
@@ -347,7 +349,9 @@ async function observe() {
   observed['host back'] = await resolve('a', 'b');
 
   await until('gossip', () => registry.heartbeats.get('h2')?.opinions[0]?.state === 'alive');
-  const helpers = sh(`pgrep -P ${h1.pid}`).split('\n').join();
+  const helpers = sh(`pgrep -a -P ${h1.pid} | grep -v resolver.js | cut -d' ' -f1`)
+    .split('\n')
+    .join();
   h1.kill('SIGKILL');
   observed['agent killed'] = { reaches: reaches(), name: await resolve('a', 'b') };
   // The agent's helper shells and its processes of ip, bridge and nft end when their input closes.

@@ -8,7 +8,10 @@ describeWherePossible(await lackingNamespaces(), 'agents on the real kernel', ()
   let observed: Observations;
 
   beforeAll(async () => {
-    observed = await runScenario<Observations>('agent-scenario', ['agent-process']);
+    observed = await runScenario<Observations>('agent-scenario', [
+      'agent-process',
+      'resolver-process',
+    ]);
   }, 180_000);
 
   it('register with their properties', () => {
@@ -76,7 +79,7 @@ describeWherePossible(await lackingNamespaces(), 'agents on the real kernel', ()
   });
 
   it('do not affect the data plane when they are killed', () => {
-    expect(observed['agent killed']).toEqual({ reaches: true, name: 'nothing' });
+    expect(observed['agent killed']).toEqual({ reaches: true, name: 'NOERROR 10.1.0.6' });
   });
 
   it('restart without disturbing the data plane, and take it over', () => {

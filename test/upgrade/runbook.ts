@@ -1,9 +1,15 @@
 // The steps of docs/runbooks/upgrade.md on a local cluster.
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type ControlClient, type LocalLayout, writeNatsFiles } from '@skein/local-cluster';
+import {
+  agentNetnsPrefix,
+  type ControlClient,
+  type LocalLayout,
+  writeNatsFiles,
+} from '@skein/local-cluster';
+import { resolverSocket } from '@skein/names';
 import type { RunningBuild } from '../compatibility/running-build';
 import { hostIds } from './traffic';
 
@@ -59,7 +65,13 @@ export class Runbook {
 
   async agents(build: string): Promise<void> {
     this.cluster.installation.use('host-agent', build);
-    for (const host of hostIds) await this.restart(`agent-${host}`);
+    const hasResolver = existsSync(join(build, 'dist', 'resolver.js'));
+    for (const host of hostIds) {
+      await this.control.call('stop', { process: `agent-${host}` });
+      const socket = resolverSocket(undefined, agentNetnsPrefix(host));
+      if (!hasResolver) await this.control.call('run', { world: true, argv: ['rm', '-f', socket] });
+      await this.control.call('start', { process: `agent-${host}` });
+    }
   }
 
   async restart(process: string): Promise<void> {

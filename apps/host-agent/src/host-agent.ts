@@ -24,16 +24,13 @@ import {
   type AgentFault,
 } from '@skein/contracts';
 import { stopServing, type Logger, type Messenger, type Serving } from '@skein/messaging';
-import { resolverAddress, resolverPrefix } from '@skein/names';
+import { resolverPrefix } from '@skein/names';
 import { systemTime } from '@skein/time';
 import { memberParts, type Repair } from '@skein/vxlan';
-import { holdAddress, releaseAddress } from '@skein/vxlan-iproute';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
 import { Gossip } from './membership/gossip';
-import { Forwarder } from './names/forwarder';
-import { NameService } from './names/name-service';
-import { NameserversFile } from './names/nameservers-file';
+import type { NameFeed } from './names/name-feed';
 import { NetlinkWatch } from './netlink-watch';
 import { hasIpv6, probeSockets } from './overlay-probes';
 import type { Runtimes } from './runtimes/runtimes';
@@ -46,6 +43,8 @@ export interface AgentParts {
   readonly logger: Logger;
   /** Already started. */
   readonly runtimes: Runtimes;
+  /** Already started. */
+  readonly names: NameFeed;
 }
 
 export class HostAgent {
@@ -54,7 +53,7 @@ export class HostAgent {
   readonly #logger: Logger;
   readonly #kernel: AnnouncingKernel;
   readonly #watch = new NetlinkWatch((netns) => this.#kernel.pathOf(netns));
-  readonly #names: NameService;
+  readonly #names: NameFeed;
   readonly #programmer: Programmer;
   readonly #gossip: Gossip;
   readonly #heartbeats: HeartbeatLoop;
@@ -66,21 +65,14 @@ export class HostAgent {
   #servings: readonly Serving[] = [];
   readonly #runtimes: Runtimes;
 
-  constructor(config: HostAgentConfig, { messenger, logger, runtimes }: AgentParts) {
+  constructor(config: HostAgentConfig, { messenger, logger, runtimes, names }: AgentParts) {
     const { hostId, bootId, vtep, vxlanPort, netnsPrefix, netnsDir } = config;
     this.#config = config;
     this.#messenger = messenger;
     this.#logger = logger;
     this.#runtimes = runtimes;
     this.#kernel = new AnnouncingKernel({ netnsDir, netnsPrefix }, logger);
-    const nameservers = new NameserversFile(config.resolvConf, new Set([resolverAddress]));
-    this.#names = new NameService({
-      self: hostId,
-      netnsOf: (network) => `${netnsPrefix}${network.vni}`,
-      pathOf: (netns) => this.#kernel.pathOf(netns),
-      upstream: new Forwarder({ servers: () => nameservers.servers() }),
-      logger,
-    });
+    this.#names = names;
     this.#prober = new Prober({
       self: hostId,
       netnsPrefix,
@@ -145,7 +137,6 @@ export class HostAgent {
 
   async start(): Promise<void> {
     await Promise.all([this.#underlay.start(), this.#watch.start()]);
-    if (this.#config.hostResolver) await this.#openHostResolver();
     await this.#gossip.start();
     this.#servings = this.#serve();
     this.#prober.start();
@@ -161,8 +152,7 @@ export class HostAgent {
     this.#programmer.stop();
     this.#watch.stop();
     this.#prober.stop();
-    this.#names.closeAll();
-    if (this.#config.hostResolver) await releaseAddress(resolverPrefix);
+    this.#names.stop();
     await this.#gossip.stop();
   }
 
@@ -352,13 +342,6 @@ export class HostAgent {
   #expect(networkId: string): void {
     const network = this.#programmer.share.networks.find(({ id }) => id === networkId);
     this.#kernel.expect(network && `${this.#config.netnsPrefix}${network.vni}`);
-  }
-
-  async #openHostResolver(): Promise<void> {
-    const fault = await holdAddress(resolverPrefix);
-    if (fault !== null)
-      this.#logger.warn({ fault }, 'failed to add the address of the resolver to this host');
-    await this.#names.openHost();
   }
 
   #withdraw(refusal: SkeinError): void {

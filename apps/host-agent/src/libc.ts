@@ -9,6 +9,8 @@ export interface Libc {
   socket(family: number, kind: number, protocol: number): number;
   setsockopt(socket: number, level: number, option: number, value: Buffer, size: number): number;
   bind(socket: number, address: Buffer, size: number): number;
+  getsockopt(socket: number, level: number, option: number, value: Buffer, size: Buffer): number;
+  connect(socket: number, address: Buffer, size: number): number;
   listen(socket: number, backlog: number): number;
   recv(socket: number, into: Uint8Array, size: number, flags: number): number;
   sendto(
@@ -40,6 +42,8 @@ export function loadLibc(): Promise<Libc> {
       socket: libc.func('int socket(int, int, int)'),
       setsockopt: libc.func('int setsockopt(int, int, int, const uint8_t *, uint32_t)'),
       bind: libc.func('int bind(int, const uint8_t *, uint32_t)'),
+      getsockopt: libc.func('int getsockopt(int, int, int, void *, void *)'),
+      connect: libc.func('int connect(int, const uint8_t *, uint32_t)'),
       listen: libc.func('int listen(int, int)'),
       recv: libc.func('long recv(int, void *, size_t, int)'),
       sendto: libc.func(

@@ -4,6 +4,7 @@ import { service, tellSystemd } from '@skein/service-boot';
 import { hostAgentConfigSchema } from './host-agent.config';
 import { HostAgentModule } from './host-agent.module';
 import { identify } from './identity/identify';
+import { NameFeed } from './names/name-feed';
 import { Runtimes } from './runtimes/runtimes';
 
 export const start = service(import.meta.url, {
@@ -13,10 +14,11 @@ export const start = service(import.meta.url, {
   instanceId: (config) => config.hostId,
   // Before the cluster is reached, so that a Docker engine that starts after this unit always finds its plugin.
   prepare: async (config, logger) => {
-    const runtimes = await Runtimes.start(config, logger);
+    const names = new NameFeed(config, logger);
+    const [runtimes] = await Promise.all([Runtimes.start(config, logger, names), names.start()]);
     await tellSystemd(logger);
-    return runtimes;
+    return { runtimes, names };
   },
   identify,
-  module: (config, parts, runtimes) => HostAgentModule.of(config, { ...parts, runtimes }),
+  module: (config, parts, prepared) => HostAgentModule.of(config, { ...parts, ...prepared }),
 });

@@ -68,7 +68,7 @@ export interface Names {
   prepare(share: Share): void;
   /** Call after forwarding entries were added: adds all names of `share`. */
   announce(share: Share): void;
-  /** The same for single endpoints, with their earlier values. Hosts and networks stay unchanged. */
+  /** The same for single endpoints; an announced one replaces its earlier value. Hosts and networks stay unchanged. */
   withdrawEndpoints(endpoints: readonly ShareEndpoint[]): void;
   announceEndpoints(endpoints: readonly ShareEndpoint[]): void;
   /** Opens the resolver of a network whose namespace exists. Never rejects. */

@@ -129,7 +129,8 @@ export class Reconciler {
     }
     this.#settled = null;
     this.#desired = next.desired;
-    names.withdrawEndpoints(changes.flatMap(({ before }) => before ?? []));
+    // A changed endpoint keeps its names until the new ones replace them.
+    names.withdrawEndpoints(changes.flatMap(({ before, after }) => (after ? [] : (before ?? []))));
     const faults = await kernel.apply(next.changes);
     const faulty = new Set([...known.faulty, ...namespacesOf(faults)]);
     this.#settled = { desired: next.desired, unplugged: known.unplugged, faulty };

@@ -7,9 +7,25 @@ export interface Memory {
   readonly proportionalKib: number;
 }
 
-/** Zeros if the process has exited. */
+/** With the resolver process that an agent has started. Zeros if the process has exited. */
 export function memoryOf(pid: number | null): Memory {
-  if (pid === null) return { residentKib: 0, proportionalKib: 0 };
+  const parts = (pid === null ? [] : [pid, ...resolversOf(pid)]).map(ownMemory);
+  const sum = (field: keyof Memory): number => parts.reduce((all, each) => all + each[field], 0);
+  return { residentKib: sum('residentKib'), proportionalKib: sum('proportionalKib') };
+}
+
+function resolversOf(pid: number): number[] {
+  try {
+    const children = readOwnFile(`/proc/${pid}/task/${pid}/children`).match(/\d+/g) ?? [];
+    return children
+      .map(Number)
+      .filter((child) => readOwnFile(`/proc/${child}/cmdline`).includes('/resolver.js'));
+  } catch {
+    return [];
+  }
+}
+
+function ownMemory(pid: number): Memory {
   try {
     const text = readOwnFile(`/proc/${pid}/smaps_rollup`);
     const field = (name: string) =>

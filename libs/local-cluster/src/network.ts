@@ -8,12 +8,15 @@ import {
   mkdirSync,
   readdirSync,
   readlinkSync,
+  rmSync,
   writeFileSync,
 } from 'node:fs';
+import { createConnection } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/files';
+import { resolverSocket } from '@skein/names';
 import { type LocalLayout, placesOf, underlayAddress, underlayPrefixLength } from './layout';
 import { agentNetnsPrefix, netnsOfHost } from './service-list';
 
@@ -42,6 +45,15 @@ async function stage(
       facts: { step, program, args },
     });
   }
+}
+
+/** The resolver process outlives its agent, but not its socket. Resolves when it has ended. */
+function endResolver(path: string): Promise<void> {
+  return new Promise((ended) => {
+    const socket = createConnection(path, () => rmSync(path, { force: true }));
+    socket.on('error', () => undefined).on('close', () => ended());
+    socket.resume();
+  });
 }
 
 export class Network {
@@ -141,6 +153,7 @@ export class Network {
 
   /** Removes what an agent created on its host, as a reboot would. */
   async removeOverlays(hostId: string): Promise<void> {
+    await endResolver(resolverSocket(undefined, agentNetnsPrefix(hostId)));
     const made = readdirSync('/run/netns').filter((name) =>
       name.startsWith(agentNetnsPrefix(hostId)),
     );

@@ -9,7 +9,6 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pauseMs, SkeinError } from '@skein/errors';
 import { prepareEngine } from '@skein/docker-engines';
-import { resolverAddress } from '@skein/names';
 import { ServiceProcess } from './child-process';
 import type { ControlHandlers, RunResult } from './control-protocol';
 import { serveControl } from './control-server';
@@ -59,8 +58,6 @@ const restartPauses = { from: 50, to: 5_000 };
 /** A process that ran this long has started successfully. */
 const startedWellMs = 10_000;
 const resolverDir = '/run/skein-resolv';
-/** Engines forward the DNS queries of their containers to the network's resolver. */
-const engineSettings = { dns: [resolverAddress] };
 const httpFd = 4;
 const natsFd = 5;
 const etcdFd = 6;
@@ -182,8 +179,7 @@ export class Supervisor {
     for (let index = 0; index < (layout.replicas ?? 1); index += 1) {
       ensurePrivateFolder(registryDir(dataDir, index));
     }
-    for (const { id } of layout.engines === true ? layout.hosts : [])
-      prepareEngine(dataDir, id, engineSettings);
+    for (const { id } of layout.engines === true ? layout.hosts : []) prepareEngine(dataDir, id);
     progress('underlay and hosts');
     await this.#network.prepare();
     const members = outsideMembers(layout, dataDir);

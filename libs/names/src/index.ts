@@ -8,13 +8,15 @@ export {
   type Question,
   type Reply,
 } from './dns-message';
-export { nameserversOf } from './nameservers';
+export { nameserversOf, searchDomainsOf } from './nameservers';
 export {
   maxResolverRoutes,
+  nameserversFor,
   resolverAddress,
   resolverOf,
   resolverPrefix,
   resolverRoute,
 } from './resolver-address';
-export { lookUp, type View, type ViewAnswer } from './view';
+export { resolverSocket, type ResolverStatus } from './resolver-status';
+export { lookUp, searchDomain, type View, type ViewAnswer } from './view';
 export { Zone, type NamedEndpoint, type NamedNetwork } from './zone';

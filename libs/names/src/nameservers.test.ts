@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { nameserversOf } from './nameservers';
+import { nameserversOf, searchDomainsOf } from './nameservers';
 
 describe('nameservers of a host', () => {
   const read = (lines: string[], own: string[] = []) =>
@@ -29,4 +29,13 @@ describe('nameservers of a host', () => {
   it('are limited to three', () => {
     expect(read([1, 2, 3, 4].map((last) => `nameserver 192.0.2.${last}`))).toHaveLength(3);
   });
+});
+
+it.each([
+  ['nameserver 192.0.2.1\n', []],
+  ['search a.test\tb.test # c.test\n', ['a.test', 'b.test']],
+  ['search a.test\ndomain b.test\n#search c.test', ['b.test']],
+  ['search .\n', []],
+])('the search domains of %j are %j', (text, domains) => {
+  expect(searchDomainsOf(text)).toEqual(domains);
 });

@@ -1,4 +1,4 @@
-// Reads the host's nameservers from the text of its resolv.conf (resolv.conf(5)).
+// Reads the host's nameservers and search domains from the text of its resolv.conf (resolv.conf(5)).
 
 import { formatAddress, parseAddress } from '@skein/ip';
 
@@ -21,4 +21,10 @@ export function nameserversOf(text: string, own: ReadonlySet<string>): string[] 
     if (!own.has(server)) found.add(scope === undefined ? server : `${server}%${scope}`);
   }
   return [...found].slice(0, maxNameservers);
+}
+
+/** The last line with `search` or `domain` counts. */
+export function searchDomainsOf(text: string): string[] {
+  const lines = [...text.matchAll(/^[ \t]*(?:search|domain)[ \t]+([^#;\n]*)/gm)];
+  return (lines.at(-1)?.[1] ?? '').split(/\s+/).filter((name) => name !== '' && name !== '.');
 }

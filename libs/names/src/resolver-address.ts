@@ -2,6 +2,7 @@
 // containers, so the address can't depend on the network.
 
 import { address, cidrAround, cidrText } from '@skein/ip';
+import { maxNameservers } from './nameservers';
 
 /** Link-local, so that it can't conflict with a user's route. The last two bytes spell "Sk". */
 export const resolverAddress = '169.254.83.107';
@@ -14,6 +15,16 @@ export function resolverOf(subnets: readonly { readonly gateway: string }[]): st
   const [first] = subnets;
   const isOnlyVersion6 = subnets.every(({ gateway }) => gateway.includes(':'));
   return first !== undefined && isOnlyVersion6 ? first.gateway : resolverAddress;
+}
+
+/**
+ * The name servers for a runtime that writes resolv.conf. Podman appends those of the host, and musl asks the first three at once and
+ * takes the first "no such name". So Skein fills all three places. It does that with the network's gateway, since Podman removes all
+ * addresses of a network that the container leaves, also the common one.
+ */
+export function nameserversFor(gateway: string): string[] {
+  const own = Array.from({ length: maxNameservers }, () => gateway);
+  return gateway.includes(':') ? own : [resolverAddress, ...own];
 }
 
 /** A /32 on the interface: no other address is on this link. */

@@ -4,10 +4,14 @@
 // - An endpoint finds `name`, `alias`, `name.network`, `service` and `tasks.service` of all its networks. Only
 //   endpoints on live hosts have names.
 // - The host itself finds `name.network`.
+// - Each name also exists below `skein.internal`. Nothing below that domain is forwarded.
 // - Other names are forwarded to the host's nameservers, including `go.dev` if a network is called `dev`. If all
 //   networks of the client are internal, nothing is forwarded.
 
 import type { Zone, ZoneAnswer } from './zone';
+
+/** Comes before the host's search domains in a container, so that `www` is not looked up as `www.corp.test` first. */
+export const searchDomain = 'skein.internal';
 
 export interface View {
   /** The network from which the query came. Null: none. */
@@ -18,6 +22,8 @@ export interface View {
   readonly forwards: boolean;
   /** The client's sandbox, if it is a container of this host. */
   readonly asker?: string | undefined;
+  /** The upstream server is the resolver of the client's Docker engine, which has names of its own. */
+  readonly hasEngine?: boolean;
 }
 
 /** `refused`: the query must not be forwarded. */
@@ -32,6 +38,12 @@ export function lookUp(
   { home, others, forwards, asker }: View,
   turn: number,
 ): ViewAnswer {
+  const name = question.name.toLowerCase().replace(/\.$/, '');
+  if (name.endsWith(`.${searchDomain}`)) {
+    const bare = { name: name.slice(0, -searchDomain.length - 1), type: question.type };
+    const answer = lookUp(bare, { home, others, asker, forwards: false }, turn);
+    return answer.code === 'found' ? answer : { code: 'nameUnknown' };
+  }
   let isOurs = false;
   let mayBeOurs = false;
   for (const zone of home === null ? others : [home, ...others]) {

@@ -1,6 +1,6 @@
 // Executes the plans of libs/vxlan and reads the kernel's state, using iproute2 and nftables.
 
-export { holdAddress, linkMtuOf, releaseAddress } from './host-addresses';
+export { linkMtuOf } from './host-addresses';
 export { IprouteKernel, type ApplyOptions, type KernelSettings } from './kernel';
 export { readSandbox } from './kernel-reader';
 export { hostRoutes, maxHostRoutes, routesOf } from './routes';

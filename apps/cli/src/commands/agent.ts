@@ -22,7 +22,6 @@ import { readCertificates, readOwnFile, readSettings } from '@skein/files';
 import { readCredentialsText } from '@skein/messaging';
 import { plainValue } from '@skein/text';
 import { parseAddress } from '@skein/ip';
-import { resolverAddress } from '@skein/names';
 import { Output } from '../output/output';
 import {
   authorityPath,
@@ -106,11 +105,6 @@ export function install(options: InstallOptions): void {
       ...steps.map(({ path, action }) => `${action.padEnd(8)}${path}`),
       ...commands.map((command) => `run     ${command}`),
       dryRun ? 'dry run: nothing was changed' : `agent installed for host ${options.hostId}`,
-      ...(options.docker
-        ? [
-            `to resolve names on other hosts, add this to /etc/docker/daemon.json: { "dns": ["${resolverAddress}"] }`,
-          ]
-        : []),
     ].join('\n'),
   );
 }

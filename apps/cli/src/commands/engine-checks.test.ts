@@ -2,6 +2,7 @@
 
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
+import { createServer as createStreamServer, type Server as StreamServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
@@ -10,6 +11,8 @@ import { checkEngines, type EnginePlaces } from './engine-checks';
 let folder: string;
 let places: EnginePlaces;
 let servers: Server[];
+let resolver: StreamServer;
+let resolverStatus: object;
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'skein-engines-'));
@@ -18,14 +21,19 @@ beforeEach(() => {
     agent: join(folder, 'agent'),
     docker: join(folder, 'docker.sock'),
     plugin: join(folder, 'plugin.sock'),
+    resolver: () => join(folder, 'resolver.sock'),
     cniPlugins: [join(folder, 'bin')],
     netavarkPlugins: [join(folder, 'netavark')],
     programs: [join(folder, 'bin')],
     cniConfigurations: join(folder, 'net.d'),
   };
   for (const name of ['agent', 'bin', 'net.d', 'netavark']) mkdirSync(join(folder, name));
+  resolverStatus = { faults: [], engineEndpoints: {} };
+  resolver = createStreamServer((client) => client.end(`${JSON.stringify(resolverStatus)}\n`));
+  resolver.listen(places.resolver());
 });
 afterEach(() => {
+  resolver.close();
   for (const server of servers) server.closeAllConnections();
   for (const server of servers) server.close();
   rmSync(folder, { recursive: true });
@@ -38,7 +46,10 @@ async function serve(socket: string, answer: object): Promise<void> {
   await new Promise<void>((resolve) => server.listen(socket, resolve));
 }
 const engine = (more: object = {}) => serve(places.docker, { ServerVersion: '28.5.2', ...more });
-const states = async () => (await checkEngines(places)).map(({ check, state }) => [check, state]);
+const states = async () =>
+  (await checkEngines(places)).flatMap(({ check, state }) =>
+    check === 'names' ? [] : [[check, state]],
+  );
 
 it('a machine without an agent or without engines has nothing to check', async () => {
   expect(await states()).toEqual([]);
@@ -108,4 +119,39 @@ it.each([
   writeFileSync(join(folder, 'bin', 'podman'), '');
   writeFileSync(join(folder, 'netavark', 'skein'), `#!/bin/sh\nexit ${code}\n`, { mode: 0o755 });
   expect(await states()).toEqual([['Podman', state]]);
+});
+
+it('names need a resolver that serves each network, and each container of Docker on one', async () => {
+  const container = (name: string, NetworkID: string) => ({
+    Names: [`/${name}`],
+    NetworkSettings: { Networks: { any: { NetworkID, EndpointID: `e-${name}` } } },
+  });
+  const answers: Record<string, object> = {
+    '/info': { ServerVersion: '28.5.2' },
+    '/networks': ['bridge', 'skein', 'skein-swarm:latest'].map((Id) => ({ Id, Driver: Id })),
+    '/containers/json': [
+      container('plain', 'bridge'),
+      container('db', 'skein'),
+      container('task', 'skein-swarm:latest'),
+    ],
+  };
+  const server = createServer(({ url = '' }, response) =>
+    response.end(JSON.stringify(answers[url])),
+  );
+  servers.push(server.listen(places.docker));
+  await serve(places.plugin, {});
+  const names = async () =>
+    (await checkEngines(places)).flatMap(({ check, state, detail }) =>
+      check === 'names' ? `${state}: ${detail}` : [],
+    );
+  resolverStatus = { faults: [], engineEndpoints: { 'e-db': null, 'e-task': null } };
+  expect(await names()).toEqual(['ok: the resolver is running']);
+  resolverStatus = { faults: ['network web: EADDRINUSE'], engineEndpoints: { 'e-db': 'no rules' } };
+  expect(await names()).toEqual([
+    'broken: no resolver for network web: EADDRINUSE',
+    'broken: container db cannot resolve containers of other hosts: no rules',
+    expect.stringMatching(/^broken: container task .* restart the container/),
+  ]);
+  resolver.close();
+  expect(await names()).toEqual([expect.stringMatching(/^broken: no resolver answers/)]);
 });

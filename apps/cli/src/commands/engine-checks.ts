@@ -10,6 +10,7 @@ import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { dockerSocket, pluginSocket, stateDir } from './agent-files';
 import type { Finding } from './finding';
+import { checkNames, installedResolver } from './name-checks';
 
 /** Where this machine has the files and sockets. */
 export interface EnginePlaces {
@@ -18,6 +19,8 @@ export interface EnginePlaces {
   readonly docker: string;
   /** The agent's socket for Docker's calls. */
   readonly plugin: string;
+  /** The socket of the agent's resolver process. */
+  readonly resolver: () => string;
   readonly cniPlugins: readonly string[];
   readonly netavarkPlugins: readonly string[];
   /** Folders with the programs of engines. */
@@ -29,6 +32,7 @@ const usualPlaces: EnginePlaces = {
   agent: stateDir,
   docker: dockerSocket,
   plugin: pluginSocket,
+  resolver: installedResolver,
   cniPlugins: ['/opt/cni/bin', '/usr/lib/cni'],
   netavarkPlugins: ['/usr/local/libexec', '/usr/libexec', '/usr/local/lib', '/usr/lib'].map(
     (folder) => join(folder, 'netavark'),
@@ -53,6 +57,10 @@ export async function checkEngines(places = usualPlaces): Promise<Finding[]> {
     netavark(places),
   ]);
   const findings = [...ofDocker, ...ofCni, ...ofNetavark];
+  // Only where an agent serves an engine: the findings above say why it does not.
+  if (findings.some(({ state }) => state === 'ok')) {
+    findings.push(...(await checkNames(places.resolver(), places.docker)));
+  }
   if (ofCni.length > 0) return findings;
   const has = (program: string): boolean => fileIn(places.programs, program) !== undefined;
   if (has('podman') && ofNetavark.length === 0) findings.push(withoutPlugin('Podman'));

@@ -55,7 +55,7 @@ export const helpTopics: readonly HelpTopic[] = [
     name: 'names',
     summary: 'DNS names of containers and services',
     text: [
-      'Containers of a network find each other by name. The agent on each host answers their DNS queries. Names on a host that is down do not resolve.',
+      'Containers of a network find each other by name. A resolver on each host answers their DNS queries, also while the agent is stopped. Names on a host that is down do not resolve.',
       'A service is a name for several endpoints: it resolves to the addresses of all that can serve. So does an alias that several containers share.',
     ],
     commands: ['service create web api', 'service list web', 'service show web api'],

@@ -109,7 +109,7 @@ describe('resultOf', () => {
   const attached = {
     ...{ addresses: ['10.1.0.5/24', 'fd00::5/64'], mac: '02:42:0a:01:00:05', mtu: 1_450 },
     gateways: ['10.1.0.1', undefined],
-    nameserver: '169.254.83.107',
+    dns: { nameservers: ['169.254.83.107'], search: ['skein.internal'] },
   };
 
   it('adds its interface to what earlier plugins of the chain have returned', () => {
@@ -158,7 +158,7 @@ describe('resultOf', () => {
     expect(result).toMatchObject({
       ips: [{ address, interface: 0, ...ofAddress }],
       interfaces: [{ name: 'eth0', mac, sandbox: '/run/netns/a', ...ofInterface }],
-      dns: { nameservers: [attached.nameserver] },
+      dns: attached.dns,
     });
   });
 });

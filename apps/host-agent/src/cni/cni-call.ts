@@ -203,10 +203,10 @@ function badEnvironment(name: string): CniError {
 
 /** The result of ADD: what earlier plugins of the chain have returned, and the new interface. */
 export function resultOf(call: CniCall, attached: AttachedInterface): object {
-  const { addresses, gateways, mac, mtu, nameserver } = attached;
+  const { addresses, gateways, mac, mtu, dns: ownDns } = attached;
   const { version, previous = {}, ifname: name, netns: sandbox } = call;
   const { interfaces = [], ips = [], routes = [] } = previous as Record<string, unknown[]>;
-  const { dns } = previous as { dns?: { nameservers?: string[] } };
+  const { dns } = previous as { dns?: { nameservers?: string[]; search?: string[] } };
   const isOld = version.startsWith('0.');
   const own = addresses.map((address, at) => ({
     ...(isOld ? { version: address.includes(':') ? '6' : '4' } : {}),
@@ -220,7 +220,9 @@ export function resultOf(call: CniCall, attached: AttachedInterface): object {
     ips: [...ips, ...own],
     routes,
     // Other plugins may return an empty object.
-    dns: dns?.nameservers?.length ? dns : { ...dns, nameservers: [nameserver] },
+    dns: dns?.nameservers?.length
+      ? dns
+      : { ...dns, ...ownDns, search: [...ownDns.search, ...(dns?.search ?? [])] },
   };
 }
 

@@ -6,6 +6,7 @@ import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
 import { readSandbox } from '@skein/vxlan-iproute';
 import type { HostAgentConfig } from '../host-agent.config';
+import { NameserversFile } from '../names/nameservers-file';
 import type { HostEndpoints, TimeLimit } from '../runtimes/host-endpoints';
 import type { ClusterSide, RuntimePlugin } from '../runtimes/runtime-plugin';
 import { CallFolder, type Answered, type FolderCall } from './call-folder';
@@ -32,12 +33,21 @@ const netavarkCommands: ReadonlySet<string> = new Set(['create', 'setup', 'teard
 
 /** Undefined if the agent has no folder for the calls. */
 export function openCniPlugin(
-  { hostId, cniDir: path }: HostAgentConfig,
+  { hostId, cniDir: path, resolvConf }: HostAgentConfig,
   endpoints: HostEndpoints,
   logger: Logger,
 ): CniPlugin | undefined {
   if (path === undefined) return undefined;
-  const plugin = new CniPlugin({ hostId, path, endpoints, logger, time: systemTime });
+  const file = new NameserversFile(resolvConf);
+  const searchDomains = (): readonly string[] => file.searchDomains();
+  const plugin = new CniPlugin({
+    hostId,
+    path,
+    endpoints,
+    searchDomains,
+    logger,
+    time: systemTime,
+  });
   plugin.start();
   return plugin;
 }

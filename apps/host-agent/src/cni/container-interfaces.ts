@@ -11,7 +11,7 @@ import {
 } from '@skein/contracts';
 import { address, cidr, contains } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
-import { resolverOf } from '@skein/names';
+import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
 import type { Time } from '@skein/time';
 import {
   noLimit,
@@ -51,12 +51,14 @@ export interface AttachedInterface {
   readonly gateways: readonly (string | undefined)[];
   readonly mac: string;
   readonly mtu: number;
-  readonly nameserver: string;
+  readonly dns: { readonly nameservers: readonly string[]; readonly search: readonly string[] };
 }
 
 export interface ContainerInterfacesOptions {
   readonly hostId: string;
   readonly endpoints: HostEndpoints;
+  /** Of the host. */
+  readonly searchDomains?: () => readonly string[];
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -182,7 +184,7 @@ export class ContainerInterfaces {
             return ask({ endpointId: ids.unnamed });
           }));
       if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed, isWanted);
-      return this.#describe(endpoint);
+      return this.#describe(endpoint, runtime);
     } catch (thrown) {
       await detachOwn().catch(() => undefined);
       if (!isWanted()) return undefined;
@@ -207,14 +209,22 @@ export class ContainerInterfaces {
     logger.warn(facts, 'another endpoint has the name of a container too');
   }
 
-  #describe({ networkId, addresses, mac }: CommittedEndpoint): AttachedInterface {
+  #describe(
+    { networkId, addresses, mac }: CommittedEndpoint,
+    runtime: InterfaceSpec['runtime'],
+  ): AttachedInterface {
     const network = this.#options.endpoints.network(networkId);
     const subnets = network?.subnets ?? [];
     const gateways = addresses.map((prefixed) => {
       const own = address(prefixed.slice(0, prefixed.indexOf('/')));
       return subnets.find((subnet) => contains(cidr(subnet.cidr), own))?.gateway;
     });
-    return { addresses, gateways, mac, mtu: network?.mtu ?? 0, nameserver: resolverOf(subnets) };
+    const own = gateways.filter((each) => each !== undefined);
+    const gateway = own.find((each) => !each.includes(':')) ?? own[0] ?? resolverAddress;
+    // With netavark, Podman leaves out the host's search domains if a network has one.
+    const ofHost = runtime === 'podman' ? (this.#options.searchDomains?.() ?? []) : [];
+    const dns = { nameservers: nameserversFor(gateway), search: [searchDomain, ...ofHost] };
+    return { addresses, gateways, mac, mtu: network?.mtu ?? 0, dns };
   }
 
   async #plug(request: AttachRequest, isWanted: () => boolean): Promise<CommittedEndpoint> {

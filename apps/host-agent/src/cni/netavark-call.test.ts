@@ -74,12 +74,13 @@ it('reads the container, and reports its interface', () => {
   });
   const mac = '02:42:0a:01:00:09';
   const attached = { addresses: ['10.1.0.9/24'], gateways: ['10.1.0.1'], mac, mtu: 1_450 };
-  expect(statusOf(spec, { ...attached, nameserver: '169.254.83.107' })).toEqual({
+  const dns = { nameservers: ['169.254.83.107'], search: ['skein.internal'] };
+  expect(statusOf(spec, { ...attached, dns })).toEqual({
     interfaces: {
       eth0: { mac_address: mac, subnets: [{ ipnet: '10.1.0.9/24', gateway: '10.1.0.1' }] },
     },
     dns_server_ips: ['169.254.83.107'],
-    dns_search_domains: [],
+    dns_search_domains: ['skein.internal'],
   });
 });
 

@@ -157,12 +157,12 @@ function portsOf(ports: z.output<typeof portsSchema>): PublishedPort[] {
 }
 
 export function statusOf({ ifname }: InterfaceSpec, attached: AttachedInterface): object {
-  const { addresses, gateways, mac, nameserver } = attached;
+  const { addresses, gateways, mac, dns } = attached;
   const subnets = addresses.map((ipnet, at) => ({ ipnet, gateway: gateways[at] }));
   return {
     interfaces: { [ifname]: { mac_address: mac, subnets } },
-    dns_server_ips: [nameserver],
-    dns_search_domains: [],
+    dns_server_ips: dns.nameservers,
+    dns_search_domains: dns.search,
   };
 }
 

@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { declareNetworkContract, SkeinError } from '@skein/contracts';
 import type { Deadline, Logger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
+import type { Sandbox } from '../names/resolver-protocol';
 import type { HostEndpoints } from '../runtimes/host-endpoints';
 import type { ClusterSide, RuntimePlugin } from '../runtimes/runtime-plugin';
 import {
@@ -30,6 +31,8 @@ export interface DockerPluginOptions {
   readonly dockerSocket?: string | undefined;
   readonly stateDir: string;
   readonly endpoints: HostEndpoints;
+  /** Gets all containers on Skein's networks whenever they may have changed. The engine's call waits for it. */
+  readonly onSandboxes?: (sandboxes: readonly Sandbox[]) => Promise<void>;
   readonly onStop?: () => void;
   readonly logger: Logger;
 }
@@ -83,6 +86,7 @@ export class DockerPlugin implements RuntimePlugin {
   }
 
   start(): Promise<void> {
+    void this.#tellSandboxes();
     return this.#server.start();
   }
 
@@ -121,15 +125,24 @@ export class DockerPlugin implements RuntimePlugin {
       pluginState: this.#plugin.pluginState,
       share: () => (isShareKnown() ? share() : undefined),
       release: (id, network) => this.#detach(id, network),
-      save: () => this.#file.write(this.#plugin.pluginState),
+      save: () => {
+        void this.#tellSandboxes();
+        this.#file.write(this.#plugin.pluginState);
+      },
     });
+  }
+
+  async #tellSandboxes(): Promise<void> {
+    await this.#options.onSandboxes?.(this.#plugin.pluginState.sandboxes());
   }
 
   /** Rejects with the error text for the engine, which begins with the error code. */
   async #answer(call: Call, deadline: Deadline): Promise<object> {
     try {
       const body = await this.#execute(call, deadline);
+      const told = this.#tellSandboxes();
       this.#file.write(this.#plugin.pluginState);
+      await told;
       return body;
     } catch (thrown) {
       const { code, message } = SkeinError.from(thrown);

@@ -125,8 +125,6 @@ const containerSchema = z.object({
     /** In seconds. */
     StopTimeout: z.int().nullish(),
   }),
-  /** The container's resolv.conf, as a path on the host. */
-  ResolvConfPath: z.string().default(''),
   NetworkSettings: z.object({
     SandboxKey: z.string().default(''),
     Networks: attachmentsSchema,

@@ -1,6 +1,6 @@
 // The link to the Docker engine, with a simulated engine.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -37,7 +37,6 @@ const container = () => ({
   Name: '/My_db',
   State: { Running: true, Pid: 0, StartedAt: new Date(Date.now() - 3_600_000), ...inspected.State },
   Config: { Labels: labels, ...inspected.Config },
-  ResolvConfPath: join(folder, 'resolv.conf'),
   NetworkSettings: {
     Networks: Object.fromEntries(
       networks.map((id) => [
@@ -53,7 +52,6 @@ beforeEach(async () => {
   [asked, released, state, labels] = [[], [], 'running', {}];
   [stored, isRegistryOld, inspected, events] = [undefined, false, {}, undefined];
   [version, networks] = ['28.5.2', ['vault']];
-  writeFileSync(join(folder, 'resolv.conf'), 'nameserver 127.0.0.11\noptions ndots:0\n');
   engine = createServer((request, response) => {
     const path = request.url?.split('?')[0];
     if (path === '/info') comparisons += 1;
@@ -117,9 +115,6 @@ async function compared(): Promise<void> {
     link.compare();
   }
 }
-
-const nameservers = (): string[] =>
-  readFileSync(join(folder, 'resolv.conf'), 'utf8').match(/(?<=^nameserver ).*$/gm) ?? [];
 
 it('sends all names by which the engine resolves a container', async () => {
   [version, networks] = ['28.5.2', ['vault']];
@@ -201,17 +196,6 @@ it('reports a container as stopped whose endpoint the engine has not released', 
   link.start();
   await compared();
   expect(asked[0]).toMatchObject({ endpointId: 'own-vault', readiness: 'stopped' });
-});
-
-it('adds a name server for containers that have only internal networks, if their engine forwards no queries', async () => {
-  [version, networks] = ['25.0.5+dfsg1', ['vault']];
-  link.start();
-  while (nameservers().length < 2) await turn();
-  expect(nameservers()).toEqual(['127.0.0.11', '169.254.83.107']);
-  networks = ['vault', 'open'];
-  link.compare();
-  while (nameservers().length > 1) await turn();
-  expect(nameservers()).toEqual(['127.0.0.11']);
 });
 
 it('releases the endpoints of an ended task of Docker Swarm, but not those of a container that may start again', async () => {

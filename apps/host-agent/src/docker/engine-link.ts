@@ -1,9 +1,7 @@
 // Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: creates network objects for the
 // networks that the host may attach to, has its containers reported to the registry, and releases endpoints without a container.
 
-import { writeFileSync } from 'node:fs';
 import { swarmDriver, type Share, type ShareEndpoint } from '@skein/contracts';
-import { readOwnFile } from '@skein/files';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
 import { ContainerReporter } from './container-reporter';
@@ -17,11 +15,9 @@ import {
 import type { Enrolment } from './enrolment';
 import {
   namedNetwork,
-  needsSecondNameserver,
   OrphanWatch,
   planObjects,
   planSwarmObjects,
-  withResolver,
   type EngineNetwork,
   type PluginState,
   type Hold,
@@ -62,8 +58,6 @@ export class EngineLink {
   readonly #orphans = new OrphanWatch(orphanGraceMs);
   /** The last error of each task, to log it only once. */
   readonly #faults = new Map<string, string>();
-  /** Whether containers that have only internal networks need a name server in addition to the engine's. */
-  #needsNameserver = false;
   /** Checked once after each start of the agent or the engine. If the plugin is disabled later, an operator has done that. */
   #isSwarmPluginChecked = false;
   #comparing: Promise<void> | undefined;
@@ -76,9 +70,7 @@ export class EngineLink {
     this.#reporter = new ContainerReporter({
       ...options,
       api: this.#api,
-      onRunning: (container) => {
-        if (this.#needsNameserver) this.#updateNameservers(container);
-      },
+      onRunning: (container) => this.#noteSandbox(container),
       onFault: (thrown) => this.#fault('names', thrown),
     });
   }
@@ -143,7 +135,6 @@ export class EngineLink {
     const { pluginState, enrolment, save } = this.#options;
     if (!this.#isSwarmPluginChecked) await this.#checkSwarmPlugin();
     const engine = await this.#api.info();
-    this.#needsNameserver = needsSecondNameserver(engine.version);
     const before = new Set(pluginState.bindings.keys());
     const networks = await this.#api.networks(driverName, swarmDriver, noDriver);
     const containers = await this.#api.containers();
@@ -236,17 +227,14 @@ export class EngineLink {
     save();
   }
 
-  #updateNameservers({
-    ResolvConfPath: path,
-    NetworkSettings: { Networks: attachments },
-  }: Container) {
-    const { pluginState, enrolment } = this.#options;
-    const isInternal = ({ NetworkID: id }: (typeof attachments)[number]): boolean =>
-      enrolment.find(pluginState.bindings.get(id)?.network ?? '')?.internal === true;
-    const text = readOwnFile(path);
-    const next = withResolver(text, attachments.every(isInternal));
-    // Written in place, because this file is mounted in the container.
-    if (next !== text) writeFileSync(path, next);
+  /** Adopted endpoints lack their sandbox, which the resolver needs. */
+  #noteSandbox({ NetworkSettings: { SandboxKey: sandbox, Networks: attachments } }: Container) {
+    for (const { EndpointID: engineId } of attachments) {
+      const hold = this.#options.pluginState.byEngineId(engineId);
+      if (hold === undefined || hold.sandbox !== undefined) continue;
+      this.#options.pluginState.put({ ...hold, sandbox });
+      this.#options.save();
+    }
   }
 
   #fault(about: string, thrown: unknown): void {

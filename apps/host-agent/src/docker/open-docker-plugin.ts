@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Logger } from '@skein/messaging';
 import { atMost, systemTime } from '@skein/time';
 import type { HostAgentConfig } from '../host-agent.config';
+import type { NameFeed } from '../names/name-feed';
 import type { HostEndpoints } from '../runtimes/host-endpoints';
 import type { DockerPlugin } from './docker-plugin';
 
@@ -15,6 +16,7 @@ export async function openDockerPlugin(
   { hostId, dockerSocket, pluginSocket: engineSocket, stateDir }: HostAgentConfig,
   endpoints: HostEndpoints,
   logger: Logger,
+  names: NameFeed,
 ): Promise<DockerPlugin | undefined> {
   if (engineSocket === undefined) return undefined;
   // Imported here, so that their packages are loaded only on hosts with an engine.
@@ -27,6 +29,7 @@ export async function openDockerPlugin(
   const relay = new RelayKeeper({ engineSocket, agentSocket, logger });
   const plugin = new DockerPlugin({
     ...{ hostId, pluginSocket: agentSocket, dockerSocket, stateDir, endpoints, logger },
+    onSandboxes: (sandboxes) => names.serveSandboxes(sandboxes),
     onStop: () => relay.stop(),
   });
   await plugin.start();

@@ -4,8 +4,10 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { closeSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
+import { constants } from 'node:os';
 import { address, addressBytes } from '@skein/ip';
 import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from '../libc';
+import type { Via } from './forwarder';
 
 export interface BoundSockets {
   readonly datagrams: readonly Socket[];
@@ -19,29 +21,42 @@ export interface BindRequest {
   readonly port: number;
   /** Whether to serve TCP in addition to UDP. Default true. */
   readonly hasStreams?: boolean;
+  /**
+   * Lets the next process bind the same ports before this one closes them; the socket that was bound last gets the datagrams. The
+   * addresses need not exist yet.
+   */
+  readonly isShared?: boolean;
 }
 
 // From the Linux headers. Equal on all processors that Node has builds for.
+const AF_UNIX = 1;
 const AF_INET = 2;
 const AF_INET6 = 10;
 const SOCK_STREAM = 1;
 const SOCK_DGRAM = 2;
 const SOL_SOCKET = 1;
 const SO_REUSEADDR = 2;
+const SO_REUSEPORT = 15;
+const SO_PEERCRED = 17;
+const SOL_IP = 0;
+const IP_FREEBIND = 15;
 
 const backlog = 511;
 
 /** Rejects if the namespace or an address does not exist, or the port is in use. All sockets are closed then. */
 export async function bindSockets(request: BindRequest): Promise<BoundSockets> {
-  const { netns, addresses, port, hasStreams = true } = request;
-  const libc = await loadLibc();
+  return bindSocketsWith(await loadLibc(), request);
+}
+
+export function bindSocketsWith(libc: Libc, request: BindRequest): BoundSockets {
+  const { netns, addresses, port, hasStreams = true, isShared = false } = request;
   const datagrams: number[] = [];
   const streams: number[] = [];
   try {
     inNamespace(libc, netns, () => {
       for (const text of addresses) {
-        datagrams.push(boundSocket(libc, SOCK_DGRAM, text, port));
-        if (hasStreams) streams.push(boundSocket(libc, SOCK_STREAM, text, port));
+        datagrams.push(boundSocket(libc, SOCK_DGRAM, text, port, isShared));
+        if (hasStreams) streams.push(boundSocket(libc, SOCK_STREAM, text, port, isShared));
       }
     });
   } catch (thrown) {
@@ -62,13 +77,58 @@ export function closeSockets({ datagrams, streams }: BoundSockets): void {
   for (const server of streams) quietly(() => server.close());
 }
 
-function boundSocket(libc: Libc, kind: number, text: string, port: number): number {
+/** An IPv4 socket of the thread's namespace. A stream may still be connecting. */
+export function connectedSocket(
+  libc: Libc,
+  via: Via,
+  source: string,
+  to: { readonly address: string; readonly port: number },
+): number {
+  const socket = openSocket(libc, AF_INET, via === 'stream' ? SOCK_STREAM : SOCK_DGRAM);
+  try {
+    const from = socketAddress(AF_INET, source, 0);
+    const peer = socketAddress(AF_INET, to.address, to.port);
+    check(libc, `bind ${source}`, libc.bind(socket, from, from.length));
+    const result = libc.connect(socket, peer, peer.length);
+    if (libc.errno() !== constants.errno.EINPROGRESS) check(libc, 'connect', result);
+    return socket;
+  } catch (thrown) {
+    closeSync(socket);
+    throw thrown;
+  }
+}
+
+/** The id of the process that listens on a Unix socket. Null if none does. */
+export function peerProcess(libc: Libc, path: string): number | null {
+  const socket = openSocket(libc, AF_UNIX, SOCK_STREAM);
+  try {
+    const place = Buffer.concat([Buffer.from(Uint16Array.of(AF_UNIX).buffer), Buffer.from(path)]);
+    if (libc.connect(socket, place, place.length) !== 0) return null;
+    const credentials = new Int32Array(3);
+    const size = Buffer.from(Uint32Array.of(credentials.byteLength).buffer);
+    libc.getsockopt(socket, SOL_SOCKET, SO_PEERCRED, Buffer.from(credentials.buffer), size);
+    const [pid = 0] = credentials;
+    return pid > 0 ? pid : null;
+  } finally {
+    closeSync(socket);
+  }
+}
+
+function boundSocket(
+  libc: Libc,
+  kind: number,
+  text: string,
+  port: number,
+  isShared: boolean,
+): number {
   const family = text.includes(':') ? AF_INET6 : AF_INET;
   const socket = openSocket(libc, family, kind);
   try {
     const place = socketAddress(family, text, port);
-    // Like Node, because connections of an earlier agent may still be closing.
-    if (kind === SOCK_STREAM) enableOption(libc, socket, SOL_SOCKET, SO_REUSEADDR);
+    // Like Node, because connections of an earlier process may still be closing.
+    if (kind === SOCK_STREAM || isShared) enableOption(libc, socket, SOL_SOCKET, SO_REUSEADDR);
+    if (kind === SOCK_STREAM && isShared) enableOption(libc, socket, SOL_SOCKET, SO_REUSEPORT);
+    if (isShared) enableOption(libc, socket, SOL_IP, IP_FREEBIND);
     check(libc, `bind ${text}`, libc.bind(socket, place, place.length));
     if (kind === SOCK_STREAM) check(libc, `listen ${text}`, libc.listen(socket, backlog));
     return socket;

@@ -1,9 +1,9 @@
-// Forwards DNS queries to the host's own name servers, from the host's namespace. The number of pending queries, the number of servers
+// Forwards DNS queries to the host's own name servers, or to Docker's resolver in a container. The number of pending queries, the number of servers
 // and the time are limited. A query that comes back in a loop is recognized and not forwarded again.
 
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
-import { connect, isIPv6 } from 'node:net';
+import { connect, isIPv6, Socket } from 'node:net';
 
 export interface ForwarderOptions {
   /** In the order in which they are asked. */
@@ -12,6 +12,8 @@ export interface ForwarderOptions {
   readonly port?: number;
   /** For each server. A query takes at most twice as long, since servers that fail immediately use no time. */
   readonly timeoutMs?: number;
+  /** Returns the descriptor of a socket that is connected to the only server, or throws. Default: sockets of this namespace. */
+  readonly open?: (via: Via) => number;
 }
 
 export type Via = 'datagram' | 'stream';
@@ -33,7 +35,7 @@ interface PendingQuery {
 }
 
 export class Forwarder {
-  readonly #options: Required<ForwarderOptions>;
+  readonly #options: ForwarderOptions & Required<Pick<ForwarderOptions, 'port' | 'timeoutMs'>>;
   /** By the whole query except its id. */
   readonly #pending = new Map<string, PendingQuery>();
 
@@ -62,7 +64,7 @@ export class Forwarder {
   }
 
   async #askServers(question: Buffer, via: Via, ids: Set<number>): Promise<Buffer | null> {
-    const { port, timeoutMs, servers } = this.#options;
+    const { port, timeoutMs, servers, open } = this.#options;
     const ask = via === 'datagram' ? askByDatagram : askByStream;
     const deadline = performance.now() + maxSilentServers * timeoutMs;
     let refused: Buffer | null = null;
@@ -71,8 +73,8 @@ export class Forwarder {
       if (leftMs <= 0) break;
       const id = randomInt(0x10000);
       ids.add(id);
-      const place = { server, port, timeoutMs: Math.min(timeoutMs, leftMs) };
-      const answer = await ask(withId(question, id), place);
+      const place = { server, port, timeoutMs: Math.min(timeoutMs, leftMs), open };
+      const answer = await ask(withId(question, id), place).catch(() => null);
       if (answer === null) continue;
       if (!isFailure(answer)) return answer;
       refused ??= answer;
@@ -85,14 +87,17 @@ interface Place {
   readonly server: string;
   readonly port: number;
   readonly timeoutMs: number;
+  readonly open: ForwarderOptions['open'];
 }
 
 function askByDatagram(
   question: Buffer,
-  { server, port, timeoutMs }: Place,
+  { server, port, timeoutMs, open }: Place,
 ): Promise<Buffer | null> {
   return new Promise((resolve) => {
+    const fd = open?.('datagram');
     const socket = createSocket(isIPv6(server) ? 'udp6' : 'udp4');
+    if (fd !== undefined) socket.bind({ fd });
     const end = (answer: Buffer | null): void => {
       if (isEnded) return;
       isEnded = true;
@@ -113,9 +118,13 @@ function askByDatagram(
   });
 }
 
-function askByStream(question: Buffer, { server, port, timeoutMs }: Place): Promise<Buffer | null> {
+function askByStream(
+  question: Buffer,
+  { server, port, timeoutMs, open }: Place,
+): Promise<Buffer | null> {
   return new Promise((resolve) => {
-    const stream = connect({ host: server, port });
+    const fd = open?.('stream');
+    const stream = fd === undefined ? connect({ host: server, port }) : new Socket({ fd });
     let held: Buffer = Buffer.alloc(0);
     const end = (answer: Buffer | null): void => {
       clearTimeout(timer);
@@ -125,7 +134,7 @@ function askByStream(question: Buffer, { server, port, timeoutMs }: Place): Prom
     const timer = setTimeout(() => end(null), timeoutMs);
     stream.on('error', () => end(null));
     stream.on('close', () => end(null));
-    stream.on('connect', () => stream.write(withLength(question)));
+    stream.write(withLength(question));
     stream.on('data', (part: Buffer) => {
       held = Buffer.concat([held, part]);
       if (held.length < 2 || held.length < 2 + held.readUInt16BE(0)) return;
@@ -171,7 +180,7 @@ function endOfQuestion(message: Buffer): number {
 }
 
 /** SERVFAIL or REFUSED: another server may have an answer. */
-function isFailure(answer: Buffer): boolean {
+export function isFailure(answer: Buffer): boolean {
   const code = answer.readUInt16BE(2) & 0x000f;
   return code === 2 || code === 5;
 }

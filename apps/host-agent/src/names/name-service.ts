@@ -1,261 +1,277 @@
-// The resolvers of this host: one for each of its networks, and one in the host's own namespace. A new share is applied in two steps:
-// names are withdrawn before forwarding rows are deleted, and announced after rows are added.
+// The resolvers of this host, and which names each client gets: one resolver in each network's namespace, one in each Docker container,
+// and one in the host's own namespace. Runs in the resolver process.
 
-import type { Share, ShareEndpoint, ShareNetwork } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
+import { execFileSync } from 'node:child_process';
+import { statSync } from 'node:fs';
+import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { address, formatAddress } from '@skein/ip';
-import { resolverAddress, Zone, type View } from '@skein/names';
-import type { Via } from './forwarder';
-import { Resolver } from './resolver';
+import {
+  resolverAddress,
+  resolverPrefix,
+  Zone,
+  type ResolverStatus,
+  type View,
+} from '@skein/names';
+import type { Libc } from '../libc';
+import { Forwarder, type Via } from './forwarder';
+import { NameserversFile } from './nameservers-file';
+import { Resolver, resolverPort } from './resolver';
+import type { ResolverChange, ResolverSettings, Sandbox } from './resolver-protocol';
 import { Responder, type Upstream } from './responder';
+import { SandboxResolver } from './sandbox-resolver';
 
 export interface NameServiceOptions {
-  /** This host's id. The host counts as live, unless the share says otherwise. */
-  readonly self: string;
-  readonly netnsOf: (network: ShareNetwork) => string;
-  readonly pathOf: (netns: string) => string;
-  /** Gets the queries for names that are on no network here. */
-  readonly upstream: Upstream;
-  readonly logger: Logger;
+  readonly settings: ResolverSettings;
+  readonly libc: Libc;
+  readonly warn: (facts: object, message: string) => void;
 }
 
 const ownNetns = '/proc/self/ns/net';
 
-interface Entry {
+/** A namespace with sockets on port 53. */
+interface Place {
+  readonly path: string;
+  resolver: Resolver | null;
+  /** Why it is not open. */
+  fault: string | null;
+}
+
+interface Entry extends Place {
   network: ShareNetwork;
   zone: Zone<ShareEndpoint>;
-  resolver: Resolver | null;
-  opening: Promise<void> | null;
+  /** By id. */
+  readonly endpoints: Map<string, ShareEndpoint>;
+  isWanted: boolean;
+  /** Of the namespace that has the sockets. */
+  inode: number | undefined;
 }
 
 export class NameService {
   readonly #options: NameServiceOptions;
   /** By namespace. */
   readonly #entries = new Map<string, Entry>();
-  #live: ReadonlySet<string> = new Set();
-  readonly #responder: Responder;
-  /** The resolver in the host's own namespace; null if it is disabled or not open. */
-  #host: Resolver | null = null;
-  #wantsHost = false;
+  /** By key. */
+  readonly #sandboxes = new Map<string, SandboxResolver>();
+  readonly #host: Place = { path: ownNetns, resolver: null, fault: null };
+  readonly #responder = new Responder();
+  /** The host's own name servers. */
+  readonly #upstream: Upstream;
 
   constructor(options: NameServiceOptions) {
     this.#options = options;
-    this.#responder = new Responder(options.upstream);
+    const file = new NameserversFile(options.settings.resolvConf);
+    this.#upstream = new Forwarder({ servers: () => file.servers() });
   }
 
-  /** To be called before rows are deleted. Withdraws the names that `share` lacks, and closes resolvers of networks that it lacks. */
-  withdraw(share: Share): void {
-    const networks = liveEndpoints(share, this.#options.self);
-    const kept = new Set<string>();
-    for (const { network, endpoints } of networks) {
-      const netns = this.#options.netnsOf(network);
-      const entry = this.#entries.get(netns);
-      if (entry === undefined) continue;
-      kept.add(netns);
-      // A changed endpoint is another object, so its old names and addresses are withdrawn too.
-      const still = endpoints.filter((endpoint) => entry.zone.endpoints.has(endpoint));
-      if (still.length !== entry.zone.endpoints.size) this.#set(netns, network, still);
+  /** Whether no container can depend on it. */
+  get isIdle(): boolean {
+    const all = [...this.#entries.values(), this.#host, ...this.#sandboxes.values()];
+    return all.every(({ resolver }) => resolver === null);
+  }
+
+  status(): Pick<ResolverStatus, 'faults' | 'engineEndpoints'> {
+    const faults = [...this.#entries.values()].flatMap(({ network, fault }) =>
+      fault === null ? [] : `network ${network.name}: ${fault}`,
+    );
+    if (this.#host.fault !== null) faults.push(`the host: ${this.#host.fault}`);
+    const endpoints = [...this.#sandboxes.values()].flatMap(({ sandbox, fault }) =>
+      sandbox.endpoints.map(({ engineId }) => [engineId, fault] as const),
+    );
+    return { faults, engineEndpoints: Object.fromEntries(endpoints) };
+  }
+
+  apply(change: ResolverChange): void {
+    if (change.kind === 'network') this.#putNetwork(change);
+    else if (change.kind === 'names') this.#changeNames(change);
+    else if (change.kind === 'sockets') this.#setWanted(change.netns, change.isOpen);
+    else if (change.kind === 'sandbox') this.#putSandbox(change.sandbox, change.isJoining);
+    else if (change.kind === 'keepNetworks') keepOnly(this.#entries, change.kept, closePlace);
+    else keepOnly(this.#sandboxes, change.kept, (sandbox) => sandbox.close());
+  }
+
+  /** Opens resolvers after a failure, and closes those in deleted namespaces, which their sockets would keep alive. */
+  check(): void {
+    for (const entry of this.#entries.values()) this.#checkNetwork(entry);
+    for (const sandbox of this.#sandboxes.values()) sandbox.check();
+    this.openHost();
+  }
+
+  /** For the host itself, and for containers without a Skein network whose engine has the resolver's address in its settings. */
+  openHost(): void {
+    if (!this.#options.settings.hostResolver || this.#host.resolver?.isOpen === true) return;
+    this.#open(this.#host, () => {
+      changeHostAddress('replace');
+      return this.#resolverAt(ownNetns, [resolverAddress], (from) => this.#viewOfHost(from));
+    });
+  }
+
+  /** Another process has opened all sockets too. It gets all datagrams, but would share the connections. */
+  retire(): void {
+    const all = [...this.#entries.values(), this.#host, ...this.#sandboxes.values()];
+    for (const { resolver } of all) resolver?.stopAccepting();
+  }
+
+  /** Removes what would outlast the process. */
+  close(): void {
+    for (const sandbox of this.#sandboxes.values()) sandbox.close();
+    try {
+      if (this.#host.resolver !== null) changeHostAddress('del');
+    } catch {
+      // It is already removed.
     }
-    for (const netns of [...this.#entries.keys()]) if (!kept.has(netns)) this.close(netns);
   }
 
-  /** To be called after rows are added. Announces all names of `share`. */
-  announce(share: Share): void {
-    const { self, netnsOf } = this.#options;
-    this.#live = liveHosts(share, self);
-    for (const { network, endpoints } of liveEndpoints(share, self)) {
-      this.#set(netnsOf(network), network, endpoints);
+  #putNetwork({ netns, path, network }: Extract<ResolverChange, { kind: 'network' }>): void {
+    const entry = this.#entries.get(netns);
+    if (entry === undefined) {
+      const closed = { resolver: null, fault: null, isWanted: false, inode: undefined };
+      const zone = new Zone<ShareEndpoint>(network, []);
+      this.#entries.set(netns, { path, network, zone, endpoints: new Map(), ...closed });
+      return;
     }
+    if (entry.network.id !== network.id) entry.endpoints.clear();
+    if (addressesOf(entry.network).join() !== addressesOf(network).join()) closePlace(entry);
+    entry.network = network;
+    entry.zone = new Zone(network, entry.endpoints.values());
+    this.#checkNetwork(entry);
   }
 
-  withdrawEndpoints(endpoints: readonly ShareEndpoint[]): void {
-    if (endpoints.length === 0) return;
-    const zones = this.#zones();
-    for (const endpoint of endpoints) zones.get(endpoint.networkId)?.remove(endpoint);
-  }
-
-  announceEndpoints(endpoints: readonly ShareEndpoint[]): void {
-    if (endpoints.length === 0) return;
-    const zones = this.#zones();
-    for (const endpoint of endpoints) {
-      if (this.#live.has(endpoint.host)) zones.get(endpoint.networkId)?.add(endpoint);
-    }
-  }
-
-  /** By network. */
-  #zones(): Map<string, Zone<ShareEndpoint>> {
-    return new Map([...this.#entries.values()].map(({ network, zone }) => [network.id, zone]));
-  }
-
-  /** Opens the resolver of a network whose namespace exists, unless it is open already. Never rejects. */
-  async open(netns: string): Promise<void> {
+  #changeNames({ netns, put, removed }: Extract<ResolverChange, { kind: 'names' }>): void {
     const entry = this.#entries.get(netns);
     if (entry === undefined) return;
-    const gateways = entry.network.subnets.map(({ gateway }) => formatAddress(address(gateway)));
-    const addresses = [...gateways, resolverAddress];
-    if (entry.resolver !== null && !sameList(entry.resolver.addresses, addresses)) {
-      entry.resolver.close();
-      entry.resolver = null;
+    const { endpoints } = entry;
+    if (removed === 'others') {
+      endpoints.clear();
+      entry.zone = new Zone<ShareEndpoint>(entry.network, []);
     }
-    if (entry.resolver === null) entry.opening = this.#start(entry, netns, addresses);
-    await entry.opening;
-  }
-
-  /** Opens all resolvers that are not open, such as after a failure. */
-  async openAll(): Promise<void> {
-    const opening = [...this.#entries.keys()].map((netns) => this.open(netns));
-    await Promise.all([...opening, ...(this.#wantsHost ? [this.openHost()] : [])]);
-  }
-
-  /**
-   * Opens the resolver in the host's own namespace, for containers without a Skein network and for Docker engines, which send queries
-   * from there. The resolver's address must exist. Never rejects; after a failure, `openAll` tries again.
-   */
-  async openHost(): Promise<void> {
-    this.#wantsHost = true;
-    if (this.#host !== null) return;
-    const resolver = new Resolver([resolverAddress], (message, via) =>
-      this.#respond(message, via, () => this.#viewOfHost()),
-    );
-    this.#host = resolver;
-    const onFailure = (): void => {
-      if (this.#host === resolver) this.#host = null;
-    };
-    try {
-      await resolver.open(ownNetns, onFailure);
-    } catch (thrown) {
-      onFailure();
-      this.#options.logger.warn(
-        { fault: String(thrown) },
-        'failed to open the resolver of this host',
-      );
+    for (const id of removed === 'others' ? [] : [...removed, ...put.map((each) => each.id)]) {
+      const known = endpoints.get(id);
+      if (known !== undefined) entry.zone.remove(known);
+      endpoints.delete(id);
+    }
+    for (const endpoint of put) {
+      endpoints.set(endpoint.id, endpoint);
+      entry.zone.add(endpoint);
     }
   }
 
-  /** Adds new networks without names, so that their resolvers can be opened while rows are added. */
-  prepare(share: Share): void {
-    for (const network of share.networks) {
-      const netns = this.#options.netnsOf(network);
-      if (!this.#entries.has(netns)) this.#set(netns, network, []);
-    }
-  }
-
-  /** Closes the resolver before its namespace is created again. Keeps the network and its names. */
-  release(netns: string): void {
+  #setWanted(netns: string, isWanted: boolean): void {
     const entry = this.#entries.get(netns);
-    entry?.resolver?.close();
-    if (entry !== undefined) entry.resolver = null;
+    if (entry === undefined) return;
+    entry.isWanted = isWanted;
+    this.#checkNetwork(entry);
   }
 
-  /** Closes the resolver and removes the network with its names. */
-  close(netns: string): void {
-    this.#entries.get(netns)?.resolver?.close();
-    this.#entries.delete(netns);
-  }
-
-  closeAll(): void {
-    for (const netns of [...this.#entries.keys()]) this.close(netns);
-    this.#wantsHost = false;
-    this.#host?.close();
-    this.#host = null;
-  }
-
-  async #start(entry: Entry, netns: string, addresses: readonly string[]): Promise<void> {
-    const resolver = new Resolver(addresses, (message, via, from) =>
-      this.#respond(message, via, () => this.#viewOf(entry, from)),
+  #checkNetwork(entry: Entry): void {
+    const inode = statSync(entry.path, { throwIfNoEntry: false })?.ino;
+    if (entry.isWanted && entry.resolver?.isOpen === true && inode === entry.inode) return;
+    closePlace(entry);
+    entry.inode = inode;
+    if (!entry.isWanted) return;
+    this.#open(entry, () =>
+      this.#resolverAt(entry.path, addressesOf(entry.network), (from) => this.#viewOf(entry, from)),
     );
-    entry.resolver = resolver;
+  }
+
+  #open(place: Place, open: () => Resolver): void {
     try {
-      await resolver.open(this.#options.pathOf(netns), () => this.#forget(entry, resolver));
+      place.resolver = open();
+      place.fault = null;
     } catch (thrown) {
-      this.#forget(entry, resolver);
       const fault = thrown instanceof Error ? thrown.message : String(thrown);
-      this.#options.logger.warn({ netns, fault }, 'failed to open the resolver of a network');
+      const { path: netns } = place;
+      if (fault !== place.fault) this.#options.warn({ netns, fault }, 'failed to open a resolver');
+      place.resolver = null;
+      place.fault = fault;
     }
+  }
+
+  #resolverAt(netns: string, addresses: string[], view: (from: string) => View): Resolver {
+    return new Resolver(
+      this.#options.libc,
+      { netns, addresses, port: resolverPort },
+      (message, via, from) => this.#respond(message, via, () => view(from), this.#upstream),
+    );
+  }
+
+  #putSandbox(sandbox: Sandbox, isJoining: boolean): void {
+    const { libc, settings, warn } = this.#options;
+    const resolver: SandboxResolver =
+      this.#sandboxes.get(sandbox.key) ??
+      new SandboxResolver(sandbox, {
+        ...{ libc, warn, dockerSocket: settings.dockerSocket },
+        respond: (message, via, engine) =>
+          this.#respond(message, via, () => this.#viewOfSandbox(resolver.sandbox), engine),
+      });
+    this.#sandboxes.set(sandbox.key, resolver);
+    resolver.update(sandbox, isJoining);
   }
 
   /** If an internal error occurs, the query gets no answer and the resolver continues. */
-  async #respond(message: Buffer, via: Via, view: () => View): Promise<Buffer | null> {
+  async #respond(message: Buffer, via: Via, view: () => View, upstream: Upstream) {
     try {
-      return await this.#responder.respond(message, via, view());
+      return await this.#responder.respond(message, via, view(), upstream);
     } catch (thrown) {
       const fault = thrown instanceof Error ? thrown.stack : String(thrown);
-      this.#options.logger.error({ fault }, 'failed to answer a DNS query');
+      this.#options.warn({ fault }, 'failed to answer a DNS query');
       return null;
     }
   }
 
-  #forget(entry: Entry, resolver: Resolver): void {
-    if (entry.resolver === resolver) entry.resolver = null;
-  }
-
-  #set(netns: string, network: ShareNetwork, endpoints: readonly ShareEndpoint[]): void {
-    const entry = this.#entries.get(netns);
-    if (entry?.network === network && sameItems(entry.zone.endpoints, endpoints)) return;
-    const zone = new Zone(network, endpoints);
-    if (entry === undefined) {
-      this.#entries.set(netns, { network, zone, resolver: null, opening: null });
-      return;
-    }
-    entry.network = network;
-    entry.zone = zone;
-  }
-
-  /** A container on several networks sends its queries over one of them, and resolves the names of all. */
+  /**
+   * A container on several networks sends its queries over one of them, and resolves the names of all. `from` can be trusted: only
+   * endpoints of this host have a sandbox, their ports filter sources, and the answer goes to the address's holder in any case.
+   */
   #viewOf(home: Entry, from: string): View {
-    const sandbox = home.zone.holderOf(from)?.sandbox;
-    const others = sandbox === undefined ? [] : this.#entriesIn(sandbox.netns, home);
-    const forwards = [home, ...others].some(({ network }) => !network.internal);
-    return {
-      home: home.zone,
-      others: others.map(({ zone }) => zone),
-      forwards,
-      asker: sandbox?.netns,
-    };
+    const netns = home.zone.holderOf(from)?.sandbox?.netns;
+    const all = netns === undefined ? [] : [...this.#entries.values()];
+    const others = all.filter((entry) => entry !== home && entry.zone.hasSandbox(netns ?? ''));
+    return { ...viewOf([home, ...others]), asker: netns };
   }
 
-  #viewOfHost(): View {
-    return {
-      home: null,
-      others: [...this.#entries.values()].map(({ zone }) => zone),
-      forwards: true,
-    };
-  }
-
-  #entriesIn(sandbox: string, home: Entry): Entry[] {
+  /** The socket is inside the container, so no address is needed to know who asks. */
+  #viewOfSandbox({ endpoints }: Sandbox): View {
     const all = [...this.#entries.values()];
-    return all.filter((entry) => entry !== home && entry.zone.hasSandbox(sandbox));
+    const own = endpoints.flatMap(({ networkId }) =>
+      all.filter(({ network }) => network.id === networkId),
+    );
+    const [asker] = own.flatMap((entry) =>
+      endpoints.flatMap(({ id }) => entry.endpoints.get(id)?.sandbox?.netns ?? []),
+    );
+    return { ...viewOf(own), asker, hasEngine: true };
+  }
+
+  /** Any container and any neighbor of the host can reach this address. Only the host's own queries come from it, and get names. */
+  #viewOfHost(from: string): View {
+    const entries = from === resolverAddress ? [...this.#entries.values()] : [];
+    return { home: null, others: entries.map(({ zone }) => zone), forwards: true };
   }
 }
 
-function liveHosts({ hosts }: Share, self: string): ReadonlySet<string> {
-  const live = new Set(hosts.filter((host) => host.live).map(({ id }) => id));
-  if (!hosts.some(({ id }) => id === self)) live.add(self);
-  return live;
+function viewOf(entries: readonly Entry[]): View {
+  const [home = null, ...others] = entries.map(({ zone }) => zone);
+  const forwards = home === null || entries.some(({ network }) => !network.internal);
+  return { home, others, forwards };
 }
 
-function liveEndpoints(
-  share: Share,
-  self: string,
-): { readonly network: ShareNetwork; readonly endpoints: ShareEndpoint[] }[] {
-  const live = liveHosts(share, self);
-  const byNetwork = new Map(share.networks.map(({ id }) => [id, [] as ShareEndpoint[]]));
-  for (const endpoint of share.endpoints) {
-    if (live.has(endpoint.host)) byNetwork.get(endpoint.networkId)?.push(endpoint);
+function addressesOf({ subnets }: ShareNetwork): string[] {
+  return [...subnets.map(({ gateway }) => formatAddress(address(gateway))), resolverAddress];
+}
+
+function closePlace(place: Place): void {
+  place.resolver?.close();
+  place.resolver = null;
+}
+
+function keepOnly<T>(items: Map<string, T>, keys: readonly string[], close: (item: T) => void) {
+  const kept = new Set(keys);
+  for (const [key, item] of items) {
+    if (kept.has(key)) continue;
+    close(item);
+    items.delete(key);
   }
-  return share.networks.map((network) => ({
-    network,
-    endpoints: byNetwork.get(network.id) ?? [],
-  }));
 }
 
-function sameItems(
-  named: ReadonlySet<ShareEndpoint>,
-  endpoints: readonly ShareEndpoint[],
-): boolean {
-  return named.size === endpoints.length && endpoints.every((endpoint) => named.has(endpoint));
-}
-
-function sameList(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((item, index) => item === b[index]);
+function changeHostAddress(verb: 'replace' | 'del'): void {
+  execFileSync('ip', ['addr', verb, resolverPrefix, 'dev', 'lo'], { stdio: 'pipe' });
 }

@@ -1,36 +1,42 @@
-// The name servers in the host's resolv.conf. The file is checked every few seconds and read again if it has changed.
+// The name servers and search domains in the host's resolv.conf. The file is checked every few seconds and read again if it has changed.
 
 import { statSync } from 'node:fs';
 import { readText } from '@skein/files';
-import { nameserversOf } from '@skein/names';
+import { nameserversOf, resolverAddress, searchDomainsOf } from '@skein/names';
 
 const checkEveryMs = 5_000;
 
 export class NameserversFile {
-  #servers: readonly string[] = [];
+  #text = '';
   #changedAt = -1;
   #checkedAt = -Infinity;
 
-  constructor(
-    private readonly path: string,
-    private readonly own: ReadonlySet<string>,
-  ) {}
+  constructor(private readonly path: string) {}
+
+  /** Without Skein's own resolver. */
+  servers(): readonly string[] {
+    return nameserversOf(this.#read(), new Set([resolverAddress]));
+  }
+
+  searchDomains(): readonly string[] {
+    return searchDomainsOf(this.#read());
+  }
 
   /** Empty if the file does not exist. */
-  servers(): readonly string[] {
+  #read(): string {
     const now = performance.now();
-    if (now - this.#checkedAt < checkEveryMs) return this.#servers;
+    if (now - this.#checkedAt < checkEveryMs) return this.#text;
     this.#checkedAt = now;
     try {
       const { mtimeMs } = statSync(this.path);
       if (mtimeMs !== this.#changedAt) {
-        this.#servers = nameserversOf(readText(this.path, 'SKEIN_RESOLV_CONF'), this.own);
+        this.#text = readText(this.path, 'SKEIN_RESOLV_CONF');
         this.#changedAt = mtimeMs;
       }
     } catch {
-      this.#servers = [];
+      this.#text = '';
       this.#changedAt = -1;
     }
-    return this.#servers;
+    return this.#text;
   }
 }

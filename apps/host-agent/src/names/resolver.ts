@@ -1,9 +1,10 @@
-// The sockets of one resolver, in one network namespace. Opening them takes a while and may fail; the owner then tries again. `respond`
-// provides the answers.
+// The sockets of one resolver, in one network namespace. If one of them fails, all are closed; the owner then opens another resolver.
+// `respond` provides the answers.
 
 import type { Socket } from 'node:dgram';
 import type { Server, Socket as Stream } from 'node:net';
-import { bindSockets, closeSockets, type BoundSockets } from './bind-sockets';
+import type { Libc } from '../libc';
+import { bindSocketsWith, closeSockets, type BindRequest, type BoundSockets } from './bind-sockets';
 import { withLength, type Via } from './forwarder';
 import type { Respond } from './responder';
 
@@ -16,45 +17,41 @@ const maxUnreadBytes = 262_144;
 const maxBusy = 512;
 
 export class Resolver {
-  readonly addresses: readonly string[];
-  #sockets: BoundSockets | null = null;
+  #sockets: BoundSockets;
   readonly #streams = new Set<Stream>();
   readonly #respond: Respond;
   #busy = 0;
   #isClosed = false;
-  #failed: (() => void) | null = null;
 
-  constructor(addresses: readonly string[], respond: Respond) {
-    this.addresses = addresses;
+  /** Throws if the sockets cannot be opened. */
+  constructor(libc: Libc, place: BindRequest, respond: Respond) {
     this.#respond = respond;
+    this.#sockets = bindSocketsWith(libc, { ...place, isShared: true });
+    for (const socket of this.#sockets.datagrams) this.#serveDatagrams(socket);
+    for (const server of this.#sockets.streams) this.#serveStreams(server);
   }
 
-  /** Resolves when the sockets are open. `failed` is called if one of them fails later. */
-  async open(netns: string, failed: () => void): Promise<void> {
-    const port = resolverPort;
-    const sockets = await bindSockets({ netns, addresses: this.addresses, port });
-    if (this.#isClosed) {
-      closeSockets(sockets);
-      return;
-    }
-    this.#sockets = sockets;
-    this.#failed = failed;
-    for (const socket of sockets.datagrams) this.#serveDatagrams(socket);
-    for (const server of sockets.streams) this.#serveStreams(server);
+  get isOpen(): boolean {
+    return !this.#isClosed;
+  }
+
+  /** Existing connections are still served. */
+  stopAccepting(): void {
+    closeSockets({ ...this.#sockets, datagrams: [] });
+    this.#sockets = { ...this.#sockets, streams: [] };
   }
 
   /** Closes all sockets. An open one would keep a deleted namespace alive. */
   close(): void {
+    if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#failed = null;
-    if (this.#sockets !== null) closeSockets(this.#sockets);
-    this.#sockets = null;
+    closeSockets(this.#sockets);
     for (const stream of this.#streams) stream.destroy();
   }
 
   /** Null if the message gets no answer, or if there are too many queries. */
   async #answer(message: Buffer, via: Via, from: string): Promise<Buffer | null> {
-    if (this.#busy >= maxBusy) return null;
+    if (this.#isClosed || this.#busy >= maxBusy) return null;
     this.#busy += 1;
     try {
       const answer = await this.#respond(message, via, from);
@@ -64,14 +61,8 @@ export class Resolver {
     }
   }
 
-  #fail(): void {
-    const failed = this.#failed;
-    this.close();
-    failed?.();
-  }
-
   #serveDatagrams(socket: Socket): void {
-    socket.on('error', () => this.#fail());
+    socket.on('error', () => this.close());
     socket.on('message', (message, { port, address }) => {
       // Sending an answer to port 0 would throw.
       if (port === 0) return;
@@ -83,7 +74,7 @@ export class Resolver {
 
   #serveStreams(server: Server): void {
     server.maxConnections = maxStreams;
-    server.on('error', () => this.#fail());
+    server.on('error', () => this.close());
     server.on('connection', (stream) => {
       this.#streams.add(stream);
       stream.on('close', () => this.#streams.delete(stream));

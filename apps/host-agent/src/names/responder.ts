@@ -1,4 +1,4 @@
-// Answers a DNS message from the names that the client may see, or through the host's name servers. Independent of sockets.
+// Answers a DNS message from the names that the client may see, or through another name server. Independent of sockets.
 
 import {
   lookUp,
@@ -8,7 +8,7 @@ import {
   type View,
   type ViewAnswer,
 } from '@skein/names';
-import type { Via } from './forwarder';
+import { isFailure, type Via } from './forwarder';
 
 export type Respond = (message: Buffer, via: Via, from: string) => Promise<Buffer | null>;
 
@@ -18,23 +18,25 @@ export interface Upstream {
 }
 
 export class Responder {
-  readonly #upstream: Upstream;
   #turn = 0;
 
-  constructor(upstream: Upstream) {
-    this.#upstream = upstream;
-  }
-
   /** Null if the message gets no answer. */
-  async respond(message: Buffer, via: Via, view: View): Promise<Buffer | null> {
+  async respond(message: Buffer, via: Via, view: View, upstream: Upstream): Promise<Buffer | null> {
     const read = readMessage(message, via);
     if (read.kind === 'nothing') return null;
     if (read.kind === 'refusal') return read.reply;
     this.#turn = (this.#turn + 1) % 0x10000;
     const answer = lookUp(read.question, view, this.#turn);
-    if (answer.code !== 'forward') return known(read.question, answer, view.forwards);
-    const forwarded = await this.#upstream.ask(message, via);
-    return forwarded ?? replyTo(read.question, { code: 'serverFailed', forwards: true });
+    const failure = { code: 'serverFailed', forwards: true } as const;
+    if (answer.code === 'forward') {
+      return (await upstream.ask(message, via)) ?? replyTo(read.question, failure);
+    }
+    if (answer.code !== 'found' && !view.forwards && view.hasEngine === true) {
+      // The container may also be on networks of the engine. If not, engines fail for names that they may not forward.
+      const forwarded = await upstream.ask(message, via);
+      if (forwarded !== null && !isFailure(forwarded)) return forwarded;
+    }
+    return known(read.question, answer, view.forwards);
   }
 }
 

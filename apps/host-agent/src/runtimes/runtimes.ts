@@ -5,6 +5,7 @@ import { systemTime } from '@skein/time';
 import { openCniPlugin } from '../cni/cni-plugin';
 import { openDockerPlugin } from '../docker/open-docker-plugin';
 import type { HostAgentConfig } from '../host-agent.config';
+import type { NameFeed } from '../names/name-feed';
 import { HostEndpoints } from './host-endpoints';
 import type { ClusterSide, RuntimePlugin } from './runtime-plugin';
 
@@ -13,6 +14,7 @@ type OpenPlugin = (
   config: HostAgentConfig,
   endpoints: HostEndpoints,
   logger: Logger,
+  names: NameFeed,
 ) => Promise<RuntimePlugin | undefined> | RuntimePlugin | undefined;
 
 const pluginTable: readonly OpenPlugin[] = [
@@ -27,11 +29,11 @@ export class Runtimes {
   ) {}
 
   /** Calls that need the cluster wait for `connect`. */
-  static async start(config: HostAgentConfig, logger: Logger): Promise<Runtimes> {
+  static async start(config: HostAgentConfig, logger: Logger, names: NameFeed): Promise<Runtimes> {
     const endpoints = new HostEndpoints({ hostId: config.hostId, time: systemTime, logger });
     const plugins: RuntimePlugin[] = [];
     for (const open of pluginTable) {
-      const plugin = await open(config, endpoints, logger);
+      const plugin = await open(config, endpoints, logger, names);
       if (plugin !== undefined) plugins.push(plugin);
     }
     return new Runtimes(endpoints, plugins);

@@ -21,4 +21,3 @@ export {
 } from './network-objects';
 export { planSwarmObjects, type SwarmEngine } from './swarm-objects';
 export { OrphanWatch, type Inventory, type Orphans } from './orphans';
-export { needsSecondNameserver, withResolver } from './resolv-conf';

@@ -3,6 +3,7 @@
 
 import type { ErrorCode } from '@skein/contracts';
 import * as z from 'zod';
+import type { Sandbox } from '../../names/resolver-protocol';
 
 /** The network that a network object of the engine represents. */
 export const bindingSchema = z.object({
@@ -63,6 +64,16 @@ export class PluginState {
 
   inSandbox(sandbox: string): Hold[] {
     return [...this.holds.values()].filter((hold) => hold.sandbox === sandbox);
+  }
+
+  /** The sandboxes with a joined endpoint. */
+  sandboxes(): Sandbox[] {
+    const found = new Map<string, Sandbox['endpoints']>();
+    for (const { id, sandbox: key = '', engineId, network: networkId } of this.holds.values()) {
+      if (key === '' || engineId === undefined) continue;
+      found.set(key, [...(found.get(key) ?? []), { id, engineId, networkId }]);
+    }
+    return [...found].map(([key, endpoints]) => ({ key, endpoints }));
   }
 
   #find(fits: (hold: Hold) => boolean): Hold | undefined {

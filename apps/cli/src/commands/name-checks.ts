@@ -1,0 +1,99 @@
+// The part of `skein doctor` that checks names on this machine: the resolver process answers, has its sockets in each network, and
+// serves each Docker container on a Skein network. Docker's own resolver would hide a failure, since it knows the containers of its host.
+
+import { createConnection } from 'node:net';
+import { createInterface } from 'node:readline';
+import { readText } from '@skein/files';
+import { resolverSocket, type ResolverStatus } from '@skein/names';
+import * as z from 'zod';
+import { askEngine } from '../client/engine';
+import { settingsPath } from './agent-files';
+import type { Finding } from './finding';
+
+const check = 'names';
+const timeoutMs = 5_000;
+const maxListed = 5;
+const driverPattern = /^skein(-swarm:.*)?$/;
+
+const networksSchema = z.array(z.object({ Id: z.string(), Driver: z.string() }));
+const attachmentSchema = z.object({ NetworkID: z.string(), EndpointID: z.string() });
+const containersSchema = z.array(
+  z.object({
+    Names: z.array(z.string()),
+    NetworkSettings: z.object({ Networks: z.record(z.string(), attachmentSchema).nullish() }),
+  }),
+);
+
+/** The socket, by the settings of the installed agent. */
+export function installedResolver(): string {
+  const text = ['/etc/skein/common.env', settingsPath].map(textIfReadable).join('\n');
+  const setting = (name: string): string | undefined =>
+    [...text.matchAll(new RegExp(`^${name}=['"]?([^'"\\s]+)`, 'gm'))].at(-1)?.[1];
+  return resolverSocket(setting('SKEIN_NETNS_DIR'), setting('SKEIN_NETNS_PREFIX'));
+}
+
+function textIfReadable(path: string): string {
+  try {
+    return readText(path);
+  } catch {
+    return '';
+  }
+}
+
+export async function checkNames(resolver: string, docker: string): Promise<Finding[]> {
+  // Before and after, to leave out containers that start or stop meanwhile.
+  const before = await engineEndpoints(docker);
+  const status = await statusOf(resolver);
+  if (status === null) {
+    const detail = `no resolver answers at ${resolver}: run doctor as root, or restart the agent: systemctl restart skein-agent`;
+    return [{ check, state: 'broken', detail }];
+  }
+  const unserved = [...(await engineEndpoints(docker))].flatMap(([id, name]) => {
+    const fault = status.engineEndpoints[id];
+    if (fault === null || !before.has(id)) return [];
+    return `container ${name} cannot resolve containers of other hosts: ${fault ?? 'the agent does not know it; restart the container'}`;
+  });
+  const details = [
+    ...status.faults.map((fault) => `no resolver for ${fault}`),
+    ...new Set(unserved),
+  ];
+  if (details.length === 0) return [{ check, state: 'ok', detail: 'the resolver is running' }];
+  const more = details.length > maxListed ? [`and ${details.length - maxListed} more`] : [];
+  return [...details.slice(0, maxListed), ...more].map((detail) => ({
+    check,
+    state: 'broken',
+    detail,
+  }));
+}
+
+function statusOf(path: string): Promise<ResolverStatus | null> {
+  const socket = createConnection(path).setTimeout(timeoutMs, () => socket.destroy());
+  return new Promise((resolve) => {
+    socket.on('close', () => resolve(null));
+    const lines = createInterface({ input: socket }).on('error', () => resolve(null));
+    lines.once('line', (line) => {
+      resolve(JSON.parse(line) as ResolverStatus);
+      socket.destroy();
+    });
+  });
+}
+
+/** The names of running containers, by the ids of their endpoints on Skein's networks. Empty if no engine answers. */
+async function engineEndpoints(docker: string): Promise<Map<string, string>> {
+  const [networks, containers] = await Promise.all(
+    ['/networks', '/containers/json'].map((path) =>
+      askEngine(docker, 'GET', path).catch(() => null),
+    ),
+  );
+  const own = (networksSchema.safeParse(networks?.body).data ?? [])
+    .filter(({ Driver: driver }) => driverPattern.test(driver))
+    .map(({ Id: id }) => id);
+  const running = containersSchema.safeParse(containers?.body).data ?? [];
+  return new Map(
+    running.flatMap(({ Names: [name = ''], NetworkSettings: settings }) =>
+      Object.values(settings.Networks ?? {})
+        .filter(({ NetworkID, EndpointID }) => own.includes(NetworkID) && EndpointID !== '')
+        .map(({ EndpointID: id }) => [id, name.replace(/^\//, '')] as const),
+    ),
+  );
+}

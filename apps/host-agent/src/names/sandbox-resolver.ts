@@ -1,0 +1,122 @@
+// The resolver inside one Docker container. Containers ask Docker's resolver at 127.0.0.11, which knows only the containers of its own
+// host. So rules in the container's namespace send those queries to sockets of this process, and it passes on to Docker's resolver what
+// Skein does not know: names of other Docker networks, and outside names.
+
+import { closeSync, existsSync, openSync, realpathSync, statfsSync } from 'node:fs';
+import { inNamespace, type Libc } from '../libc';
+import { connectedSocket, peerProcess } from './bind-sockets';
+import { Forwarder, type Via } from './forwarder';
+import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';
+import { Resolver, resolverPort } from './resolver';
+import type { Sandbox } from './resolver-protocol';
+import type { Upstream } from './responder';
+
+export interface SandboxResolverOptions {
+  readonly libc: Libc;
+  readonly dockerSocket: string | undefined;
+  readonly respond: (message: Buffer, via: Via, engine: Upstream) => Promise<Buffer | null>;
+  readonly warn: (facts: object, message: string) => void;
+}
+
+/**
+ * Before Docker 28, the namespace appears after the engine's last call to the plugin, and a mount sends no event. The engine then sets up
+ * its own resolver and the interfaces before the container's program starts, which takes many times this interval.
+ */
+const lookEveryMs = 2;
+/** After this, the namespace is looked for only at each check. */
+const joinLimitMs = 30_000;
+/** Docker's resolver waits 4 s for each of up to three servers. */
+const engineTimeoutMs = 12_500;
+/** statfs type of a mounted namespace. */
+const namespaceFileSystem = 0x6e736673;
+
+export class SandboxResolver {
+  readonly #options: SandboxResolverOptions;
+  sandbox: Sandbox;
+  resolver: Resolver | null = null;
+  /** Null while it is open. */
+  fault: string | null = null;
+  /** Each undoes a step of opening. */
+  #closers: (() => void)[] = [];
+  #looking: NodeJS.Timeout | undefined;
+
+  constructor(sandbox: Sandbox, options: SandboxResolverOptions) {
+    this.sandbox = sandbox;
+    this.#options = options;
+  }
+
+  update(sandbox: Sandbox, isJoining: boolean): void {
+    this.sandbox = sandbox;
+    clearTimeout(this.#looking);
+    const endMs = performance.now() + (isJoining ? joinLimitMs : 0);
+    const look = (): void => {
+      if (!this.check() && performance.now() < endMs) this.#looking = setTimeout(look, lookEveryMs);
+    };
+    look();
+  }
+
+  /** Opens it if the namespace exists, and closes it if not. Returns whether it exists. */
+  check(): boolean {
+    const { key } = this.sandbox;
+    const isListed = existsSync(key);
+    if (isListed && this.resolver?.isOpen === true) return true;
+    this.#undo();
+    try {
+      const path = isListed ? this.#mountOf(key) : null;
+      if (path !== null) this.#open(path);
+      this.fault = path === null ? `its network namespace is not mounted at ${key}` : null;
+      return path !== null;
+    } catch (thrown) {
+      this.#undo();
+      const fault = thrown instanceof Error ? thrown.message : String(thrown);
+      if (fault !== this.fault) {
+        this.#options.warn({ sandbox: key, fault }, 'failed to open the resolver of a container');
+      }
+      this.fault = fault;
+      return true;
+    }
+  }
+
+  close(): void {
+    clearTimeout(this.#looking);
+    this.#undo();
+  }
+
+  #undo(): void {
+    for (const close of this.#closers.splice(0).reverse()) close();
+    this.resolver = null;
+  }
+
+  #open(path: string): void {
+    const { libc, respond } = this.#options;
+    // Stays valid when the engine ends and its containers keep running.
+    const namespace = openSync(path, 'r');
+    this.#closers.push(() => closeSync(namespace));
+    const netns = `/proc/self/fd/${namespace}`;
+    const to = { address: engineResolver, port: resolverPort };
+    const engine = new Forwarder({
+      servers: () => [engineResolver],
+      timeoutMs: engineTimeoutMs,
+      open: (via) => inNamespace(libc, netns, () => connectedSocket(libc, via, exemptSource, to)),
+    });
+    const place = { netns, addresses: [engineResolver], port: redirectedPort };
+    const resolver = new Resolver(libc, place, (message, via) => respond(message, via, engine));
+    this.#closers.push(() => resolver.close());
+    this.#closers.push(redirectQueries(libc, netns));
+    this.resolver = resolver;
+  }
+
+  /** An engine with mounts of its own has the namespace only there. Null if it is not mounted yet. */
+  #mountOf(key: string): string | null {
+    const { libc, dockerSocket } = this.#options;
+    if (isNamespace(key)) return key;
+    const pid = dockerSocket === undefined ? null : peerProcess(libc, dockerSocket);
+    if (pid === null) return null;
+    const path = `/proc/${pid}/root${realpathSync(key)}`;
+    return isNamespace(path) ? path : null;
+  }
+}
+
+function isNamespace(path: string): boolean {
+  return existsSync(path) && statfsSync(path).type === namespaceFileSystem;
+}

@@ -1,0 +1,3 @@
+// The unchanged resolver program, bundled for the kernel tests.
+
+import '../../apps/host-agent/src/names/resolver-main';
