@@ -1,32 +1,50 @@
-// What names say while containers change: each case asks the resolvers of all three hosts, which must agree. The network is `web`,
-// and `startAskers` comes first.
+// What names say while containers change: each case asks the resolvers of all three hosts, which must agree.
 
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import { imageName } from '@skein/docker-engines';
+import { enginePaths, imageName, type Podman } from '@skein/docker-engines';
 import { resolverAddress } from '@skein/names';
 import { home } from '../support/skein-command';
 import { hostIds, type DockerStack, type HostId } from './docker-stack';
 import { soon } from './runtime-steps';
+import { output } from './runtimes';
 
 /** Survives SIGHUP and SIGTERM, like a server that reloads and that finishes its requests. */
 const server = ['sh', '-c', 'trap : HUP TERM; while :; do sleep 1 & wait; done'];
 const healthCheck = ['--health-cmd', 'test -e /tmp/ok', '--health-retries', '1'];
 const quickHealthCheck = [...healthCheck, '--health-interval', '300ms'];
 
-export async function startAskers(docker: DockerStack): Promise<void> {
-  await Promise.all(hostIds.map((host) => docker.run(host, `asker-${host}`, '--network', 'web')));
+/** Creates the network `with6`, and a client on each host that is on `with6` and `web`. */
+export async function prepareStates(docker: DockerStack): Promise<void> {
+  const { stack } = docker;
+  await docker.network('with6', '', {
+    subnets: [{ cidr: '10.85.0.0/24' }, { cidr: 'fd00:85::/64' }],
+  });
+  for (const host of hostIds) {
+    const name = `asker-${host}`;
+    const { netns } = await stack.cluster.control.call('addContainer', { name });
+    for (const network of ['web', 'with6']) {
+      const body = { host, name, sandbox: { netns } };
+      expect((await stack.call('POST', `/v1/networks/${network}/endpoints`, body)).status).toBe(
+        201,
+      );
+    }
+  }
 }
 
 async function expectAnswer(
-  { engines }: DockerStack,
+  { stack }: DockerStack,
   name: string,
   addresses: readonly string[],
+  type = 'a',
 ): Promise<void> {
+  const argv = ['busybox', 'nslookup', `-type=${type}`, `${name}.`, resolverAddress];
   const answerOn = async (host: HostId): Promise<string[]> => {
-    const ask = ['nslookup', '-type=a', `${name}.web`, resolverAddress];
-    const { stdout } = await engines[host].try('exec', `asker-${host}`, ...ask);
+    const { stdout } = await stack.cluster.control.call('run', {
+      container: `asker-${host}`,
+      argv,
+    });
     expect(stdout).toMatch(/^Server:/);
     return (stdout.match(/(?<=^Address: ).*$/gm) ?? []).toSorted();
   };
@@ -83,6 +101,10 @@ export async function serveOnlyWhenReady(docker: DockerStack): Promise<void> {
     encoding: 'utf8',
   });
   expect(shown.stdout).toMatch(/changing .* suspended +unhealthy: its health check fails/);
+  const explained = await docker.stack.call('GET', '/v1/explain?network=web&from=asker-h3&to=shop');
+  expect(explained.body.steps[0].detail).toContain(
+    'Traced: steady. Left out: changing (unhealthy)',
+  );
   await h2.run('exec', 'changing', 'touch', '/tmp/ok');
   await h2.run('pause', 'changing');
   await expectState('paused');
@@ -157,4 +179,72 @@ export async function leaveOutTasks(docker: DockerStack): Promise<void> {
   await expectBackends(docker, 'slow', { [task]: 'stopping' });
   await expectAnswer(docker, 'slow', []);
   await h1.run('kill', task);
+}
+
+/** Podman runs on h3. Without systemd it does not run health checks by itself. */
+export async function followPodman(docker: DockerStack, podman: Podman): Promise<void> {
+  const run = (...args: string[]): Promise<string> => output(podman.run(...args));
+  const [first] = await Promise.all([
+    start(docker, 'h1', 'first', '--network-alias', 'mixed'),
+    output(podman.start('second', ['--network', 'web:alias=mixed', ...healthCheck], server)),
+  ]);
+  // It ends with the cluster.
+  podman
+    .serveApi(enginePaths(docker.stack.cluster.record.dataDir, 'h3').podmanSocket)
+    .catch(() => undefined);
+  await expectBackends(docker, 'mixed', { first: 'live', second: 'starting' });
+  await expectAnswer(docker, 'mixed', [first]);
+  await podman.run('healthcheck', 'run', 'second');
+  await expectBackends(docker, 'mixed', { first: 'live', second: 'unhealthy' });
+  await run('exec', 'second', 'touch', '/tmp/ok');
+  await run('healthcheck', 'run', 'second');
+  await run('rename', 'second', 'third');
+  await expectBackends(docker, 'mixed', { first: 'live', third: 'live' });
+  const { body } = await docker.stack.call('GET', '/v1/networks/web/endpoints/third');
+  await expectAnswer(docker, 'mixed', [first, body.addresses[0].split('/')[0]]);
+  await expectAnswer(docker, 'second', []);
+  const stopping = podman.run('stop', '--time', '60', 'third');
+  await expectBackends(docker, 'mixed', { first: 'live', third: 'stopping' });
+  await Promise.all([run('kill', 'third'), docker.engines.h1.run('rm', '-f', 'first'), stopping]);
+}
+
+export async function goWithoutIpv6(docker: DockerStack, podman: Podman): Promise<void> {
+  const { stack } = docker;
+  const options = ['--network', 'with6', '--sysctl', 'net.ipv6.conf.all.disable_ipv6=1'];
+  await Promise.all([
+    docker.run('h1', 'v4-docker', ...options),
+    output(podman.start('v4-podman', options)),
+  ]);
+  for (const name of ['v4-docker', 'v4-podman']) {
+    await soon(async () => {
+      const { body } = await stack.call('GET', `/v1/networks/with6/endpoints/${name}`);
+      expect(body).toMatchObject({ isIpv6Disabled: true });
+      expect(body.faults).toBeUndefined();
+    });
+    await expectAnswer(docker, name, [], 'aaaa');
+    const argv = ['busybox', 'ping', '-c', '1', '-W', '5', name];
+    await stack.cluster.control.call('setNameserver', {
+      container: 'asker-h2',
+      address: resolverAddress,
+    });
+    await output(stack.cluster.control.call('run', { container: 'asker-h2', argv }));
+  }
+  const audit = await stack.call('POST', '/v1/addresses:audit', { network: 'with6' });
+  expect(audit.body).toMatchObject({ ok: true, findings: [] });
+}
+
+/** Together, the labels are larger than a message. */
+export async function enrolDespiteLabels(docker: DockerStack): Promise<void> {
+  const labels = Object.fromEntries(
+    Array.from({ length: 400 }, (_, at) => [`key-${at}`, 'x'.repeat(1_000)]),
+  );
+  const names = ['big0', 'big1', 'big2', 'big3'];
+  for (const name of names) {
+    expect((await docker.stack.call('POST', '/v1/networks', { name, labels })).status).toBe(201);
+  }
+  await docker.network('after-big', '10.88.0.0/24');
+  for (const name of names) {
+    await soon(() => docker.engines.h1.run('network', 'inspect', '--format', '{{.Name}}', name));
+    await docker.stack.call('DELETE', `/v1/networks/${name}`);
+  }
 }

@@ -5,15 +5,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
-import { enginePaths, imageName, lackingForCni } from '@skein/docker-engines';
+import { enginePaths, imageName, lackingForCni, type Podman } from '@skein/docker-engines';
 import { resolverAddress } from '@skein/names';
 import { eventually } from '../support/eventually';
 import { describeWherePossible } from '../support/where-possible';
 import {
+  enrolDespiteLabels,
   followContainer,
+  followPodman,
+  goWithoutIpv6,
   leaveOutTasks,
+  prepareStates,
   serveOnlyWhenReady,
-  startAskers,
 } from './container-states';
 import { DockerStack, hostIds, type HostId } from './docker-stack';
 import { openRuntimes, output, type HostRuntimes } from './runtimes';
@@ -48,7 +51,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
     folder = mkdtempSync(join(tmpdir(), 'skein-runtimes-'));
     docker = await DockerStack.start(path);
     [onH3] = await Promise.all([
-      openRuntimes(docker, 'h3', { folder, path, networks: ['web'] }),
+      openRuntimes(docker, 'h3', { folder, path, networks: ['web', 'with6'] }),
       startSwarm(docker, '--dispatcher-heartbeat', '1s'),
     ]);
     await networkForServices(docker, 'web', '10.84.0.0/24');
@@ -109,13 +112,16 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
   }, 60_000);
 
   describe('and other containers', () => {
-    beforeAll(() => startAskers(docker), 60_000);
+    beforeAll(() => prepareStates(docker), 60_000);
 
-    it.each([
+    it.each<[string, (stack: DockerStack, podman: Podman) => Promise<void>]>([
       ['are tasks of their service only while they can serve', leaveOutTasks],
       ['are in services and shared aliases only while they can serve', serveOnlyWhenReady],
       ['keep the right names through every change', followContainer],
-    ])('%s', (_, run) => run(docker), 120_000);
+      ['do so with Podman too', followPodman],
+      ['have no IPv6 address in answers if they disable IPv6', goWithoutIpv6],
+      ['get new networks although others have large labels', enrolDespiteLabels],
+    ])('%s', (_, run) => run(docker, onH3.podmanClient), 120_000);
   });
 
   it('move to other engines when theirs dies or leaves the swarm, and their addresses become free', async () => {

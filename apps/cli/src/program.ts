@@ -332,7 +332,7 @@ function history(program: Command): void {
   withSession(
     program
       .command('explain <network> <from> <to>')
-      .description('trace the path between two endpoints'),
+      .description('trace the path between two endpoints or services'),
     async () => (await load()).explain,
     ['skein explain web a b'],
   );

@@ -66,6 +66,8 @@ export const hostAgentConfigSchema = z.object({
   pluginSocket: socketPath.optional(),
   /** Folder through which the CNI plugin calls the agent. Without it, there is no CNI plugin. */
   cniDir: absolutePath.optional(),
+  /** Socket of Podman's API: `/run/podman/podman.sock`. Used while it exists. */
+  podmanSocket: socketPath.optional(),
   /** Folder for the state of the Docker plugin. It must survive reboots of the host. */
   stateDir: absolutePath.default('/var/lib/skein'),
 });

@@ -322,19 +322,13 @@ export class HostAgent {
     });
   }
 
-  #withoutSandbox(): string[] {
-    return this.#programmer.faults.flatMap(({ code, endpointId }) =>
-      code === 'sandbox_not_found' && endpointId !== undefined ? endpointId : [],
-    );
-  }
-
   #connectRuntimes(): void {
     this.#runtimes.connect({
       messenger: this.#messenger,
       share: () => this.#programmer.share,
       isShareKnown: () => this.#programmer.programmed.revision > 0,
       committed: (id) => this.#programmer.endpoint(id),
-      withoutSandbox: () => this.#withoutSandbox(),
+      faults: () => this.#programmer.faults,
       onExpected: (networkId) => this.#expect(networkId),
     });
   }

@@ -117,9 +117,9 @@ function serveEndpoints({ messenger, domain }: RequestHandlers): Serving[] {
 function serveOwnEndpoints({ messenger, domain }: RequestHandlers): Serving[] {
   const { enrolments, ownEndpoints, queries } = domain;
   return [
-    messenger.serve(enrolmentContract, ({ host, network }, { deadline }) =>
+    messenger.serve(enrolmentContract, ({ host, network, cursor }, { deadline }) =>
       network === undefined
-        ? enrolments.of(host, deadline)
+        ? enrolments.of(host, deadline, cursor)
         : enrolments.one(host, network, deadline),
     ),
     messenger.serve(declareNetworkContract, (request, context) =>
@@ -162,8 +162,8 @@ function serveHosts({ messenger, domain }: RequestHandlers): Serving[] {
       const host = await registry.drain(request, context);
       return { host: queries.host(host), remaining: await removal.preview(host.id, context) };
     }),
-    messenger.serve(reachabilityContract, () => matrix.pairs()),
-    messenger.serve(trafficContract, (_, context) => traffic.traffic(context)),
+    messenger.serve(reachabilityContract, (part) => matrix.pairs(part)),
+    messenger.serve(trafficContract, (part, context) => traffic.traffic(context, part)),
     messenger.serve(hostNetworksContract, async ({ host }, { deadline }) =>
       queries.hostNetworks(await view.findHost(host, deadline)),
     ),
@@ -175,7 +175,7 @@ function serveJoining({ messenger, joinService }: RequestHandlers): Serving[] {
     messenger.serve(createJoinTokenContract, (request, context) =>
       joinService.create(request, context),
     ),
-    messenger.serve(listJoinTokensContract, (_, context) => joinService.list(context)),
+    messenger.serve(listJoinTokensContract, (part, context) => joinService.list(context, part)),
     messenger.serve(revokeJoinTokenContract, (request, context) =>
       joinService.revoke(request, context),
     ),

@@ -10,6 +10,8 @@ export interface EnginePaths {
   readonly socket: string;
   /** Where the engine looks for plugins: `NAME.sock`. */
   readonly plugins: string;
+  /** Where the agent looks for Podman's API. */
+  readonly podmanSocket: string;
   /** Images and containers. */
   readonly dataRoot: string;
   /** The engine's settings file; the machine's own is not read. */
@@ -28,6 +30,7 @@ export function enginePaths(dataDir: string, host: string): EnginePaths {
   return {
     socket: join(folder, 'docker.sock'),
     plugins: join(folder, 'plugins'),
+    podmanSocket: join(folder, 'podman.sock'),
     dataRoot: join(folder, 'data'),
     settings: join(folder, 'daemon.json'),
     execRoot: join(run, 'exec'),

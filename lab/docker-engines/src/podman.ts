@@ -74,6 +74,11 @@ export class Podman {
     );
   }
 
+  /** Answers on the socket until nobody has called for five seconds. */
+  serveApi(socket: string): Promise<ProgramAnswer> {
+    return this.run('system', 'service', '--time', '5', `unix://${socket}`);
+  }
+
   removeAll(): Promise<ProgramAnswer> {
     return this.run('rm', '--force', '--all', '--time', '0');
   }

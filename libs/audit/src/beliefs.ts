@@ -5,6 +5,7 @@
 import type { EndpointRecord } from '@skein/contracts';
 import { addressFromSortable, formatAddress } from '@skein/ip';
 import type { BeliefEntry } from '@skein/ipam';
+import { usedAddressesOf } from '@skein/share';
 import { isPluggedRow, probeOf } from '@skein/vxlan';
 import { addressesOf } from './addresses';
 import type { AuditedNetwork } from './audit-state';
@@ -119,7 +120,7 @@ function remoteFindings(
   { host, neighbors, isWhole }: KernelBelief,
 ): Finding[] {
   const { name, mac } = endpoint.record;
-  return addressesOf(endpoint.record).flatMap((one): Finding[] => {
+  return addressesOf({ addresses: usedAddressesOf(endpoint.record) }).flatMap((one): Finding[] => {
     const subject = formatAddress(one);
     const found = neighbors.get(subject);
     if (found === mac || (found === undefined && !isWhole)) return [];

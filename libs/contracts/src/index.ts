@@ -8,6 +8,7 @@ export * from './store-outcome';
 export * from './names';
 export * from './limits';
 export * from './message-size';
+export * from './long-list';
 export { pageOf, type Page, type PageRequest } from './page';
 export * from './precondition';
 export * from './store';

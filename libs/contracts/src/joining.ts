@@ -3,6 +3,7 @@
 
 import * as z from 'zod';
 import { defineContract } from './contract';
+import { longListReply, longListRequest } from './long-list';
 import { idSchema, revisionSchema, timeSchema } from './names';
 import { causeSchema } from './state';
 
@@ -72,8 +73,12 @@ export const listJoinTokensContract = defineContract({
   verb: 'list-join-tokens',
   description:
     'Lists join tokens without their secrets. Expired and revoked tokens are listed for one more day.',
-  request: z.strictObject({}),
-  reply: z.object({ tokens: z.array(joinTokenViewSchema), revision: revisionSchema }),
+  request: z.strictObject(longListRequest),
+  reply: z.object({
+    tokens: z.array(joinTokenViewSchema),
+    revision: revisionSchema,
+    ...longListReply,
+  }),
   idempotent: true,
 });
 export const revokeJoinTokenContract = defineContract({

@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { defineContract } from './contract';
 import { endpointFaultSchema, networkFaultSchema } from './faults';
 import { networkSpecSchema } from './ipam';
+import { longListReply, longListRequest } from './long-list';
 import {
   addressSchema,
   cidrSchema,
@@ -52,12 +53,14 @@ export const enrolmentContract = defineContract({
     host: idSchema,
     /** Lists only this network, or fails with the reason why the host cannot use it. */
     network: referenceSchema.optional(),
+    ...longListRequest,
   }),
   speaker,
   reply: z.object({
     networks: z.array(enrolledNetworkSchema),
     /** Changes whenever the networks change. Heartbeats contain the mark that the host has. */
     mark: z.string(),
+    ...longListReply,
   }),
   idempotent: true,
 });
@@ -121,6 +124,7 @@ export const describeOwnContract = defineContract({
     container: containerSchema.optional(),
     sandbox: sandboxSchema.optional(),
     readiness: readinessSchema.optional(),
+    isIpv6Disabled: z.literal(true).optional(),
   }),
   speaker,
   reply: z.object({

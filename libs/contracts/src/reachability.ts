@@ -3,6 +3,7 @@
 
 import * as z from 'zod';
 import { defineContract } from './contract';
+import { longListReply, longListRequest } from './long-list';
 import { idSchema, nameSchema, revisionSchema } from './names';
 
 /**
@@ -45,7 +46,7 @@ export const reachabilityContract = defineContract({
   service: 'registry',
   verb: 'reachability',
   description: 'Shows which hosts reach each other over the overlay, as measured by their agents.',
-  request: z.strictObject({}),
+  request: z.strictObject(longListRequest),
   reply: z.object({
     revision: revisionSchema,
     hosts: z.array(z.object({ id: idSchema, name: nameSchema, state: z.enum(['up', 'down']) })),
@@ -57,6 +58,7 @@ export const reachabilityContract = defineContract({
         network: nameSchema,
       }),
     ),
+    ...longListReply,
   }),
   idempotent: true,
 });

@@ -264,6 +264,8 @@ export const endpointRecordSchema = z.object({
   unready: unreadySchema.optional(),
   /** Addresses with the prefix length of their subnet: `10.1.0.5/24`. */
   addresses: z.array(cidrSchema).min(1),
+  /** Its container has disabled IPv6. It keeps its IPv6 addresses, but no host resolves or programs them. */
+  isIpv6Disabled: z.literal(true).optional(),
   mac: macSchema,
   sandbox: sandboxSchema.optional(),
   /** This engine moves the interface into the sandbox. The sandbox is reported afterwards. */

@@ -315,10 +315,11 @@ function agentEnv({ layout, dataDir }: ProcessListOptions, host: LocalHost) {
 }
 
 function pluginEnv(dataDir: string, hostId: string) {
-  const { socket, plugins } = enginePaths(dataDir, hostId);
+  const { socket, plugins, podmanSocket } = enginePaths(dataDir, hostId);
   return {
     SKEIN_DOCKER_SOCKET: socket,
     SKEIN_PLUGIN_SOCKET: `${plugins}/skein.sock`,
+    SKEIN_PODMAN_SOCKET: podmanSocket,
     SKEIN_STATE_DIR: identityDir(dataDir, hostId),
     // Docker Swarm's own gossip needs the usual port, and the engines of a local cluster may join a swarm for
     // comparison.

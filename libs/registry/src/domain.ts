@@ -100,6 +100,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     send,
     time,
   });
+  const services = new ServiceCatalog({ store, view, time, send });
   return {
     view,
     feeds,
@@ -121,8 +122,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     matrix: new ReachabilityMatrix(view, roster),
     traffic: new TrafficQuery({ view, messenger, time }),
     queries: new Queries({ view, roster, feeds, time, leaseMs, registry }),
-    services: new ServiceCatalog({ store, view, time, send }),
-    explainer: new Explainer({ store, view, feeds, messenger }),
+    services,
+    explainer: new Explainer({ store, view, feeds, services, messenger }),
     liveness: new LivenessLoop({
       view,
       roster,

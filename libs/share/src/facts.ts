@@ -50,6 +50,7 @@ export interface EndpointFact {
   readonly shared?: { readonly name?: string | undefined; readonly aliases: string[] } | undefined;
   readonly unready?: UnreadyFact | undefined;
   readonly addresses: string[];
+  readonly isIpv6Disabled?: true | undefined;
   readonly mac: string;
   readonly sandbox?: SandboxFact | undefined;
   readonly engine?: 'docker' | undefined;

@@ -3,7 +3,14 @@
 
 export * from './facts';
 export { labelOf, withGivenNames, withLabels } from './given-names';
-export { defaultOverlayMtu, networkMtu, overheadBytes, overlayMtuOf, sharedNamesOf } from './items';
+export {
+  defaultOverlayMtu,
+  networkMtu,
+  overheadBytes,
+  overlayMtuOf,
+  sharedNamesOf,
+  usedAddressesOf,
+} from './items';
 export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
 export { applyDelta, diff } from './delta';
 export { KeptShare } from './kept-share';

@@ -53,8 +53,9 @@ export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork 
 
 /** `hostId`: the host whose share contains the item. */
 export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEndpoint {
-  const { id, networkId, host, name, service, addresses, mac } = endpoint;
+  const { id, networkId, host, name, service, mac } = endpoint;
   const { sandbox, engine, shared, unready } = endpoint;
+  const addresses = usedAddressesOf(endpoint);
   const aliases = shared ? [...endpoint.aliases, ...sharedNamesOf(endpoint)] : endpoint.aliases;
   const given: SharedEndpoint = { id, networkId, host, name, aliases, addresses, mac };
   if (service !== undefined) given.service = service;
@@ -63,6 +64,14 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   if (sandbox !== undefined && host === hostId) item.sandbox = sandbox;
   if (engine !== undefined && host === hostId) item.engine = engine;
   return item;
+}
+
+/** The addresses at which the endpoint can be reached. */
+export function usedAddressesOf({
+  addresses,
+  isIpv6Disabled,
+}: Pick<EndpointFact, 'addresses' | 'isIpv6Disabled'>): string[] {
+  return isIpv6Disabled === true ? addresses.filter((text) => !text.includes(':')) : addresses;
 }
 
 /** The names that an endpoint shares with the endpoints that hold them. */

@@ -122,6 +122,7 @@ function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
     ['network', endpoint.network],
     ['host', endpoint.host],
     ['addresses', endpoint.addresses.join(', ')],
+    ['IPv6', endpoint.isIpv6Disabled && 'disabled in its container'],
     ['mac', endpoint.mac],
     ['shared name', endpoint.shared?.name],
     ['not ready', endpoint.unready],

@@ -84,7 +84,7 @@ const explain = defineRoute({
   operation: 'explain',
   tag: 'history',
   summary:
-    'Traces the path between two endpoints: checks the committed state and what the hosts have programmed.',
+    'Traces the path between two endpoints or services: checks the committed state and what the hosts have programmed.',
   role: 'viewer',
   params: noParams,
   query: z.strictObject({ network: networkParam, from: referenceSchema, to: referenceSchema }),

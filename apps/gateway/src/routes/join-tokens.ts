@@ -5,6 +5,7 @@ import {
   idSchema,
   listJoinTokensContract,
   pageOf,
+  readLongList,
   revokeJoinTokenContract,
 } from '@skein/contracts';
 import * as z from 'zod';
@@ -64,12 +65,14 @@ const listJoinTokens = defineRoute({
   success: {
     status: 200,
     description: 'The join tokens.',
-    schema: listJoinTokensContract.reply.extend({ cursor: z.string().optional() }),
+    schema: listJoinTokensContract.reply,
     example: { tokens: [tokenExample], revision: 44 },
   },
   errors: [],
   handle: async ({ query: { limit = 100, cursor } }, { ask }) => {
-    const { tokens, revision } = await ask(listJoinTokensContract, {});
+    const { tokens, revision } = await readLongList('tokens', (part) =>
+      ask(listJoinTokensContract, part),
+    );
     const { items, ...rest } = pageOf(tokens, ({ id }) => id, { limit, cursor });
     return { body: { tokens: items, ...rest, revision } };
   },

@@ -1,6 +1,6 @@
 // Routes for the reachability and the traffic between hosts in the overlay.
 
-import { reachabilityContract, trafficContract } from '@skein/contracts';
+import { reachabilityContract, readLongList, trafficContract } from '@skein/contracts';
 import { defineRoute, type Route } from '../http/router';
 import { noParams, noQuery } from '../http/shapes';
 
@@ -17,7 +17,7 @@ const getReachability = defineRoute({
     status: 200,
     description:
       'Each pair of hosts that share a network, with the worst result of their networks.',
-    schema: reachabilityContract.reply,
+    schema: reachabilityContract.reply.omit({ cursor: true }),
     example: {
       revision: 21,
       hosts: [
@@ -31,7 +31,9 @@ const getReachability = defineRoute({
     },
   },
   errors: [],
-  handle: async (_request, { ask }) => ({ body: await ask(reachabilityContract, {}) }),
+  handle: async (_request, { ask }) => ({
+    body: await readLongList('pairs', (part) => ask(reachabilityContract, part)),
+  }),
 });
 
 const getTraffic = defineRoute({
@@ -47,7 +49,7 @@ const getTraffic = defineRoute({
   success: {
     status: 200,
     description: 'One counter for each network and direction. To get a rate, compare two answers.',
-    schema: trafficContract.reply,
+    schema: trafficContract.reply.omit({ cursor: true }),
     example: {
       revision: 21,
       silent: [],
@@ -55,7 +57,9 @@ const getTraffic = defineRoute({
     },
   },
   errors: [],
-  handle: async (_request, { ask }) => ({ body: await ask(trafficContract, {}) }),
+  handle: async (_request, { ask }) => ({
+    body: await readLongList('ways', (part) => ask(trafficContract, part)),
+  }),
 });
 
 export const reachabilityRoutes: readonly Route[] = [getReachability, getTraffic];

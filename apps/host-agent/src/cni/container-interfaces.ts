@@ -285,7 +285,15 @@ export function idPrefixes({ configName, containerId, ifname }: InterfaceKey): {
   readonly ofInterface: string;
 } {
   const ofConfig = `${idStart}${digest(configName, 8)}-`;
-  return { ofConfig, ofInterface: `${ofConfig}${digest(`${containerId}/${ifname}`, 20)}-` };
+  return { ofConfig, ofInterface: `${ofConfig}${interfaceDigest(containerId, ifname)}-` };
+}
+
+export function interfaceDigest(containerId: string, ifname: string): string {
+  return digest(`${containerId}/${ifname}`, 20);
+}
+
+export function interfaceDigestIn(endpointId: string): string {
+  return endpointId.split('-')[2] ?? '';
 }
 
 function idOf(key: InterfaceKey, callId: string): string {

@@ -25,7 +25,7 @@ beforeEach(() => {
     messenger: { request },
     share: () => ({ endpoints: committed }),
     isShareKnown: () => true,
-    withoutSandbox: () => lost,
+    faults: () => lost.map((endpointId) => ({ endpointId, code: 'sandbox_not_found' })),
   } as unknown as ClusterSide;
   const endpoints = new HostEndpoints({ hostId: 'h1', time, logger: silentLogger });
   endpoints.connect(side);

@@ -36,7 +36,11 @@ export class LeftoverSweep {
     const { endpoints, time, logger } = this.options;
     if (!cluster.isShareKnown()) return;
     const now = time.monotonicMs();
-    const lost = new Set(cluster.withoutSandbox());
+    const lost = new Set(
+      cluster
+        .faults()
+        .flatMap(({ code, endpointId = [] }) => (code === 'sandbox_not_found' ? endpointId : [])),
+    );
     for (const id of this.#lostSince.keys()) if (!lost.has(id)) this.#lostSince.delete(id);
     for (const id of lost) if (!this.#lostSince.has(id)) this.#lostSince.set(id, now);
     for (const { id, networkId, sandbox } of await endpoints.list(idStart)) {

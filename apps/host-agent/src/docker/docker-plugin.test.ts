@@ -30,7 +30,7 @@ beforeEach(async () => {
   const messenger = {
     request: async (contract: unknown, { endpointId }: { endpointId: string }) => {
       if (contract === detachOwnContract) detached.push(endpointId);
-      if (contract !== attachOwnContract) return {};
+      if (contract !== attachOwnContract) return { networks: [] };
       attached.push(endpointId);
       throw errors.shift() ?? new SkeinError('pool_exhausted', 'simulated');
     },
@@ -47,7 +47,7 @@ beforeEach(async () => {
     share: () => share as unknown as Share,
     isShareKnown: () => true,
     committed: () => undefined,
-    withoutSandbox: () => [],
+    faults: () => [],
     onExpected: () => undefined,
   };
 });

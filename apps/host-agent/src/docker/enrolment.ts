@@ -1,7 +1,7 @@
 // The networks that this host may attach to. The list is fetched from the registry when it reports a change, and when a call names an
 // unknown network.
 
-import { enrolmentContract, type EnrolledNetwork } from '@skein/contracts';
+import { enrolmentContract, readLongList, type EnrolledNetwork } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import type { KnownNetwork } from './plugin-core';
 
@@ -61,13 +61,12 @@ export class Enrolment {
   }
 
   async #ask(): Promise<void> {
-    const { hostId, messenger, onChange } = this.#options;
-    const reply = await messenger.request(
-      enrolmentContract,
-      { host: hostId },
-      { timeoutMs: askTimeoutMs },
+    const { hostId: host, messenger, onChange } = this.#options;
+    const reply = await readLongList('networks', (part) =>
+      messenger.request(enrolmentContract, { host, ...part }, { timeoutMs: askTimeoutMs }),
     );
     this.#networks = reply.networks;
+    // That of the first page. If the list has changed since, the next heartbeat shows it.
     this.#mark = reply.mark;
     onChange();
   }

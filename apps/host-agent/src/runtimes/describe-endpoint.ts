@@ -3,7 +3,6 @@
 import {
   describeOwnContract,
   SkeinError,
-  type Readiness,
   type ReplyOf,
   type RequestOf,
   type ShareEndpoint,
@@ -28,15 +27,12 @@ export async function describeEndpoint(
 
 /** Whether the endpoint in this host's share has these names and this readiness. */
 export function isCommitted(
-  { name, aliases = [], readiness }: Pick<Description, 'name' | 'aliases' | 'readiness'>,
+  { name, aliases = [], service, readiness }: Description,
   endpoint: ShareEndpoint,
 ): boolean {
   const committed = endpoint.given ?? endpoint;
   const names = [committed.name, ...committed.aliases];
   const hasNames = [name ?? committed.name, ...aliases].every((each) => names.includes(each));
-  return hasNames && (readiness === undefined || readiness === readinessOf(endpoint));
-}
-
-export function readinessOf({ unready }: ShareEndpoint): Readiness {
-  return unready ?? 'ready';
+  const hasService = service === undefined || service === committed.service;
+  return hasNames && hasService && (readiness ?? 'ready') === (endpoint.unready ?? 'ready');
 }

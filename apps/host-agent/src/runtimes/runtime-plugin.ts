@@ -1,7 +1,7 @@
 // The interface between the agent and the plugin for a container runtime. A plugin translates the runtime's calls, and uses
 // `HostEndpoints` to attach and detach.
 
-import type { Share, ShareEndpoint } from '@skein/contracts';
+import type { AgentFault, Share, ShareEndpoint } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 
 export interface RuntimePlugin {
@@ -23,8 +23,8 @@ export interface ClusterSide {
   readonly isShareKnown: () => boolean;
   /** An endpoint of this host's share. It is committed, but perhaps not programmed yet. */
   readonly committed: (endpointId: string) => ShareEndpoint | undefined;
-  /** Endpoints of this host whose network namespace does not exist. */
-  readonly withoutSandbox: () => readonly string[];
+  /** What this host could not program. */
+  readonly faults: () => readonly AgentFault[];
   /** Called with the id of a network that is about to get an endpoint of an engine on this host. */
   readonly onExpected: (networkId: string) => void;
 }

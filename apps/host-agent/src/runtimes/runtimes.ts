@@ -3,9 +3,11 @@
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
 import { openCniPlugin } from '../cni/cni-plugin';
+import { openPodmanReporter } from '../cni/podman-reporter';
 import { openDockerPlugin } from '../docker/open-docker-plugin';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { NameFeed } from '../names/name-feed';
+import { DisabledIpv6 } from './disabled-ipv6';
 import { HostEndpoints } from './host-endpoints';
 import type { ClusterSide, RuntimePlugin } from './runtime-plugin';
 
@@ -20,6 +22,8 @@ type OpenPlugin = (
 const pluginTable: readonly OpenPlugin[] = [
   openDockerPlugin, // Docker, also in Swarm mode
   openCniPlugin, // CNI runtimes, and Podman with netavark
+  openPodmanReporter,
+  ({ hostId }, _, logger) => new DisabledIpv6({ hostId, logger, time: systemTime }), // all runtimes
 ];
 
 export class Runtimes {

@@ -20,7 +20,14 @@ export function describedRecord(
   description: Description,
   holderOf: (name: string) => string | undefined,
 ): { readonly next: EndpointRecord; readonly taken: TakenName[] } {
-  const { service, labels, container, sandbox, readiness = unready ?? 'ready' } = description;
+  const {
+    service,
+    labels,
+    container,
+    sandbox,
+    isIpv6Disabled,
+    readiness = unready ?? 'ready',
+  } = description;
   const name = description.name ?? shared?.name ?? record.name;
   const all = description.aliases ?? [...record.aliases, ...(shared?.aliases ?? [])];
   const aliases = [...new Set(all)].filter((alias) => alias !== name);
@@ -39,6 +46,7 @@ export function describedRecord(
     ...(labels === undefined ? {} : { labels }),
     ...(container === undefined ? {} : { container }),
     ...(sandbox === undefined ? {} : { sandbox }),
+    ...(isIpv6Disabled === undefined ? {} : { isIpv6Disabled }),
     ...(readiness === 'ready' ? {} : { unready: readiness }),
   };
   return { next, taken };

@@ -1,7 +1,7 @@
 // Endpoints of a host's container engine, with a store in memory and simulated agents.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { SkeinError } from '@skein/contracts';
+import { jsonBytes, SkeinError, type enrolmentContract, type ReplyOf } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
 import { context, World } from '../testing/world';
 
@@ -117,6 +117,23 @@ describe('describe', () => {
     expect(world.view.state.digestOf('h2')).toBe(ready);
   });
 
+  it('takes the IPv6 address of a container that has disabled it out of all shares, but keeps it reserved', async () => {
+    const subnets = [
+      { cidr: '10.9.0.0/24', gateway: '10.9.0.1', reserved: {} },
+      { cidr: 'fd00:9::/64', gateway: 'fd00:9::1', reserved: {} },
+    ];
+    await world.network('n4', 'dual', { subnets });
+    await attach('h1', 'd1', 'dual');
+    await describe_('d1', { network: 'dual', isIpv6Disabled: true });
+    await describe_('d1', { network: 'dual', name: 'one' });
+    expect(world.view.state.shareOf('h1').endpoints).toMatchObject([
+      { addresses: ['10.9.0.2/24'] },
+    ]);
+    expect(await codeOf(world.attach('dual', 'h2', { addresses: ['fd00:9::2'] }))).toBe(
+      'address_taken',
+    );
+  });
+
   it('replaces the names, and writes nothing without changes', async () => {
     await attach('h1', 'd1');
     await describe_('d1', { name: 'one', service: 'shop', sandbox: { netns: '/run/x' } });
@@ -172,6 +189,27 @@ describe('an enrolment', () => {
     expect(await enrolled('h2')).toEqual(['web']);
     const reply = await world.domain.enrolments.of('h2', Deadline.after(1_000));
     expect(JSON.stringify(reply)).not.toContain('d1');
+  });
+
+  it('comes in pages that fit into a message, with 40 networks of 400 kB of labels each', async () => {
+    const labels = Object.fromEntries(
+      Array.from({ length: 400 }, (_, at) => [`key-${at}`, 'x'.repeat(1_000)]),
+    );
+    for (let at = 0; at < 40; at += 1) await world.network(`big${at}`, `big${at}`, { labels });
+    await world.view.reached(world.store.revision, 5_000);
+    const names: string[] = [];
+    for (let cursor: string | undefined = ''; cursor !== undefined;) {
+      const page: ReplyOf<typeof enrolmentContract> = await world.domain.enrolments.of(
+        'h2',
+        Deadline.after(1_000),
+        cursor,
+      );
+      expect(jsonBytes(page)).toBeLessThan(1_000_000);
+      names.push(...page.networks.map(({ name }) => name));
+      ({ cursor } = page);
+    }
+    expect(names.toSorted()).toEqual((await enrolled('h2')).toSorted());
+    expect(names).toHaveLength(41);
   });
 
   it('gets another mark when it changes, for hosts that send theirs', async () => {

@@ -2,6 +2,7 @@
 // works on the collected findings. The detail of a failed step describes the fault.
 
 import { maxStatusRows, type ReplyOf, type explainContract } from '@skein/contracts';
+import { usedAddressesOf } from '@skein/share';
 import { isPluggedRow } from '@skein/vxlan';
 import type { NetworkEntry } from '../state/entries';
 import { step, unknownStep, type End, type Step } from './step';
@@ -161,10 +162,12 @@ function rowStep(network: NetworkEntry, at: End, target: End): Step {
   }
   const { mac, name } = target.endpoint;
   const fdb = rows.find((row) => row.kind === 'fdb' && row.key === mac);
-  const neighbors = target.endpoint.addresses.map(withoutPrefix).map((address) => ({
-    address,
-    mac: rows.find((row) => row.kind === 'neighbor' && row.key === address)?.value ?? null,
-  }));
+  const neighbors = usedAddressesOf(target.endpoint)
+    .map(withoutPrefix)
+    .map((address) => ({
+      address,
+      mac: rows.find((row) => row.kind === 'neighbor' && row.key === address)?.value ?? null,
+    }));
   const facts = { host, to: name, mac, fdb: fdb?.value ?? null, neighbors };
   if (fdb === undefined) {
     return step('rows', false, `Host ${host} has no forwarding entry for ${mac} of ${name}`, facts);

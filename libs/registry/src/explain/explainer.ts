@@ -1,5 +1,5 @@
 // Traces the path between two endpoints: reads the records of their addresses from the store, asks both agents for their entries, and
-// evaluates the steps (P8).
+// evaluates the steps (P8). For a service, traces the paths to its backends.
 
 import {
   addressRecordSchema,
@@ -15,19 +15,29 @@ import type { Messenger, RequestContext } from '@skein/messaging';
 import { networkMtu } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import type { Feeds } from '../feeds/feeds';
-import type { EndpointEntry } from '../state/entries';
+import type { ServiceCatalog } from '../services/service-catalog';
+import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { rowKeysOf, stepsOf, verdictOf } from './explain-steps';
-import type { AgentStatus, End } from './step';
+import { serviceStep, tracedBackends } from './service-step';
+import type { AgentStatus, End, Step } from './step';
 
 export interface ExplainerOptions {
   readonly store: Store;
   readonly view: FreshView;
   readonly feeds: Feeds;
+  readonly services: ServiceCatalog;
   readonly messenger: Pick<Messenger, 'request'>;
 }
 
 type Request = ParsedRequestOf<typeof explainContract>;
+type Pair = readonly [EndpointEntry, EndpointEntry];
+
+/** The endpoints that a name in the request stands for. */
+interface Side {
+  readonly endpoints: readonly EndpointEntry[];
+  readonly steps: readonly Step[];
+}
 
 const agentTimeoutMs = 2_000;
 
@@ -44,8 +54,53 @@ export class Explainer {
   ): Promise<ReplyOf<typeof explainContract>> {
     const { view } = this.#options;
     const network = await view.findNetwork(request.network, context.deadline);
-    const source = await this.#endpoint(network.id, 'from', request, context);
-    const target = await this.#endpoint(network.id, 'to', request, context);
+    const sources = await this.#side(network.id, 'from', request, context);
+    const targets = await this.#side(network.id, 'to', request, context);
+    const paths = await Promise.all(
+      pairsOf(sources.endpoints, targets.endpoints).map((pair) =>
+        this.#trace(network, pair, context),
+      ),
+    );
+    // Paths to the backends of a service have steps in common.
+    const all = [...sources.steps, ...targets.steps, ...paths.flat()];
+    const steps =
+      paths.length === 1 ? all : [...new Map(all.map((each) => [each.detail, each])).values()];
+    return { revision: view.revision, ...verdictOf(steps), steps };
+  }
+
+  /** The endpoint with this id or name, else the backends of the service or shared alias, else the endpoint with this alias. */
+  async #side(
+    networkId: string,
+    field: 'from' | 'to',
+    request: Request,
+    context: RequestContext,
+  ): Promise<Side> {
+    const { view, services } = this.#options;
+    const name = request[field].toLowerCase();
+    const known = view.endpoint(networkId, request[field]);
+    const isEndpoint = known?.name === name || known?.id === request[field];
+    const asked = { network: networkId, service: name.replace(/^tasks\./, '') };
+    const service = isEndpoint
+      ? undefined
+      : await services.get(asked, context).catch((thrown: unknown) => {
+          if (SkeinError.from(thrown).code !== 'service_not_found') throw thrown;
+          return undefined;
+        });
+    if (service === undefined) {
+      return { endpoints: [await this.#endpoint(networkId, field, request, context)], steps: [] };
+    }
+    const endpoints = tracedBackends(service).flatMap(
+      ({ endpointId }) => view.state.endpoint(endpointId) ?? [],
+    );
+    return { endpoints, steps: [serviceStep(service)] };
+  }
+
+  async #trace(
+    network: NetworkEntry,
+    [source, target]: Pair,
+    context: RequestContext,
+  ): Promise<Step[]> {
+    const { view } = this.#options;
     const rowKeys = rowKeysOf([source, target]);
     const [from, to] = await Promise.all([
       this.#end(source, rowKeys, context),
@@ -53,8 +108,7 @@ export class Explainer {
     ]);
     const participants = [...view.state.participantsOf(network.id).keys()];
     const hosts = participants.flatMap((id) => view.state.host(id) ?? []);
-    const steps = stepsOf({ network, mtu: networkMtu(network, hosts), from, to });
-    return { revision: view.revision, ...verdictOf(steps), steps };
+    return stepsOf({ network, mtu: networkMtu(network, hosts), from, to });
   }
 
   async #endpoint(
@@ -122,4 +176,13 @@ export class Explainer {
       return { unreachable: SkeinError.from(thrown).message };
     }
   }
+}
+
+/** As few pairs as are needed for each endpoint to be in one. */
+function pairsOf(sources: readonly EndpointEntry[], targets: readonly EndpointEntry[]): Pair[] {
+  const longer = sources.length > targets.length ? sources : targets;
+  return longer.flatMap((_, at): Pair[] => {
+    const [source, target] = [sources[at % sources.length], targets[at % targets.length]];
+    return source === undefined || target === undefined ? [] : [[source, target]];
+  });
 }

@@ -2,6 +2,7 @@
 
 import {
   createNetworkContract,
+  partOfList,
   SkeinError,
   type declareNetworkContract,
   type HostRecord,
@@ -40,9 +41,15 @@ export class Enrolments {
     this.#options = options;
   }
 
-  async of(hostId: string, deadline: Deadline): Promise<ReplyOf<typeof enrolmentContract>> {
+  async of(
+    hostId: string,
+    deadline: Deadline,
+    cursor?: string,
+  ): Promise<ReplyOf<typeof enrolmentContract>> {
     const host = await this.#options.view.findHost(hostId, deadline);
-    return { networks: this.#networksOf(host).map(enrolledNetwork), mark: this.#markOf(host) };
+    const all = this.#networksOf(host).map(enrolledNetwork);
+    const { items: networks, ...more } = partOfList(all, ({ id }) => id, { cursor });
+    return { networks, mark: this.#markOf(host), ...more };
   }
 
   async one(

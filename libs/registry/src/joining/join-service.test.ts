@@ -1,5 +1,11 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { keys, SkeinError, type joinContract, type RequestOf } from '@skein/contracts';
+import {
+  keys,
+  readLongList,
+  SkeinError,
+  type joinContract,
+  type RequestOf,
+} from '@skein/contracts';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client';
 import { systemTime } from '@skein/time';
 import { context } from '../testing/world';
@@ -52,6 +58,17 @@ beforeEach(() => {
 });
 
 describe('a join token', () => {
+  it('is listed among 5,000, which exceed an answer of the store', async () => {
+    let count = 0;
+    const service = joinServiceWith({
+      ids: { id: () => String(100_000 + ++count).padEnd(20, 'x') },
+    });
+    while (count < 5_000)
+      await service.create({ ttlMs: hourMs, uses: 1, declares: false }, context());
+    const listed = await readLongList('tokens', (part) => service.list(context(), part));
+    expect(new Set(listed.tokens.map(({ id }) => id)).size).toBe(5_000);
+  }, 60_000);
+
   it('admits one host, also when it repeats the request with the same key', async () => {
     const { token } = await create();
     expect(await join(token, 'h1')).toEqual({ jwt: 'h1:key-of-h1', ttlMs: hourMs });

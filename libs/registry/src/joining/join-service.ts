@@ -6,7 +6,9 @@ import {
   joinTokenRecordSchema,
   keys,
   ownLeases,
+  partOfList,
   SkeinError,
+  type LongListPart,
   type Compare,
   type HostIdentityRecord,
   type JoinTokenRecord,
@@ -19,7 +21,7 @@ import {
   type renewCredentialContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
+import { readAll, type Store } from '@skein/store-client';
 import type { Time } from '@skein/time';
 import type { IdGenerator, Fence } from '../ports';
 import { joinTokenText, joinTokenView, judgeJoin, parseJoinToken } from './join-rule';
@@ -112,14 +114,17 @@ export class JoinService {
     return { ...joinTokenView(record, now), token: joinTokenText(id, secret), revision };
   }
 
-  async list(context: RequestContext): Promise<ReplyOf<typeof listJoinTokensContract>> {
+  async list(
+    context: RequestContext,
+    part: LongListPart = {},
+  ): Promise<ReplyOf<typeof listJoinTokensContract>> {
     const { store, time } = this.#options;
-    const span = { key: keys.joinTokens, prefix: true };
-    const { kvs, revision } = await store.range(span, { context });
+    const { kvs, revision } = await readAll(store, { prefix: keys.joinTokens }, { context });
     const tokens = kvs
       .map(({ value }) => joinTokenView(tokenOf(value), time.wallMs()))
       .sort((one, other) => one.expiresAt - other.expiresAt);
-    return { tokens, revision };
+    const { items, ...more } = partOfList(tokens, ({ id }) => id, part);
+    return { tokens: items, revision, ...more };
   }
 
   async revoke({ id }: { id: string }, context: RequestContext): Promise<{ revision: number }> {

@@ -1,7 +1,7 @@
 // The backends of a network's services, and why one is left out. The resolvers follow the same rules (libs/names/src/zone.ts).
 
 import type { Backend } from '@skein/contracts';
-import { sharedNamesOf } from '@skein/share';
+import { sharedNamesOf, usedAddressesOf } from '@skein/share';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 
@@ -30,9 +30,9 @@ export function backendsByService(
 }
 
 export function backendOf({ state }: FreshView, endpoint: EndpointEntry): Backend {
-  const { id: endpointId, name, host, addresses, unready } = endpoint;
+  const { id: endpointId, name, host, unready } = endpoint;
   const reason = state.host(host)?.state === 'up' ? unready : 'host_down';
-  const backend = { endpointId, name, host, addresses };
+  const backend = { endpointId, name, host, addresses: usedAddressesOf(endpoint) };
   return reason === undefined
     ? { ...backend, state: 'live' }
     : { ...backend, state: 'suspended', reason };

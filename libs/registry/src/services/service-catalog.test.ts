@@ -66,6 +66,33 @@ describe('services', () => {
     });
   });
 
+  it('are explained by the paths to a backend of each host, among 100', async () => {
+    const explain = (to: string) =>
+      world.domain.explainer.explain({ network: 'web', from: 'client', to }, context());
+    await world.attach('web', 'h1', { name: 'client' });
+    await declare('api');
+    expect(await explain('api')).toMatchObject({
+      ok: false,
+      steps: [{ step: 'service', ok: false }],
+    });
+    const endpoints = Array.from({ length: 100 }, (_, at) => ({
+      host: at === 50 ? 'h2' : 'h1',
+      name: `api-${at}`,
+      service: 'api',
+    }));
+    await world.domain.attachments.create({ network: 'web', endpoints, waitMs: 300 }, context());
+    const { steps } = await explain('API');
+    expect(steps[0]).toMatchObject({ step: 'service', ok: true, facts: { live: 100 } });
+    const traced = steps
+      .filter(({ step }) => step === 'endpoint')
+      .map(({ facts }) => facts['host']);
+    expect(traced.toSorted()).toEqual([...Array<string>(8).fill('h1'), 'h2']);
+    await expect(explain('nothing')).rejects.toMatchObject({
+      code: 'endpoint_not_found',
+      field: 'to',
+    });
+  });
+
   it('are listed without a backend when declared, and can be declared only once', async () => {
     const made = await declare('api');
     expect(made).toMatchObject({ name: 'api', live: 0, backends: [], declared: {} });
@@ -104,6 +131,16 @@ describe('services', () => {
     const { revision } = await repeating.withdraw({ network: 'web', service: 'api' }, context());
     const key = keys.service('n1', 'api');
     expect(await store.range({ key, revision })).toMatchObject({ kvs: [] });
+  });
+
+  it('are all listed although their labels exceed an answer of the store', async () => {
+    const labels = Object.fromEntries(
+      Array.from({ length: 400 }, (_, at) => [`key-${at}`, 'x'.repeat(1_000)]),
+    );
+    for (const name of ['a', 'b', 'c'])
+      await catalog.declare({ network: 'web', name, labels }, context());
+    const { services } = await catalog.list({ ...page, cursor: 'b' }, context());
+    expect(services.map(({ name }) => name)).toEqual(['c']);
   });
 
   it('are read page by page', async () => {

@@ -21,7 +21,7 @@ import {
   type withdrawServiceContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
+import { readAll, type Store } from '@skein/store-client';
 import type { Time } from '@skein/time';
 import { Repeats } from '../endpoints/attachments';
 import type { SendCommand } from '../network-commands';
@@ -38,9 +38,6 @@ export interface ServiceCatalogOptions {
 
 type Declared = ServiceRecord & { readonly revision: number };
 
-/** Maximum number of declarations that are read for a network. */
-const maxDeclared = 10_000;
-
 export class ServiceCatalog {
   readonly #options: ServiceCatalogOptions;
 
@@ -54,8 +51,7 @@ export class ServiceCatalog {
   ): Promise<ReplyOf<typeof listServicesContract>> {
     const { store, view } = this.#options;
     const network = await view.findNetwork(reference, context.deadline);
-    const span = { key: keys.services(network.id), prefix: true, limit: maxDeclared };
-    const { kvs } = await store.range(span, { context });
+    const { kvs } = await readAll(store, { prefix: keys.services(network.id) }, { context });
     const declared = new Map(kvs.map(declaredOf).map((each) => [each.name, each]));
     const backends = this.#backendsOf(network);
     const names = new Set([...declared.keys(), ...backends.keys()]);

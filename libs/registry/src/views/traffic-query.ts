@@ -1,6 +1,11 @@
 // Traffic between hosts, requested from the agents of all hosts that are up.
 
-import { agentTrafficContract, type Traffic } from '@skein/contracts';
+import {
+  agentTrafficContract,
+  partOfList,
+  type LongListPart,
+  type Traffic,
+} from '@skein/contracts';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import type { Time } from '@skein/time';
 import type { FreshView } from '../state/fresh-view';
@@ -21,7 +26,7 @@ export class TrafficQuery {
     this.#options = options;
   }
 
-  async traffic({ requestId }: RequestContext): Promise<Traffic> {
+  async traffic({ requestId }: RequestContext, part: LongListPart): Promise<Traffic> {
     const { state, revision } = this.#options.view;
     const asked = [...state.hosts()].filter(
       (host) => host.state === 'up' && state.networksOf(host.id).size > 0,
@@ -34,7 +39,12 @@ export class TrafficQuery {
         return found ?? [];
       }),
     );
-    return { revision, silent: silent.sort(), ways: ways.flat() };
+    const { items, ...more } = partOfList(
+      ways.flat(),
+      ({ to, from, networkId }) => `${to} ${from} ${networkId}`,
+      part,
+    );
+    return { revision, silent: silent.sort(), ways: items, ...more };
   }
 
   async #ask(to: string, requestId: string): Promise<Traffic['ways']> {

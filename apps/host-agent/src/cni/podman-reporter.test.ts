@@ -1,0 +1,77 @@
+// What the agent reports of Podman's containers, with a simulated API. test/docker has the real one.
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it } from '@jest/globals';
+import type { ShareEndpoint } from '@skein/contracts';
+import { silentLogger, type Messenger } from '@skein/messaging';
+import { systemTime } from '@skein/time';
+import { idPrefixes } from './container-interfaces';
+import { PodmanReporter } from './podman-reporter';
+
+const container = (Id: string, more: object = {}): object => ({
+  Id,
+  Names: [Id],
+  State: 'running',
+  ...more,
+});
+
+/** The descriptions that are sent, if the share has a ready endpoint with each of these names. */
+async function reported(
+  names: readonly string[],
+  containers: readonly object[],
+): Promise<object[]> {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-podman-'));
+  const socket = join(folder, 'podman.sock');
+  const api = createServer((_, response) => response.end(JSON.stringify(containers)));
+  await new Promise<void>((resolve) => api.listen(socket, resolve));
+  const own = names.map((name) => {
+    const { ofInterface } = idPrefixes({ configName: 'web', containerId: name, ifname: 'eth0' });
+    return { id: `${ofInterface}1`, name, aliases: [], sandbox: { interface: 'eth0' } };
+  });
+  const endpoints = { list: async () => own as unknown as ShareEndpoint[] };
+  const reporter = new PodmanReporter({
+    hostId: 'h1',
+    socket,
+    endpoints,
+    time: systemTime,
+    logger: silentLogger,
+  });
+  const sent: object[] = [];
+  const request = async (_: unknown, body: object): Promise<number> => sent.push(body);
+  await reporter.reportAll({ messenger: { request } as unknown as Messenger });
+  await reporter.stop();
+  api.close();
+  rmSync(folder, { recursive: true });
+  return sent;
+}
+
+it('reports only what has changed among 1,000 containers, and nothing of other runtimes', async () => {
+  const names = Array.from({ length: 1_000 }, (_, at) => `c${at}`);
+  const changes: Record<string, object> = {
+    c1: { State: 'paused' },
+    c2: { State: 'exited' },
+    c3: { Labels: { 'com.docker.compose.service': 'Shop' } },
+    c4: { Status: 'healthy' },
+  };
+  const containers = names.map((name) => container(name, changes[name]));
+  expect(await reported([...names, 'of-containerd'], containers)).toMatchObject([
+    { name: 'c1', readiness: 'paused' },
+    { name: 'c2', readiness: 'stopped' },
+    { name: 'c3', service: 'shop', readiness: 'ready' },
+  ]);
+});
+
+it('reports a pod by its name, with the health of its running containers', async () => {
+  const pod = { Pod: 'p1', PodName: 'shop' };
+  const containers = [
+    container('infra', { ...pod, IsInfra: true }),
+    container('init', { ...pod, State: 'exited', Status: 'starting' }),
+    container('server', { ...pod, Status: 'unhealthy' }),
+  ];
+  expect(await reported(['infra'], containers)).toMatchObject([
+    { name: 'shop', readiness: 'unhealthy' },
+  ]);
+});

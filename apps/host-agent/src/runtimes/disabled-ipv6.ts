@@ -1,0 +1,64 @@
+// Reports endpoints whose container has disabled IPv6, as with `--sysctl net.ipv6.conf.all.disable_ipv6=1`. No runtime tells its plugin,
+// but the kernel refuses the address when the agent tries to restore it. The endpoint then goes on without IPv6, until it is detached.
+
+import { describeOwnContract, type AgentFault } from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import { every, type Time } from '@skein/time';
+import type { ClusterSide, RuntimePlugin } from './runtime-plugin';
+
+export interface DisabledIpv6Options {
+  readonly hostId: string;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+const checkMs = 250;
+/** Until an endpoint is reported again, if its fault stays. */
+const repeatMs = 10_000;
+/** Older kernels give no reason, only EACCES. Missing privileges would be EPERM. */
+const refusal = /(IPv6 is disabled|Permission denied).*\(addr replace [0-9a-f]*:/s;
+
+export class DisabledIpv6 implements RuntimePlugin {
+  readonly #options: DisabledIpv6Options;
+  /** When each endpoint was reported. */
+  readonly #reportedAt = new Map<string, number>();
+  #cancel: (() => void) | undefined;
+
+  constructor(options: DisabledIpv6Options) {
+    this.#options = options;
+  }
+
+  connect(cluster: ClusterSide): void {
+    this.#cancel = every(this.#options.time, checkMs, () => this.#check(cluster));
+  }
+
+  stop(): void {
+    this.#cancel?.();
+  }
+
+  #check({ faults, committed, messenger }: ClusterSide): void {
+    const { hostId: host, time, logger } = this.#options;
+    const now = time.monotonicMs();
+    for (const [id, at] of this.#reportedAt) if (now - at >= repeatMs) this.#reportedAt.delete(id);
+    for (const endpointId of faults().flatMap(withoutIpv6)) {
+      const { networkId: network, addresses = [] } = committed(endpointId) ?? {};
+      // Without another address the endpoint is cut off, and the fault says why.
+      const hasIpv4 = addresses.some((address) => !address.includes(':'));
+      if (network === undefined || !hasIpv4 || this.#reportedAt.has(endpointId)) continue;
+      this.#reportedAt.set(endpointId, now);
+      messenger
+        .request(describeOwnContract, { host, network, endpointId, isIpv6Disabled: true })
+        .then(
+          () => logger.info({ endpoint: endpointId }, 'a container has disabled IPv6'),
+          (thrown: unknown) => {
+            const facts = { endpoint: endpointId, fault: String(thrown) };
+            logger.warn(facts, 'failed to report that a container has disabled IPv6');
+          },
+        );
+    }
+  }
+}
+
+function withoutIpv6({ endpointId, message }: AgentFault): string[] {
+  return endpointId !== undefined && refusal.test(message) ? [endpointId] : [];
+}

@@ -1,0 +1,41 @@
+// Lists that a program needs as a whole, although they may exceed a message. They travel in pages if the caller asks for that: an older
+// caller would take the first page for the whole list.
+
+import { SkeinError } from '@skein/errors';
+import { page, pageOf, pageReply, type Page } from './page';
+
+/** The cursor is empty for the first page. Without one, the answer has the whole list. */
+export const longListRequest = { cursor: page.cursor };
+/** The last page has no cursor. */
+export const longListReply = { cursor: pageReply.cursor };
+
+export interface LongListPart {
+  readonly cursor?: string | undefined;
+}
+
+/** The part of the list that a request asks for. `keyOf` must be unique among the items. */
+export function partOfList<Item>(
+  items: Item[],
+  keyOf: (item: Item) => string,
+  { cursor }: LongListPart,
+): Page<Item> {
+  return cursor === undefined ? { items } : pageOf(items, keyOf, { limit: Infinity, cursor });
+}
+
+/** Returns the first page's answer, with the items of all pages in its field `list`. */
+export async function readLongList<
+  List extends string,
+  Reply extends LongListPart & Readonly<Record<List, readonly unknown[]>>,
+>(list: List, ask: (part: LongListPart) => Promise<Reply>): Promise<Omit<Reply, 'cursor'>> {
+  const first = await ask({ cursor: '' }).catch((thrown: unknown) => {
+    // Older services have no pages.
+    if (SkeinError.from(thrown).code !== 'invalid_request') throw thrown;
+    return ask({});
+  });
+  const pages = [first];
+  for (let last = first; last.cursor !== undefined; pages.push(last)) {
+    last = await ask({ cursor: last.cursor });
+  }
+  const { cursor: _, ...reply } = first;
+  return { ...reply, [list]: pages.flatMap((each): readonly unknown[] => each[list]) };
+}
