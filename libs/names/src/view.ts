@@ -14,7 +14,7 @@ import type { Zone, ZoneAnswer } from './zone';
 export const searchDomain = 'skein.internal';
 
 export interface View {
-  /** The network from which the query came. Null: none. */
+  /** The client's first network. Null: none. */
   readonly home: Zone | null;
   /** Other zones that the client can see. */
   readonly others: readonly Zone[];

@@ -77,8 +77,8 @@ export function closeSockets({ datagrams, streams }: BoundSockets): void {
   for (const server of streams) quietly(() => server.close());
 }
 
-/** An IPv4 socket of the thread's namespace. A stream may still be connecting. */
-export function connectedSocket(
+/** An IPv4 socket of the thread's namespace. A stream is connected, or connecting; Node connects a datagram socket itself. */
+export function clientSocket(
   libc: Libc,
   via: Via,
   source: string,
@@ -89,6 +89,7 @@ export function connectedSocket(
     const from = socketAddress(AF_INET, source, 0);
     const peer = socketAddress(AF_INET, to.address, to.port);
     check(libc, `bind ${source}`, libc.bind(socket, from, from.length));
+    if (via === 'datagram') return socket;
     const result = libc.connect(socket, peer, peer.length);
     if (libc.errno() !== constants.errno.EINPROGRESS) check(libc, 'connect', result);
     return socket;

@@ -12,7 +12,7 @@ export interface ForwarderOptions {
   readonly port?: number;
   /** For each server. A query takes at most twice as long, since servers that fail immediately use no time. */
   readonly timeoutMs?: number;
-  /** Returns the descriptor of a socket that is connected to the only server, or throws. Default: sockets of this namespace. */
+  /** Returns the descriptor of a socket for the only server, or throws. Default: sockets of this namespace. */
   readonly open?: (via: Via) => number;
 }
 

@@ -248,8 +248,10 @@ export class NameService {
   }
 }
 
+/** Sorted by name: runtimes connect the networks of a container in any order, and all its replicas must get the same answers. */
 function viewOf(entries: readonly Entry[]): View {
-  const [home = null, ...others] = entries.map(({ zone }) => zone);
+  const sorted = entries.toSorted((one, other) => (one.network.name < other.network.name ? -1 : 1));
+  const [home = null, ...others] = sorted.map(({ zone }) => zone);
   const forwards = home === null || entries.some(({ network }) => !network.internal);
   return { home, others, forwards };
 }

@@ -4,7 +4,7 @@
 
 import { closeSync, existsSync, openSync, realpathSync, statfsSync } from 'node:fs';
 import { inNamespace, type Libc } from '../libc';
-import { connectedSocket, peerProcess } from './bind-sockets';
+import { clientSocket, peerProcess } from './bind-sockets';
 import { Forwarder, type Via } from './forwarder';
 import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';
 import { Resolver, resolverPort } from './resolver';
@@ -97,7 +97,7 @@ export class SandboxResolver {
     const engine = new Forwarder({
       servers: () => [engineResolver],
       timeoutMs: engineTimeoutMs,
-      open: (via) => inNamespace(libc, netns, () => connectedSocket(libc, via, exemptSource, to)),
+      open: (via) => inNamespace(libc, netns, () => clientSocket(libc, via, exemptSource, to)),
     });
     const place = { netns, addresses: [engineResolver], port: redirectedPort };
     const resolver = new Resolver(libc, place, (message, via) => respond(message, via, engine));
