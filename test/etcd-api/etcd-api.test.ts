@@ -20,6 +20,7 @@ import { describeWherePossible } from '../support/where-possible';
 import { compareStores } from './comparison';
 import { EtcdClient } from './etcd-client';
 import { startEtcd, type EtcdProcess } from './etcd-process';
+import { describeLikeEtcd } from './like-etcd';
 import { startTraefik } from './traefik';
 
 const requests = Number(process.env['SKEIN_ETCD_REQUESTS'] ?? 300);
@@ -100,6 +101,8 @@ it('answers JSON over HTTP like etcd', async () => {
   expect((await fetch(`http://${addresses[0]}/version`, fromPage)).status).toBe(403);
 });
 
+describeLikeEtcd(() => ({ etcd: etcd.address, skein: addresses[0] ?? '' }));
+
 describe('etcdctl', () => {
   it('reads, writes and deletes keys', async () => {
     expect(await etcdctl('put', 'app/name', 'web')).toBe('OK');
@@ -149,7 +152,7 @@ describe('etcdctl', () => {
     expect(members.members.map(({ name, clientURLs }) => [name, ...clientURLs])).toEqual(
       replicaIds.map((id, at) => [id, `http://${addresses[at]}`]),
     );
-    expect(await etcdctl('endpoint', 'status')).toContain('3.5.0');
+    expect(await etcdctl('endpoint', 'status')).toContain('3.5.13');
     const { stderr, stdout } = await run(0, 'endpoint', 'health');
     expect(stdout + stderr).toContain('is healthy');
   });

@@ -113,6 +113,11 @@ export class WatchLog {
     this.call.write(WatchRequest.fromPartial({ progressRequest: {} }));
   }
 
+  /** Sends no more requests, but still reads. */
+  halfClose(): void {
+    this.call.end();
+  }
+
   end(): void {
     this.call.cancel();
   }

@@ -206,6 +206,8 @@ export const watchMessageSchema = z.discriminatedUnion('kind', [
     through: revisionSchema,
     revisions: writtenRevisions,
     part: z.int().min(1).optional(),
+    /** In a part without events: the previous value of the next event, which did not fit into one message with it. */
+    previous: keyValueSchema.optional(),
   }),
   z.object({
     kind: z.literal('progress'),

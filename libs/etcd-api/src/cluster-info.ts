@@ -15,8 +15,8 @@ import { EtcdError } from './errors';
 import { replicaNumber, type Headers } from './headers';
 import type { EtcdApiPorts } from './ports';
 
-/** Clients turn features on by this version. It has all that this API offers. */
-export const etcdVersion = '3.5.0';
+/** Clients turn features on by this version. Kubernetes relies on answers to progress requests from 3.5.13 on. */
+export const etcdVersion = '3.5.13';
 
 const alarmTypes = { nospace: AlarmType.NOSPACE, corrupt: AlarmType.CORRUPT } as const;
 

@@ -227,7 +227,6 @@ export class EtcdApi {
     const stream = new WatchStream(call, this.store, this.headers);
     this.follow(call, 'viewer', () => stream.close());
     call.on('drain', () => stream.drained());
-    call.on('end', () => stream.end());
     // Requests wait until the client is known.
     call.pause();
     this.callers.demand('viewer', call.metadata).then(

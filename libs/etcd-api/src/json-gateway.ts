@@ -7,6 +7,7 @@ import { Metadata, status, type ServiceError, type UntypedHandleCall } from '@gr
 import * as etcd from '@skein/etcd-protocol';
 import { etcdVersion } from './cluster-info';
 import { EtcdError, etcdErrorOf, etcdErrors } from './errors';
+import { messageOf, type JsonType } from './json-messages';
 
 interface Method {
   readonly path: string;
@@ -16,7 +17,7 @@ interface Method {
 /** The method behind a URL, and its messages. */
 interface Route {
   readonly method: Method;
-  readonly request: { fromJSON(json: unknown): unknown };
+  readonly request: JsonType;
   readonly response: { toJSON(message: never): unknown };
 }
 
@@ -124,7 +125,7 @@ async function answer(
     });
   }
   if (request.method !== 'POST') throw new EtcdError(status.UNIMPLEMENTED, 'Method Not Allowed');
-  const message = parsed(found, await bodyOf(request));
+  const message = messageOf(found.request, await bodyOf(request));
   const metadata = new Metadata();
   const { authorization } = request.headers;
   if (authorization !== undefined) metadata.set('token', authorization);
@@ -207,25 +208,6 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
     parts.push(part);
   }
   return Buffer.concat(parts).toString();
-}
-
-function parsed({ request }: Route, body: string): unknown {
-  try {
-    return request.fromJSON(body === '' ? {} : JSON.parse(body, withFieldNames));
-  } catch (thrown) {
-    throw new EtcdError(status.INVALID_ARGUMENT, (thrown as Error).message);
-  }
-}
-
-/** Clients may write `rangeEnd` for the field `range_end`. */
-function withFieldNames(_: string, value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([name, each]) => [
-      name.replace(/([a-z])([A-Z])(?=[a-z])/g, (_, end, start) => `${end}_${start.toLowerCase()}`),
-      each,
-    ]),
-  );
 }
 
 function refuse(response: ServerResponse, thrown: unknown): void {

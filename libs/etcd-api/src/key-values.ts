@@ -1,6 +1,6 @@
 // The KV service: ranges, puts, deletions, transactions and compactions. The leader answers them, as it does for clients on NATS.
 
-import { compactContract, type OperationResult } from '@skein/contracts';
+import { compactContract, stateRoot, type OperationResult } from '@skein/contracts';
 import type {
   CompactionRequest,
   CompactionResponse,
@@ -19,9 +19,10 @@ import { demandUsersKeys } from './callers';
 import { etcdErrors, etcdErrorOf } from './errors';
 import type { Headers } from './headers';
 import type { EtcdApiPorts } from './ports';
-import { checkPut, checkRange, checkTransaction, demandKey } from './request-check';
+import { isTooLargeForPrevious, withoutPrevious, withPrevious } from './previous-values';
+import { checkPut, checkRange, checkTransaction } from './request-check';
 import {
-  deleteOperation,
+  changes,
   keyValueOf,
   putOperation,
   rangeAnswer,
@@ -45,7 +46,11 @@ export class KeyValues {
       ? (asked) => this.readHere({ ...asked, consistency: 'stale' })
       : (asked) => this.store.range(asked, options);
     const { type: _, ...asked } = rangeOperation(request);
-    const reply = await read(asked);
+    let reply = await read(asked);
+    if (reply.revision === 0 && !request.serializable) {
+      await this.leaveRevisionZero(options);
+      reply = await read(asked);
+    }
     const { revision } = reply;
     const result = isCut(request, reply)
       ? await wholeRange(request, asked.revision || revision, read)
@@ -67,31 +72,43 @@ export class KeyValues {
     request: DeleteRangeRequest,
     options: CallOptions,
   ): Promise<DeleteRangeResponse> {
-    demandKey(request);
-    const operation = deleteOperation(request);
-    demandUsersKeys([operation]);
-    const { type: _, ...asked } = operation;
-    const { revision, deleted, previous = [] } = await this.store.delete(asked, options);
-    const header = this.headers.at(revision);
-    return { header, deleted: BigInt(deleted), prevKvs: previous.map(keyValueOf) };
+    const transaction = { compare: [], success: [{ requestDeleteRange: request }], failure: [] };
+    const { header, responses } = await this.txn(transaction, options);
+    const { deleted = 0n, prevKvs = [] } = responses[0]?.responseDeleteRange ?? {};
+    return { header, deleted, prevKvs };
   }
 
   async txn(request: TxnRequest, options: CallOptions): Promise<TxnResponse> {
     checkTransaction(request);
-    const { type: _, ...transaction } = transactionOperation(request);
-    demandUsersKeys([...transaction.success, ...transaction.failure]);
-    const reply = await this.store.txn(transaction, options).catch((thrown: unknown) => {
-      throw isDuplicate(thrown) ? etcdErrors.duplicateKey() : etcdErrorOf(thrown);
-    });
+    const { compare, success, failure } = transactionOperation(request);
+    demandUsersKeys([...success, ...failure]);
+    let lacksPrevious = false;
+    const reply = await this.store
+      .txn({ compare, success, failure }, options)
+      .catch((thrown: unknown) => {
+        if (!isTooLargeForPrevious(thrown)) throw thrown;
+        lacksPrevious = true;
+        const bare = { success: withoutPrevious(success), failure: withoutPrevious(failure) };
+        return this.store.txn({ compare, ...bare }, options);
+      })
+      .catch((thrown: unknown) => {
+        throw isDuplicate(thrown) ? etcdErrors.duplicateKey() : etcdErrorOf(thrown);
+      });
     const { revision, succeeded } = reply;
     const operations = succeeded ? request.success : request.failure;
     const read: Read = (asked) => this.store.range(asked, options);
-    const results = await this.whole(operations, reply.results, revision, read);
-    return {
-      header: this.headers.at(revision),
-      succeeded,
-      responses: transactionResponses(request, { ...reply, results }),
-    };
+    const hasWritten = reply.results.some(changes);
+    try {
+      const found = lacksPrevious
+        ? await withPrevious(operations, reply.results, hasWritten ? revision - 1 : revision, read)
+        : reply.results;
+      const results = await this.whole(operations, found, revision, read);
+      const responses = transactionResponses(request, { ...reply, results });
+      return { header: this.headers.at(revision), succeeded, responses };
+    } catch (thrown) {
+      // Any other error would say that nothing was written.
+      throw hasWritten ? etcdErrors.timedOut() : thrown;
+    }
   }
 
   async compact(request: CompactionRequest, options: CallOptions): Promise<CompactionResponse> {
@@ -99,6 +116,13 @@ export class KeyValues {
     if (revision === 0) throw etcdErrors.compacted();
     const reply = await this.store.ask(compactContract, { revision }, options);
     return { header: this.headers.at(reply.revision) };
+  }
+
+  /** An empty etcd is at revision 1, and Kubernetes refuses a list of revision 0. Only a write raises the revision. */
+  private async leaveRevisionZero(options: CallOptions): Promise<void> {
+    const key = `${stateRoot}first-revision`;
+    await this.store.put({ key, value: '' }, options);
+    await this.store.delete({ key }, options);
   }
 
   /** Ranges that did not fit into the reply are read again, as of the end of the transaction. */

@@ -162,7 +162,7 @@ export function putOperation(request: PutRequest): PutOperation {
   };
 }
 
-export function deleteOperation({ key, rangeEnd, prevKv }: DeleteRangeRequest): DeleteOperation {
+function deleteOperation({ key, rangeEnd, prevKv }: DeleteRangeRequest): DeleteOperation {
   return { type: 'delete', ...spanText(key, rangeEnd), ...(prevKv ? { previous: true } : {}) };
 }
 
@@ -231,7 +231,7 @@ const headerAt = (revision: number): ResponseHeader => ({
   raftTerm: 0n,
 });
 
-const changes = (result: OperationResult): boolean =>
+export const changes = (result: OperationResult): boolean =>
   result.type === 'put' ||
   (result.type === 'delete' && result.deleted > 0) ||
   (result.type === 'txn' && result.results.some(changes));

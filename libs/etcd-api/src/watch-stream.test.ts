@@ -1,6 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { WatchRequest, type WatchResponse } from '@skein/etcd-protocol';
-import { createMemoryStore, type MemoryStore } from '@skein/store-client';
+import {
+  createMemoryStore,
+  type MemoryStore,
+  type WatchRequest as StoreWatch,
+} from '@skein/store-client';
 import { Headers } from './headers';
 import { WatchStream } from './watch-stream';
 
@@ -15,7 +19,6 @@ beforeEach(() => {
   isSlow = false;
   const call = {
     write: (response: WatchResponse) => responses.push(response) > 0 && !isSlow,
-    end: () => undefined,
   };
   const member = () => ({ revision: store.revision, term: 1 }) as never;
   stream = new WatchStream(call, store, new Headers({ clusterId: 'c', replicaId: 'r' }, member));
@@ -126,6 +129,49 @@ describe('a watch stream', () => {
     await put('x');
     await send({ progressRequest: {} });
     expect(responses.at(-1)).toMatchObject({ watchId: -1n, events: [], header: { revision: 1n } });
+  });
+
+  /** Watches that report progress only when a test says so, as in a cluster. */
+  function silentWatches(): { requests: StoreWatch[]; asked: number[] } {
+    const [requests, asked]: [StoreWatch[], number[]] = [[], []];
+    store.watch = (request) => {
+      const at = requests.push(request) - 1;
+      const askProgress = (): void => void asked.push(at);
+      return { opened: Promise.resolve(store.revision), askProgress, close: () => undefined };
+    };
+    return { requests, asked };
+  }
+
+  it('asks the store for progress at once, instead of waiting for its next report', async () => {
+    const { requests, asked } = silentWatches();
+    await send({ createRequest: { key } });
+    await put('x');
+    await send({ progressRequest: {} });
+    expect([asked, responses.length]).toEqual([[0], 1]);
+    requests[0]?.onProgress?.(1);
+    expect(responses[1]).toMatchObject({ watchId: -1n, header: { revision: 1n } });
+  });
+
+  it('reports no progress that is behind an event of the same watch', async () => {
+    const { requests } = silentWatches();
+    await send({ createRequest: { key } });
+    await send({ createRequest: { key: rangeEnd } });
+    await put('x');
+    await send({ progressRequest: {} });
+    const kv = { key: 'k', value: '', createRevision: 2, modRevision: 2, version: 1 };
+    requests[0]?.onEvents([{ revision: 2, at: 0, events: [{ type: 'put', kv }] }]);
+    requests[1]?.onProgress?.(1);
+    expect(responses.slice(3)).toMatchObject([
+      { watchId: 0n, header: { revision: 2n } },
+      { watchId: 1n, header: { revision: 1n } },
+    ]);
+  });
+
+  it('reports no progress beyond the store for a watch that starts in the future', async () => {
+    await put('x');
+    await send({ createRequest: { key, startRevision: 100n } });
+    await send({ progressRequest: {} });
+    expect(responses.at(-1)).toMatchObject({ watchId: -1n, header: { revision: 1n } });
   });
 
   it('splits a large revision if the client wants fragments', async () => {

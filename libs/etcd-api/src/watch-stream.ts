@@ -1,5 +1,6 @@
 // The Watch service: one stream with any number of watches. Events come from the leader through the store's own watches, which continue
-// after a change of leaders. Little is queued for a client that reads too slowly: it gets the rest from the history later.
+// after a change of leaders. Little is queued for a client that reads too slowly: it gets the rest from the history later. As in etcd,
+// watches go on after the client has sent its last request.
 
 import type { RevisionEvents, StoreEvent } from '@skein/contracts';
 import {
@@ -18,7 +19,6 @@ import { spanText } from './text';
 /** What this class uses of a gRPC call. */
 export interface WatchCall {
   write(response: WatchResponse): boolean;
-  end(): void;
 }
 
 /** Responses that are larger are split, if the client wants that. */
@@ -65,14 +65,6 @@ export class WatchStream {
       else if (progressRequest !== undefined) this.askProgress();
     });
     return this.last;
-  }
-
-  /** The client has sent its last request. */
-  end(): void {
-    void this.last.then(() => {
-      this.close();
-      this.call.end();
-    });
   }
 
   close(): void {
@@ -152,22 +144,36 @@ export class WatchStream {
 
   private askProgress(): void {
     if (this.watches.size === 0) return;
-    this.progressTo = Number(this.headers.now().revision);
+    const revision = Number(this.headers.now().revision);
+    this.progressTo = revision;
+    for (const watch of this.watches.values()) {
+      if (watch.through < revision) watch.askProgress();
+    }
     this.answerProgress();
   }
 
+  /** Invariant: progress is neither behind an event that the watch was sent, nor ahead of the store. Clients resume after it. */
   private answerProgress(): void {
     if (this.progressTo === undefined || this.watches.size === 0) return;
-    const reached = Math.min(...[...this.watches.values()].map(({ through }) => through));
+    const watches = [...this.watches];
+    const reached = Math.min(...watches.map(([, { through }]) => through));
     if (reached < this.progressTo) return;
     this.progressTo = undefined;
-    this.send({ header: this.headers.at(reached), watchId: noWatch });
+    if (watches.every(([, { lastSent }]) => lastSent <= reached)) {
+      this.sendProgress(noWatch, reached);
+    } else for (const [watchId, { through }] of watches) this.sendProgress(watchId, through);
   }
 
   private notify(): void {
     for (const [watchId, watch] of this.watches) {
-      if (watch.wantsNotice()) this.send({ header: this.headers.at(watch.through), watchId });
+      if (watch.wantsNotice()) this.sendProgress(watchId, watch.through);
     }
+  }
+
+  /** A watch that starts in the future is through with revisions that do not exist yet. */
+  private sendProgress(watchId: bigint, through: number): void {
+    const revision = Math.min(through, Number(this.headers.now().revision));
+    this.send({ header: this.headers.at(revision), watchId });
   }
 
   private sendEvents(
@@ -203,6 +209,8 @@ interface StreamWatchPorts {
 class StreamWatch {
   /** All events up to this revision were sent. */
   through = 0;
+  /** Revision of the last event that was sent. */
+  lastSent = 0;
   private watch: Watch | undefined;
   private isCreated = false;
   private hadEvents = false;
@@ -243,6 +251,10 @@ class StreamWatch {
     if (this.watch === undefined) void this.start();
   }
 
+  askProgress(): void {
+    this.watch?.askProgress?.();
+  }
+
   /** True if there were no events since the last call. */
   wantsNotice(): boolean {
     const wants = this.request.progressNotify && !this.hadEvents;
@@ -263,6 +275,7 @@ class StreamWatch {
             if (watch !== this.watch) return;
             const { revision = 0 } = revisions.at(-1) ?? {};
             this.through = Math.max(this.through, revision);
+            this.lastSent = revision;
             this.hadEvents = true;
             this.ports.events(revisions, revision);
           }),

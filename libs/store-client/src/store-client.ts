@@ -14,6 +14,7 @@ import {
   revokeLeaseContract,
   subjectPrefix,
   watchContract,
+  watchProgressContract,
   type Contract,
   type transactionContract,
   type KeyValue,
@@ -190,7 +191,8 @@ export class StoreClient implements Store {
       id,
       deliver: `${subjectPrefix}.watch.${this.clientId}.${this.watchCount}`,
       open: (opening) => this.read(watchContract, opening, { timeoutMs: openTimeoutMs }),
-      close: (open) => this.closeWatch(open),
+      askProgress: (open) => this.tell(watchProgressContract, open),
+      close: (open) => this.tell(closeWatchContract, open),
       onClosed: () => this.watches.delete(watch),
     });
     this.watches.add(watch);
@@ -203,11 +205,12 @@ export class StoreClient implements Store {
     this.subscription.unsubscribe();
   }
 
-  private closeWatch(watch: string): void {
-    // Best effort: a watch that is not renewed expires.
-    this.messenger
-      .request(closeWatchContract, { watch }, { timeoutMs: 500 })
-      .catch(() => undefined);
+  /** Best effort: a watch that is not renewed expires, and progress is also sent without being asked for. */
+  private tell(
+    contract: typeof closeWatchContract | typeof watchProgressContract,
+    watch: string,
+  ): void {
+    this.messenger.request(contract, { watch }, { timeoutMs: 500 }).catch(() => undefined);
   }
 
   private read<C extends Contract>(

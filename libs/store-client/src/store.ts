@@ -67,6 +67,8 @@ export interface WatchRequest {
 export interface Watch {
   /** Resolves with the store's revision when the watch is open for the first time. */
   readonly opened: Promise<number>;
+  /** Asks for a call of `onProgress` now, if the watch would otherwise report progress only from time to time. */
+  askProgress?(): void;
   close(): void;
 }
 

@@ -29,6 +29,7 @@ export interface WatchPorts {
   readonly open: (
     request: RequestOf<typeof watchContract>,
   ) => Promise<ReplyOf<typeof watchContract>>;
+  readonly askProgress: (id: string) => void;
   readonly close: (id: string) => void;
   readonly onClosed: () => void;
 }
@@ -59,6 +60,10 @@ export class ClientWatch implements Watch {
     this.subscription = ports.messenger.subscribeBytes(ports.deliver, (data) => this.receive(data));
     this.awaitLeader();
     this.reopen();
+  }
+
+  askProgress(): void {
+    if (!this.isClosed) this.ports.askProgress(this.watchId);
   }
 
   close(): void {

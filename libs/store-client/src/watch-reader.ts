@@ -1,7 +1,7 @@
 // Reads the messages of a watch and returns each revision once, in order and whole. Messages may be lost, repeated, or contain only a part
 // of a large revision. Pure: the caller opens the watch again when a message is missing.
 
-import type { RevisionEvents, WatchMessage } from '@skein/contracts';
+import type { KeyValue, RevisionEvents, WatchMessage } from '@skein/contracts';
 
 type EventsOrProgress = Exclude<WatchMessage, { kind: 'canceled' }>;
 
@@ -15,6 +15,8 @@ export class WatchReader {
   /** A revision of which only the first `partCount` parts have arrived. */
   private partial: RevisionEvents | undefined;
   private partCount = 0;
+  /** Came in the last part, and belongs to the next event. */
+  private previous: KeyValue | undefined;
 
   /** `seen`: last revision read. Undefined until a watch that starts at the current revision knows that revision. */
   constructor(public seen: number | undefined) {}
@@ -34,10 +36,11 @@ export class WatchReader {
   restart(): void {
     this.partial = undefined;
     this.partCount = 0;
+    this.previous = undefined;
   }
 
   private wholeRevisions(message: EventsOrProgress): RevisionEvents[] | null {
-    const { partial, partCount } = this;
+    const { partial, partCount, previous } = this;
     this.restart();
     if (message.kind === 'progress') return partial === undefined ? [] : null;
     const [first, ...rest] = message.revisions;
@@ -45,10 +48,13 @@ export class WatchReader {
     // Managers of version 0.1 do not number the parts.
     if (!isNext || (message.part ?? partCount + 1) !== partCount + 1) return null;
     if (first === undefined) return [];
+    const [event] = first.events;
+    if (previous !== undefined && event !== undefined) event.previous = previous;
     const joined = partial === undefined ? first : joinedWith(partial, first.events);
     if (joined.revision <= message.through) return [joined, ...rest];
     this.partial = joined;
     this.partCount = partCount + 1;
+    this.previous = message.previous;
     return [];
   }
 }

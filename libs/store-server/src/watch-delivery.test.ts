@@ -64,6 +64,11 @@ class Leader {
 }
 
 async function shown(leader: Leader, fromRevision: number): Promise<[number, number][]> {
+  const revisions = await received(leader, fromRevision);
+  return revisions.map(({ revision, events }) => [revision, events.length]);
+}
+
+async function received(leader: Leader, fromRevision: number): Promise<RevisionEvents[]> {
   const revisions: RevisionEvents[] = [];
   const client = StoreClient.connect(leader.messenger);
   const onEvents = (events: RevisionEvents[]): void => void revisions.push(...events);
@@ -71,7 +76,7 @@ async function shown(leader: Leader, fromRevision: number): Promise<[number, num
   await leader.deliverAll();
   watch.close();
   client.close();
-  return revisions.map(({ revision, events }) => [revision, events.length]);
+  return revisions;
 }
 
 function leaderWithLargeRevisions(): Leader {
@@ -121,5 +126,37 @@ describe('a revision too large for one message', () => {
     const leader = leaderWithLargeRevisions();
     leader.lost = new Set([2, 6, 11, 12]);
     expect((await shown(leader, 1)).map(([, count]) => count)).toEqual([1, 300, 1, 300, 1]);
+  });
+});
+
+describe('an event too large for one message', () => {
+  it.each([0, 1, 2, 4])('keeps its previous value if message %i is lost', async (lost) => {
+    const leader = new Leader();
+    // Six bytes each in JSON.
+    const large = 90_000;
+    leader.putTogether('b', 3, '\x01'.repeat(large));
+    leader.write({ type: 'put', key: 'b1', value: 'small' });
+    leader.putTogether('b', 3, '\x02'.repeat(large));
+    leader.write({ type: 'put', key: 'a', value: '' });
+    leader.lost = new Set([lost]);
+    const [replaced] = await received(leader, 3);
+    const lengths = replaced?.events.map(({ kv, previous }) => [
+      [kv.key, kv.value.length],
+      [previous?.key, previous?.value.length],
+    ]);
+    expect(lengths).toEqual([
+      [
+        ['b0', large],
+        ['b0', large],
+      ],
+      [
+        ['b1', large],
+        ['b1', 5],
+      ],
+      [
+        ['b2', large],
+        ['b2', large],
+      ],
+    ]);
   });
 });

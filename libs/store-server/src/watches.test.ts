@@ -156,19 +156,6 @@ describe('watches', () => {
     );
   });
 
-  it('omits the previous value if it does not fit into a message with the new one', () => {
-    const { watches, put } = opened();
-    put('a/1', 'x'.repeat(512 * 1024));
-    watches.open({ ...opening, fromRevision: 2, previous: true }, 0);
-    put('a/1', 'y'.repeat(512 * 1024));
-    const [delivery] = [...watches.deliveries(0)];
-    expect(delivery?.message).toMatchObject({
-      through: 2,
-      revisions: [{ revision: 2, events: [{ type: 'put' }] }],
-    });
-    expect(JSON.stringify(delivery?.message).length).toBeLessThan(1024 * 1024);
-  });
-
   it('ends a watch if its next revision was compacted', () => {
     const { watches, put, ask } = opened();
     for (let n = 0; n < 5; n += 1) put('a/1');

@@ -6,6 +6,7 @@ import {
   charactersOf,
   spanOf,
   type EventFilter,
+  type KeyValue,
   type RevisionEvents,
   type Span,
   type SpanRequest,
@@ -230,9 +231,13 @@ export class Watches {
   /** Only the last part advances the client's revision: if it misses a part, it requests the whole revision again. */
   private *tellInParts(watch: Watch, nowMs: number, entry: RevisionEvents): Generator<Delivery> {
     const parts = partsOf(entry.events, this.limits.charactersPerMessage);
-    for (const [at, events] of parts.entries()) {
+    for (const [at, { events, ...rest }] of parts.entries()) {
       const through = at === parts.length - 1 ? entry.revision : entry.revision - 1;
-      yield tell(watch, nowMs, through, { revisions: [{ ...entry, events }], part: at + 1 });
+      yield tell(watch, nowMs, through, {
+        revisions: [{ ...entry, events }],
+        part: at + 1,
+        ...rest,
+      });
     }
   }
 }
@@ -242,7 +247,11 @@ function tell(
   watch: Watch,
   nowMs: number,
   through: number,
-  events?: { readonly revisions: RevisionEvents[]; readonly part?: number },
+  events?: {
+    readonly revisions: RevisionEvents[];
+    readonly part?: number;
+    readonly previous?: KeyValue;
+  },
 ): Delivery {
   const head = { watch: watch.id, after: watch.told, through };
   watch.told = through;
@@ -252,27 +261,34 @@ function tell(
   return { deliver: watch.deliver, message };
 }
 
-/** Splits events into lists that fit into one message each. An event that is too large loses its previous value. */
-function partsOf(events: readonly StoreEvent[], maxCharacters: number): StoreEvent[][] {
-  const parts: StoreEvent[][] = [];
-  let part: StoreEvent[] = [];
-  let characters = 0;
+interface Part {
+  readonly events: StoreEvent[];
+  /** That of the first event of the next part. */
+  readonly previous?: KeyValue;
+}
+
+/** Splits events into parts that fit into one message each. An event that is too large follows its previous value. */
+function partsOf(events: readonly StoreEvent[], maxCharacters: number): Part[] {
+  const parts: Part[] = [];
+  let characters = Infinity;
   for (const whole of events) {
-    const event = fitting(whole);
+    const { previous, ...bare } = whole;
+    const isSplit = previous !== undefined && isTooLarge(whole);
+    if (isSplit) parts.push({ events: [], previous });
+    const event = isSplit ? bare : whole;
     const size = charactersOf([event]);
-    if (characters + size > maxCharacters && part.length > 0) {
-      parts.push(part);
-      [part, characters] = [[], 0];
+    if (isSplit || characters + size > maxCharacters) {
+      parts.push({ events: [] });
+      characters = 0;
     }
-    part.push(event);
+    parts.at(-1)?.events.push(event);
     characters += size;
   }
-  return [...parts, part];
+  return parts;
 }
 
 /** Measures only events that could be too large: most revisions that are split have many small events. */
-function fitting(event: StoreEvent): StoreEvent {
-  const { previous, ...bare } = event;
-  if (previous === undefined || charactersOf([event]) * 6 <= maxPartBytes) return event;
-  return Buffer.byteLength(JSON.stringify(event)) > maxPartBytes ? bare : event;
+function isTooLarge(event: StoreEvent): boolean {
+  if (charactersOf([event]) * 6 <= maxPartBytes) return false;
+  return Buffer.byteLength(JSON.stringify(event)) > maxPartBytes;
 }
