@@ -3,7 +3,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { silentLogger } from '@skein/messaging';
-import { desiredOf, plan, type OverlayEndpoint } from '@skein/vxlan';
+import { desiredOf, plan, type OverlayShare } from '@skein/vxlan';
 import { AnnouncingKernel } from '../../apps/host-agent/src/announcements/announcing-kernel';
 
 function sh(script: string): string {
@@ -20,6 +20,8 @@ const subnets = [
 ];
 const networks = [{ id: 'web', vni: 100, mtu: 1450, subnets }];
 const hosts = [1, 2].map((number) => ({ id: `h${number}`, vtep: `192.0.2.${number}` }));
+
+type OverlayEndpoint = OverlayShare['endpoints'][number];
 
 function endpoint(number: number, more: Partial<OverlayEndpoint>): OverlayEndpoint {
   const addresses = [`10.1.0.${number}/24`, `fd00:1::${number}/64`];

@@ -31,7 +31,7 @@ export function agentFaults({ desired, netnsPrefix, faults, waiting }: Refused):
     found.set(endpointId, { endpointId, code: 'sandbox_not_found', message });
   }
   for (const { change, code: reason, message: text } of faults) {
-    const message = text.slice(0, maxMessageLength);
+    const message = (clashOf(change, text) + text).slice(0, maxMessageLength);
     const endpointId = endpointOf(desired, change);
     const code = isRemoval(change) ? 'removal_failed' : reason;
     const vni = vniOf(change, netnsPrefix);
@@ -41,6 +41,16 @@ export function agentFaults({ desired, netnsPrefix, faults, waiting }: Refused):
     else found.set(key, { ...(vni === undefined ? {} : { vni }), code, message });
   }
   return [...found.values()].sort((one, other) => order(one) - order(other));
+}
+
+/** What to do if another product's VXLAN device or socket is in the way. Empty for other failures. */
+function clashOf(change: Change, reason: string): string {
+  if (change.kind !== 'vxlan') return '';
+  if (/VNI already exists|File exists/.test(reason)) {
+    return `VNI ${change.vni} is in use on this host, for example by Docker Swarm; create the network again with another --vni: `;
+  }
+  if (!/Address already in use/.test(reason)) return '';
+  return `UDP port ${change.vxlanPort} is in use on this host; free it, or set another SKEIN_VXLAN_PORT on all hosts: `;
 }
 
 /** A failed removal: the detached endpoint may still be reachable. */

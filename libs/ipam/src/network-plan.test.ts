@@ -21,7 +21,7 @@ describe('creating a network', () => {
       '10.0.1.0/24',
       '10.0.2.0/24',
     ]);
-    expect(made.map(({ vni }) => vni)).toEqual([4096, 4097, 4098]);
+    expect(made.map(({ vni }) => vni)).toEqual([1_000_000, 1_000_001, 1_000_002]);
     expect(made[0]?.subnets[0]?.gateway).toBe('10.0.0.1');
   });
 
@@ -189,9 +189,9 @@ describe('creating a network', () => {
 
   it('refuses a VNI that is in use', () => {
     const store = new FixtureStore();
-    store.create({ name: 'a', vni: 4096 });
-    expect(store.create({ name: 'b' }).vni).toBe(4097);
-    const plan = store.plan({ id: 'c', name: 'c', vni: 4096 });
+    store.create({ name: 'a', vni: 1_000_000 });
+    expect(store.create({ name: 'b' }).vni).toBe(1_000_001);
+    const plan = store.plan({ id: 'c', name: 'c', vni: 1_000_000 });
     expect(plan).toMatchObject({ ok: false, refusal: { code: 'vni_taken', field: 'vni' } });
   });
 

@@ -32,7 +32,8 @@ import {
   type UsedPrefixes,
 } from './subnet-plan';
 
-export const firstVni = 4_096;
+/** Far from the defaults of products on the same port: flannel has 1, Calico 4096 and 4097, and Docker Swarm counts from 4096. */
+export const firstVni = 1_000_000;
 export const lastVni = 0xffffff;
 export const maxSubnets = 16;
 

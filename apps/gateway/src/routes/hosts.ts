@@ -212,7 +212,7 @@ const hostNetworks = defineRoute({
       host: 'h1',
       programmed: 21,
       revision: 21,
-      networks: [{ id: 'n-3f9a', name: 'web', vni: 4097, endpoints: 2 }],
+      networks: [{ id: 'n-3f9a', name: 'web', vni: 1_000_001, endpoints: 2 }],
     },
   },
   errors: ['precondition_failed', 'host_not_found'],

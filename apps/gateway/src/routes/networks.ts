@@ -38,7 +38,7 @@ const params = z.strictObject({ network: networkParam });
 const networkExample = {
   id: 'n-3f9a',
   name: 'web',
-  vni: 4097,
+  vni: 1_000_001,
   subnets: [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }],
   attachable: true,
   internal: false,

@@ -151,8 +151,12 @@ export class HostEndpoints {
       const [fault] = faults;
       if (fault !== undefined) throw SkeinError.fromBody(fault);
       if (!behind.includes(hostId)) return;
+      const own = hostFaults.find(({ host }) => host === hostId);
+      if (own !== undefined) {
+        throw new SkeinError('unavailable', `This host cannot join the network: ${own.message}`);
+      }
       // A busy host without faults only needs more time.
-      if (hostFaults.length > 0 || limit.remainingMs() < 2 * (busyPauseMs + answerMs)) {
+      if (limit.remainingMs() < 2 * (busyPauseMs + answerMs)) {
         throw new SkeinError('unavailable', 'This host has not created the interface in time');
       }
       await elapsed(this.#options.time, busyPauseMs);
