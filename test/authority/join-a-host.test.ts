@@ -9,7 +9,12 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { Api } from '../../apps/cli/src/client/api';
+import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
+import { waitUntilUp } from '../../apps/cli/src/commands/agent-start';
+import { examineAll } from '../../apps/cli/src/commands/doctor';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
+import { refusingPort } from '../support/refusing-port';
 import { home } from '../support/skein-command';
 
 jest.setTimeout(240_000);
@@ -79,7 +84,7 @@ const agent = (id: string, env: Record<string, string>) =>
   start('host-agent', {
     SKEIN_HOST_ID: id,
     SKEIN_HOST_NAME: id,
-    SKEIN_VTEP: '127.0.0.1',
+    SKEIN_VTEP: '127.0.0.2',
     SKEIN_UNDERLAY_MTU: '1500',
     SKEIN_NATS_CREDS: authority('join.creds'),
     SKEIN_IDENTITY_DIR: join(folder, id),
@@ -150,18 +155,38 @@ describe('a host can join', () => {
     const root = join(folder, 'root');
     const token = await tokenFor('h6');
     const files = ['--creds', authority('join.creds'), '--settings', authority('agent.env')];
-    const who = ['--host-id', 'h6', '--vtep', '127.0.0.2', '--nats', nats.url, '--token', token];
-    await skein('agent', 'install', ...who, ...files, '--no-docker', '--root', root);
+    const who = ['--host-id', 'h6', '--vtep', '127.0.0.1', '--nats', nats.url, '--token', token];
+    const port = ['--gossip-port', String(await freePort())];
+    await skein('agent', 'install', ...who, ...files, ...port, '--no-docker', '--root', root);
     await stopLast();
     await startUnit(root, { SKEIN_UNDERLAY_MTU: '1500' });
-    await upWithin('h6');
+    const stateDir = join(root, 'var/lib/skein-agent');
+    await waitUntilUp(stateDir, () => undefined);
+    expect(JSON.parse(await skein('host', 'show', 'h6', '--json'))).toMatchObject({ state: 'up' });
+    expect(await doctorOnWorker(root)).toEqual(['gateway warning', 'agent ok']);
     await stopLast();
+    expect(await doctorOnWorker(root)).toEqual(['gateway warning', 'agent broken']);
     const gone = await skein('agent', 'uninstall', '--root', root, '--json');
     const { left } = JSON.parse(gone) as { left: { path: string }[] };
     expect(left.map(({ path }) => path)).toContain('/var/lib/skein-agent/host.nk');
     expect(existsSync(join(root, 'etc/systemd/system/skein-agent.service'))).toBe(false);
   });
 });
+
+/** The findings of `skein doctor` on a host with this root folder, where no gateway answers at the default address. */
+async function doctorOnWorker(root: string): Promise<string[]> {
+  const nobody = await refusingPort();
+  const api = new Api(
+    { url: `http://127.0.0.1:${nobody.port}`, token: undefined, source: 'default' },
+    1,
+  );
+  const findings = await examineAll(api, {
+    settings: join(root, usualPlaces.settings),
+    gateway: join(root, usualPlaces.gateway),
+    stateDir: join(root, usualPlaces.stateDir),
+  }).finally(() => nobody.close());
+  return findings.map(({ check, state }) => `${check} ${state}`);
+}
 
 /** Starts a unit that was installed under another root, with its settings there, as systemd does. */
 async function startUnit(root: string, more: Record<string, string>): Promise<void> {

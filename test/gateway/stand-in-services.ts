@@ -7,6 +7,7 @@ import {
   eventsContract,
   getNetworkContract,
   listEndpointsContract,
+  listExclusionsContract,
   listHostsContract,
   listNetworksContract,
   networkCreatedEvent,
@@ -93,6 +94,7 @@ export async function startStandIns(natsUrl: string): Promise<StandIns> {
     const more = at + 1 < all.length ? { cursor: String(at + 1) } : {};
     return { networks: all.slice(at, at + 1), ...more, revision };
   });
+  messenger.serve(listExclusionsContract, () => ({ exclusions: [], revision }));
   messenger.serve(listHostsContract, () => ({ hosts: [], revision }));
   messenger.serve(reachabilityContract, () => ({ hosts: [], pairs: [], revision }));
   messenger.serve(trafficContract, () => ({ silent: [], ways: [], revision }));

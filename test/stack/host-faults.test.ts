@@ -1,8 +1,11 @@
-// Faults that a host can't repair: a container that refuses IPv6, and a host that has lost its tunnel address. The API must report both
+// Faults that Skein can't repair: another product's VNI, a full disk, a container that refuses IPv6, a lost tunnel address. They must be reported
 // with the reason wherever they matter.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { setTimeout as delay } from 'node:timers/promises';
+import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
+import { examineAll } from '../../apps/cli/src/commands/doctor';
+import { apiOf } from '../support/cli-api';
 import { Stack } from '../support/stack';
 
 let stack: Stack;
@@ -38,6 +41,46 @@ async function faultOf(host: string, code: string): Promise<object> {
     await delay(100);
   }
 }
+
+/** The problems that `skein doctor` finds on a machine without an agent. */
+async function problems(): Promise<string[]> {
+  const findings = await examineAll(apiOf(stack), { ...usualPlaces, settings: '/no/such/file' });
+  return findings.flatMap(({ state, check, detail }) =>
+    state === 'broken' ? `${check}: ${detail}` : [],
+  );
+}
+
+it('avoids the VNIs of other products, and says what to do if a chosen one is in use', async () => {
+  for (const vni of [1, 4096, 4097]) {
+    await on('h3', `ip link add other${vni} type vxlan id ${vni} dstport 4789`.split(' '));
+  }
+  const faultsIn = async (network: { name: string; vni?: number }) => {
+    await stack.call('POST', '/v1/networks', network);
+    const endpoints = `/v1/networks/${network.name}/endpoints`;
+    const { body } = await stack.call('POST', `${endpoints}?wait=20000`, { host: 'h3', name: 'a' });
+    expect((await stack.call('DELETE', `${endpoints}/a`)).status).toBe(200);
+    return body.hostFaults ?? [];
+  };
+  expect(await faultsIn({ name: 'default' })).toEqual([]);
+  expect(await faultsIn({ name: 'chosen', vni: 4097 })).toMatchObject([
+    { host: 'h3', message: expect.stringMatching(/^VNI 4097 is in use .* --vni: .*exists/) },
+  ]);
+}, 60_000);
+
+it('reports a registry whose disk is full', async () => {
+  const onData = (script: string) =>
+    on('h1', [
+      'sh',
+      '-ec',
+      `for data in ${stack.cluster.record.dataDir}/registry*; do ${script}; done`,
+    ]);
+  const ofRegistry = async () => (await problems()).filter((text) => text.startsWith('registry'));
+  expect(await ofRegistry()).toEqual([]);
+  await onData('mount -t tmpfs -o size=2m full $data; fallocate -l 2m $data/filler');
+  expect(await ofRegistry()).toEqual([expect.stringMatching(/the disk of .* is full/)]);
+  await onData('umount $data');
+  expect(await ofRegistry()).toEqual([]);
+}, 60_000);
 
 it('reports a container whose kernel refuses its address', async () => {
   const made = await stack.call('POST', '/v1/networks', {

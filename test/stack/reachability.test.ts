@@ -2,6 +2,8 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { setTimeout as delay } from 'node:timers/promises';
+import { ClusterPoller } from '../../apps/cli/src/top/cluster-poller';
+import { apiOf } from '../support/cli-api';
 import { Stack } from '../support/stack';
 
 let stack: Stack;
@@ -36,6 +38,11 @@ async function becomes(state: string): Promise<Pair[]> {
     if (attempts === 0) throw new Error(`not ${state}: ${JSON.stringify(found)}`);
     await delay(100);
   }
+}
+
+async function faultyInTop(): Promise<string[]> {
+  const { hosts } = await new ClusterPoller(apiOf(stack)).poll();
+  return hosts.filter(({ isFaulty }) => isFaulty).map(({ name }) => name);
 }
 
 /** Lets h2's underlay drop the matching VXLAN datagrams that arrive; null: none. */
@@ -91,11 +98,15 @@ it('distinguishes an underlay that drops large frames from one that drops all', 
   expect(broken.ok).toBe(false);
   expect(broken.steps[broken.firstWrong]).toMatchObject({
     step: 'probe',
-    detail: expect.stringContaining('Host h2 does not answer probes from h1'),
+    detail: expect.stringMatching(
+      /^Host h2 does not answer probes from h1.*firewalls for the VXLAN port/,
+    ),
     facts: { host: 'h1', to: 'h2', state: 'none' },
   });
+  expect(await faultyInTop()).toEqual(['h1', 'h2']);
   await underlayDrops(null);
   await becomes('ok');
+  expect(await faultyInTop()).toEqual([]);
   const { body: whole } = await stack.call('GET', explain);
   expect(whole).toMatchObject({ ok: true });
   expect(whole.firstWrong).toBeUndefined();

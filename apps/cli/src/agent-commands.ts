@@ -2,7 +2,7 @@
 
 import { homeFolder } from '@skein/installation';
 import type { Command } from 'commander';
-import { label } from './command-options';
+import { count, label } from './command-options';
 import type { InstallOptions, UninstallOptions } from './commands/agent';
 
 const examples = (lines: readonly string[]) =>
@@ -40,7 +40,7 @@ export function registerAgentCommands(program: Command): void {
   common(
     agent
       .command('install')
-      .description('install and start the agent, which makes this machine a host')
+      .description('install and start the agent, and wait until this machine is up as a host')
       .requiredOption('--host-id <id>', 'id of the host; it cannot be changed later')
       .requiredOption('--vtep <address>', 'address of the host on the underlay network')
       .requiredOption('--nats <urls>', 'NATS servers, comma-separated')
@@ -54,6 +54,11 @@ export function registerAgentCommands(program: Command): void {
         'file agent.env from `skein authority create`: it holds the gossip encryption key',
       )
       .option('--token <token>', 'join token; not needed if this host has joined before')
+      .option(
+        '--gossip-port <port>',
+        'port for gossip, if 7946 is in use, as on a Docker Swarm node',
+        count,
+      )
       .option('--label <name=value>', 'set a label of the host; can be repeated', label)
       .option('--no-docker', 'install without the Docker plugin')
       .option('--replace', 'overwrite existing files that were not written by an installation')
@@ -71,10 +76,10 @@ export function registerAgentCommands(program: Command): void {
     .action(async (given: GivenInstall) => {
       const { install } = await import('./commands/agent');
       const { hostId, vtep, nats, creds, ca, settings, token, docker, start } = given;
-      const { label: labels = {}, replace = false } = given;
+      const { label: labels = {}, replace = false, gossipPort } = given;
       const home = homeFolder();
       const choices = { hostId, vtep, nats, creds, ca, settings, token, docker, start };
-      install({ ...commonOf(given), ...choices, home, labels, replace });
+      await install({ ...commonOf(given), ...choices, gossipPort, home, labels, replace });
     });
   common(
     agent

@@ -34,6 +34,7 @@ import type { NameFeed } from './names/name-feed';
 import { NetlinkWatch } from './netlink-watch';
 import { hasIpv6, probeSockets } from './overlay-probes';
 import type { Runtimes } from './runtimes/runtimes';
+import { serveStatus } from './status-socket';
 import { tunnelCheck, Underlay } from './underlay';
 
 export type AgentStatus = ReplyOf<typeof agentStatusContract>;
@@ -63,6 +64,7 @@ export class HostAgent {
   /** Why the registry has refused this host; null while the host belongs to the cluster. */
   #dismissal: SkeinError | null = null;
   #servings: readonly Serving[] = [];
+  #closeStatus: (() => void) | undefined;
   readonly #runtimes: Runtimes;
 
   constructor(config: HostAgentConfig, { messenger, logger, runtimes, names }: AgentParts) {
@@ -141,10 +143,19 @@ export class HostAgent {
     this.#servings = this.#serve();
     this.#prober.start();
     this.#heartbeats.start();
+    const { hostId, identityDir } = this.#config;
+    if (identityDir === undefined) return;
+    const parts = {
+      programmer: this.#programmer,
+      heartbeats: this.#heartbeats,
+      prober: this.#prober,
+    };
+    this.#closeStatus = await serveStatus(identityDir, { hostId, ...parts }, this.#logger);
   }
 
   /** Leaves the kernel as it is, since the data plane outlives the agent (P4). */
   async stop(): Promise<void> {
+    this.#closeStatus?.();
     await stopServing(this.#servings);
     await this.#runtimes.stop();
     this.#heartbeats.stop();

@@ -7,6 +7,7 @@ import { settingsContract, type KeyValue, type RevisionEvents } from '@skein/con
 import type { Logger, Messenger } from '@skein/messaging';
 import { FreshView, StoreFollower } from '@skein/registry';
 import type { Store } from '@skein/store-client';
+import { diskFault } from './history/disk-fault';
 import { EventPublisher } from './history/event-publisher';
 import { HistoryStore } from './history/history-store';
 import { HistoryTrimmer, type HistoryLimits } from './history/history-trimmer';
@@ -30,6 +31,7 @@ export class Replica {
   readonly publisher: EventPublisher;
   readonly #follower: StoreFollower;
   readonly #time: Time;
+  readonly #dataDir: string;
 
   private constructor(
     options: ReplicaOptions,
@@ -41,6 +43,7 @@ export class Replica {
     this.writer = parts.writer;
     this.publisher = new EventPublisher(messenger, time);
     this.#time = time;
+    this.#dataDir = options.dataDir;
     this.trimmer = new HistoryTrimmer({
       ...options.historyLimits,
       ...{ store: this.history, time, logger },
@@ -65,6 +68,10 @@ export class Replica {
     const writer = HistoryWriter.open({ store: history, logger, ...names });
     replica = new Replica(options, { view, history, writer });
     return replica;
+  }
+
+  get historyFault(): string | undefined {
+    return diskFault(this.#dataDir, this.writer.failure);
   }
 
   /** Resolves when the state has been read. */

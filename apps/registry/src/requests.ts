@@ -138,7 +138,7 @@ function serveOwnEndpoints({ messenger, domain }: RequestHandlers): Serving[] {
   ];
 }
 
-function serveHosts({ messenger, domain }: RequestHandlers): Serving[] {
+function serveHosts({ messenger, domain, replica }: RequestHandlers): Serving[] {
   const { view, queries, registry, removal, enrolments, matrix, traffic } = domain;
   return [
     messenger.serve(registerHostContract, (request, context) =>
@@ -148,7 +148,10 @@ function serveHosts({ messenger, domain }: RequestHandlers): Serving[] {
       const reply = registry.heartbeat(request);
       return enrolments.isNew(request) ? { ...reply, isEnrolmentNew: true as const } : reply;
     }),
-    messenger.serve(listHostsContract, (request) => queries.hosts(request)),
+    messenger.serve(listHostsContract, (request) => ({
+      ...queries.hosts(request),
+      historyFault: replica.historyFault,
+    })),
     messenger.serve(getHostContract, async ({ host }, { deadline }) =>
       queries.host(await view.findHost(host, deadline)),
     ),

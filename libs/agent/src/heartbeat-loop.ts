@@ -46,11 +46,17 @@ export class HeartbeatLoop {
   #wasDismissed = false;
   /** Number of failed attempts in a row. */
   #failures = 0;
+  #lastFailure = 'not registered yet';
   /** The boot id that the registry has for this host instead of the current one. */
   #replaces: string | undefined;
 
   constructor(options: HeartbeatLoopOptions) {
     this.#options = options;
+  }
+
+  /** Why the registry does not count this host. One lost heartbeat is no trouble. */
+  get trouble(): string | undefined {
+    return this.#isRegistered && this.#failures < 2 ? undefined : this.#lastFailure;
   }
 
   start(): void {
@@ -77,9 +83,11 @@ export class HeartbeatLoop {
       if (this.#isRegistered) await this.#heartbeat();
       else await this.#register();
       this.#failures = 0;
+      this.#lastFailure = 'registering again';
       this.#after(this.#isRegistered ? heartbeatMs : 0);
     } catch (thrown) {
       const refusal = SkeinError.from(thrown);
+      this.#lastFailure = `${refusal.message} (${refusal.code})`;
       if (dismissals.has(refusal.code)) {
         this.#dismissed(refusal);
         return;

@@ -24,7 +24,7 @@ const service = 'registry';
 const droppedSchema = z.object({
   /** Frames of its own endpoints with a source address that is not theirs. */
   spoofed: z.int().min(0),
-  /** Frames from hosts without endpoints in the network. */
+  /** Frames that no tunnel of a member host has sent. */
   strangers: z.int().min(0),
 });
 
@@ -39,6 +39,8 @@ export const hostViewSchema = hostRecordSchema.extend({
   dropped: droppedSchema.optional(),
   /** What it could not program. Absent: nothing. At most `maxListedFaults`. */
   faults: z.array(hostFaultSchema).optional(),
+  /** Ids of hosts that are up, and that its probes over the overlay do not reach intact. Absent: none. */
+  brokenPathsTo: z.array(idSchema).optional(),
   /** Ids of hosts whose UDP packets do not reach it. Gossip with them works only over TCP. */
   udpBlockedFrom: z.array(idSchema).optional(),
   /**
@@ -147,7 +149,12 @@ export const listHostsContract = defineContract({
   verb: 'list-hosts',
   description: 'Lists hosts.',
   request: z.strictObject(page),
-  reply: z.object({ hosts: z.array(hostViewSchema), ...pageReply }),
+  reply: z.object({
+    hosts: z.array(hostViewSchema),
+    /** Why the active replica of the registry can't record history. Absent: it can. */
+    historyFault: z.string().optional(),
+    ...pageReply,
+  }),
   idempotent: true,
 });
 export const getHostContract = defineContract({

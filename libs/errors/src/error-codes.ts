@@ -83,6 +83,7 @@ export const errorCodes = {
   address_reserved: entry(409, 'conflict', 'Address is reserved'),
   address_outside_subnet: entry(422, 'usage', 'Address is outside the subnets of the network'),
   mac_taken: entry(409, 'conflict', 'MAC address already in use'),
+  port_in_use: entry(409, 'conflict', 'Port already in use'),
   vni_taken: entry(409, 'conflict', 'VNI already in use'),
   subnet_malformed: entry(400, 'usage', 'Invalid subnet: not in CIDR format'),
   subnet_overlap: entry(409, 'conflict', 'Subnet overlaps with another subnet'),

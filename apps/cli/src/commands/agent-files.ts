@@ -8,6 +8,8 @@ export const unitPath = '/etc/systemd/system/skein-agent.service';
 export const packagedUnitPath = '/lib/systemd/system/skein-agent.service';
 export const wantedPath = '/etc/systemd/system/multi-user.target.wants/skein-agent.service';
 export const settingsPath = '/etc/skein/agent.env';
+/** The unit reads it first. */
+export const commonSettingsPath = '/etc/skein/common.env';
 export const credsPath = '/etc/skein/join.creds';
 export const authorityPath = '/etc/skein/ca.pem';
 export const stateDir = '/var/lib/skein-agent';
@@ -20,6 +22,7 @@ export const pluginSocket = '/run/docker/plugins/skein.sock';
 export interface AgentChoices {
   readonly hostId: string;
   readonly vtep: string;
+  readonly gossipPort?: number | undefined;
   readonly natsUrls: string;
   readonly hasAuthority: boolean;
   readonly hasDocker: boolean;
@@ -44,6 +47,7 @@ export function settingsText(choices: AgentChoices): string {
     SKEIN_HOST_ID: hostId,
     SKEIN_HOST_NAME: hostId,
     SKEIN_VTEP: vtep,
+    ...(choices.gossipPort === undefined ? {} : { SKEIN_GOSSIP_PORT: String(choices.gossipPort) }),
     SKEIN_NATS_URL: natsUrls,
     ...(hasAuthority ? { SKEIN_NATS_CA: authorityPath } : {}),
     SKEIN_STATE_DIR: stateDir,

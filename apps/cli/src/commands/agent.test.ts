@@ -49,9 +49,9 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-function installed(more: Partial<InstallOptions> = {}) {
+async function installed(more: Partial<InstallOptions> = {}) {
   output = '';
-  install({
+  await install({
     ...{ json: true, dryRun: false, root, home, start: true, docker: true, replace: false },
     ...{ hostId: 'h4', vtep: '192.0.2.4', nats: 'nats://n1:4222,nats://n2:4222', token },
     creds: join(folder, 'join.creds'),
@@ -75,11 +75,12 @@ const everything = (): string[] =>
     .map((entry) => join(entry.parentPath, entry.name).slice(root.length))
     .sort();
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
-const actions = ({ steps }: ReturnType<typeof installed>) => steps.map(({ action }) => action);
+const actions = ({ steps }: Awaited<ReturnType<typeof installed>>) =>
+  steps.map(({ action }) => action);
 
 describe('agent install', () => {
-  it('writes settings, credential, token and an enabled unit that starts before the engine', () => {
-    const { commands } = installed();
+  it('writes settings, credential, token and an enabled unit that starts before the engine', async () => {
+    const { commands } = await installed();
     expect(everything()).toEqual([
       '/etc/skein/agent-installed.json',
       '/etc/skein/agent.env',
@@ -106,8 +107,8 @@ describe('agent install', () => {
     expect(commands).toEqual([]);
   });
 
-  it('writes the agent’s own settings before those of the authority, without a token', () => {
-    installed();
+  it('writes the agent’s own settings before those of the authority, without a token', async () => {
+    await installed();
     expect(read('/etc/skein/agent.env').split('\n')).toEqual([
       'SKEIN_HOST_ID=h4',
       'SKEIN_HOST_NAME=h4',
@@ -122,7 +123,8 @@ describe('agent install', () => {
       "SKEIN_GOSSIP_KEYS='a2V5'",
       '',
     ]);
-    installed({ docker: false });
+    await installed({ docker: false, gossipPort: 7_948 });
+    expect(read('/etc/skein/agent.env')).toContain('SKEIN_GOSSIP_PORT=7948');
     expect(read('/etc/skein/agent.env')).not.toMatch(/DOCKER|PLUGIN|RESOLVER/);
   });
 
@@ -130,51 +132,51 @@ describe('agent install', () => {
     ['join.creds', 'password\n', 'contains no NATS credentials'],
     ['ca.pem', '<html>404</html>', 'contains no certificate'],
     ['agent.env', 'SKEIN_GOSSIP_KEYS: a2V5\n', 'has no setting of the form NAME=value in line 1'],
-  ])('installs nothing if %s is invalid', (name, content, reason) => {
+  ])('installs nothing if %s is invalid', async (name, content, reason) => {
     writeFileSync(join(folder, name), content);
-    expect(() => installed()).toThrow(`${name}' ${reason}`);
+    await expect(installed()).rejects.toThrow(`${name}' ${reason}`);
     expect(everything()).toEqual([]);
   });
 
-  it('keeps settings that were written for a shell', () => {
+  it('keeps settings that were written for a shell', async () => {
     writeFileSync(
       join(folder, 'agent.env'),
       '  export SKEIN_GOSSIP_KEYS=a2V5\nOTEL_SERVICE_NAME=a\n',
     );
-    installed();
+    await installed();
     expect(read('/etc/skein/agent.env')).toMatch(
       /\nSKEIN_GOSSIP_KEYS=a2V5\nOTEL_SERVICE_NAME=a\n$/,
     );
   });
 
-  it('writes only files that differ when repeated', () => {
-    expect(new Set(actions(installed()))).toEqual(new Set(['write']));
-    expect(new Set(actions(installed()))).toEqual(new Set(['keep']));
-    const again = installed({ vtep: '192.0.2.5' });
+  it('writes only files that differ when repeated', async () => {
+    expect(new Set(actions(await installed()))).toEqual(new Set(['write']));
+    expect(new Set(actions(await installed()))).toEqual(new Set(['keep']));
+    const again = await installed({ vtep: '192.0.2.5' });
     expect(again.steps.filter(({ action }) => action !== 'keep')).toEqual([
       { path: '/etc/skein/agent.env', action: 'replace' },
     ]);
   });
 
-  it('changes nothing with --dry-run', () => {
-    expect(new Set(actions(installed({ dryRun: true })))).toEqual(new Set(['write']));
+  it('changes nothing with --dry-run', async () => {
+    expect(new Set(actions(await installed({ dryRun: true })))).toEqual(new Set(['write']));
     expect(everything()).toEqual([]);
   });
 
-  it('replaces files of others only with --replace', () => {
+  it('replaces files of others only with --replace', async () => {
     mkdirSync(join(root, 'etc/skein'), { recursive: true });
     writeFileSync(join(root, 'etc/skein/agent.env'), 'SKEIN_HOST_ID=by-hand\n');
-    expect(() => installed()).toThrow(expect.objectContaining({ code: 'file_differs' }));
+    await expect(installed()).rejects.toThrow(expect.objectContaining({ code: 'file_differs' }));
     expect(everything()).toEqual(['/etc/skein/agent.env']);
-    installed({ replace: true });
+    await installed({ replace: true });
     expect(read('/etc/skein/agent.env')).toContain('SKEIN_HOST_ID=h4');
   });
 
-  it('uses the unit of the Debian package, and removes an earlier one that would replace it', () => {
-    installed();
+  it('uses the unit of the Debian package, and removes an earlier one that would replace it', async () => {
+    await installed();
     mkdirSync(join(root, 'lib/systemd/system'), { recursive: true });
     writeFileSync(join(root, 'lib/systemd/system/skein-agent.service'), '[Unit]\n');
-    const { steps } = installed();
+    const { steps } = await installed();
     expect(steps.filter(({ action }) => action !== 'keep')).toEqual([
       { path: '/etc/systemd/system/skein-agent.service', action: 'remove' },
       { path: '/etc/systemd/system/multi-user.target.wants/skein-agent.service', action: 'remove' },
@@ -182,18 +184,19 @@ describe('agent install', () => {
     expect(everything().filter((path) => path.includes('systemd'))).toEqual([
       '/lib/systemd/system/skein-agent.service',
     ]);
-    expect(new Set(actions(installed()))).toEqual(new Set(['keep']));
+    expect(new Set(actions(await installed()))).toEqual(new Set(['keep']));
   });
 
   it.each([
     ['host-id', { hostId: 'a b' }],
     ['vtep', { vtep: 'nowhere' }],
     ['nats', { nats: 'n1' }],
+    ['gossip-port', { gossipPort: 70_000 }],
     ['token', { token: 'secret' }],
     ['creds', { creds: '/no/such/file' }],
     ['SKEIN_HOST_LABELS', { labels: { zone: "a'b" } }],
-  ])('reports an invalid %s', (field, wrong) => {
-    expect(() => installed(wrong)).toThrow(
+  ])('reports an invalid %s', async (field, wrong) => {
+    await expect(installed(wrong)).rejects.toThrow(
       expect.objectContaining({ code: 'invalid_request', field }),
     );
     expect(everything()).toEqual([]);
@@ -201,8 +204,8 @@ describe('agent install', () => {
 });
 
 describe('agent uninstall', () => {
-  it('removes exactly what was installed', () => {
-    installed();
+  it('removes exactly what was installed', async () => {
+    await installed();
     const { removed, left } = uninstalled();
     expect(removed).toHaveLength(7);
     expect(left).toEqual([]);
@@ -211,8 +214,8 @@ describe('agent uninstall', () => {
     expect(lstatSync(join(root, 'etc/systemd/system')).isDirectory()).toBe(true);
   });
 
-  it('keeps and lists changed files, the host’s identity, and namespaces that containers use', () => {
-    installed();
+  it('keeps and lists changed files, the host’s identity, and namespaces that containers use', async () => {
+    await installed();
     writeFileSync(join(root, '/etc/skein/agent.env'), 'SKEIN_HOST_ID=changed\n');
     writeFileSync(join(root, '/var/lib/skein-agent/host.nk'), 'key');
     mkdirSync(join(root, 'run/netns'), { recursive: true });
@@ -235,8 +238,8 @@ describe('agent uninstall', () => {
     ]);
   });
 
-  it('deletes the identity with --purge', () => {
-    installed();
+  it('deletes the identity with --purge', async () => {
+    await installed();
     writeFileSync(join(root, '/var/lib/skein-agent/host.nk'), 'key');
     expect(uninstalled({ purge: true }).removed).toContain('/var/lib/skein-agent');
     expect(everything()).toEqual([]);

@@ -22,9 +22,11 @@ import { readCertificates, readOwnFile, readSettings } from '@skein/files';
 import { readCredentialsText } from '@skein/messaging';
 import { plainValue } from '@skein/text';
 import { parseAddress } from '@skein/ip';
+import { agentUnit, loggedError } from '../client/local-agent';
 import { Output } from '../output/output';
 import {
   authorityPath,
+  commonSettingsPath,
   credsPath,
   joinTokenPath,
   manifestPath,
@@ -42,6 +44,10 @@ import {
   type InstalledFile,
   type Manifest,
 } from './agent-files';
+import { agentPid, demandPorts, notUp, waitUntilUp } from './agent-start';
+
+const stopCommand = `systemctl stop ${agentUnit}`;
+const startCommand = `systemctl start ${agentUnit}`;
 
 interface Common {
   readonly json: boolean;
@@ -59,6 +65,7 @@ export interface InstallOptions extends Common {
   readonly ca?: string | undefined;
   readonly settings?: string | undefined;
   readonly token?: string | undefined;
+  readonly gossipPort?: number | undefined;
   readonly docker: boolean;
   readonly labels: Readonly<Record<string, string>>;
   readonly replace: boolean;
@@ -70,7 +77,7 @@ export interface UninstallOptions extends Common {
   readonly purge: boolean;
 }
 
-export function install(options: InstallOptions): void {
+export async function install(options: InstallOptions): Promise<void> {
   const { json, dryRun, root, replace, start } = options;
   const out = new Output(json);
   const files = filesOf(options);
@@ -86,6 +93,12 @@ export function install(options: InstallOptions): void {
   }
   const isLive = root === '/';
   if (isLive && !dryRun) demandRoot();
+  const starts = isLive && start;
+  // Only root can see who has a port.
+  if (starts && process.getuid?.() === 0) {
+    const own = files.find(({ path }) => path === settingsPath)?.text;
+    demandPorts(`${found(commonSettingsPath)?.text ?? ''}\n${own}`, agentPid());
+  }
   if (!dryRun) {
     mkdirSync(join(root, stateDir), { recursive: true, mode: 0o700 });
     for (const { path, action } of steps) {
@@ -96,17 +109,29 @@ export function install(options: InstallOptions): void {
     const text = `${JSON.stringify(planned.manifest, null, 2)}\n`;
     put(root, { path: manifestPath, mode: 0o600, text });
   }
-  const commands = !isLive
-    ? []
-    : ['systemctl daemon-reload', ...(start ? ['systemctl restart skein-agent.service'] : [])];
-  if (!dryRun) for (const command of commands) run(command);
+  // Not `restart`: errors that an earlier agent logs meanwhile would count as those of the new one.
+  const first = isLive ? ['systemctl daemon-reload', ...(start ? [stopCommand] : [])] : [];
+  const commands = starts ? [...first, startCommand] : first;
+  if (!dryRun) for (const command of first) run(command);
+  if (!dryRun && starts) await out.progress('waiting for the host', startAgent());
+  const done = `agent installed for host ${options.hostId}${starts ? ', which is up' : ''}`;
   out.show({ dryRun, root, steps, commands }, () =>
     [
       ...steps.map(({ path, action }) => `${action.padEnd(8)}${path}`),
       ...commands.map((command) => `run     ${command}`),
-      dryRun ? 'dry run: nothing was changed' : `agent installed for host ${options.hostId}`,
+      dryRun ? 'dry run: nothing was changed' : done,
     ].join('\n'),
   );
+}
+
+async function startAgent(): Promise<void> {
+  const sinceMs = Date.now();
+  try {
+    run(startCommand);
+  } catch (thrown) {
+    throw notUp(loggedError(sinceMs)?.text ?? SkeinError.from(thrown).message);
+  }
+  await waitUntilUp(stateDir, () => loggedError(sinceMs));
 }
 
 export function uninstall({ json, dryRun, root, purge }: UninstallOptions): void {
@@ -148,7 +173,7 @@ export function uninstall({ json, dryRun, root, purge }: UninstallOptions): void
 }
 
 function filesOf(options: InstallOptions): InstalledFile[] {
-  const { home, creds, ca, settings, docker, labels } = options;
+  const { home, creds, ca, settings, gossipPort, docker, labels } = options;
   const hostId = plainValue(options.hostId);
   const vtep = plainValue(options.vtep);
   const nats = plainValue(options.nats);
@@ -159,8 +184,11 @@ function filesOf(options: InstallOptions): InstalledFile[] {
   if (token !== undefined && !joinTokenPattern.test(token)) {
     refuse('token', 'expected a join token from `skein host token create`');
   }
+  if (gossipPort !== undefined && (gossipPort < 1 || gossipPort > 65_535)) {
+    refuse('gossip-port', 'expected a port from 1 to 65535');
+  }
   const choices = {
-    ...{ hostId, vtep, labels },
+    ...{ hostId, vtep, gossipPort, labels },
     natsUrls: nats,
     hasAuthority: ca !== undefined,
     hasDocker: docker,

@@ -1,4 +1,4 @@
-// skein doctor: checks everything from the gateway to the overlay, and the container engines of this machine. Exit code 5 if there is a problem.
+// skein doctor: checks everything from the gateway to the overlay, and the agent and container engines of this machine. Exit code 5 if there is a problem.
 
 import type { Alarm } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
@@ -6,6 +6,7 @@ import { Api } from '../client/api';
 import { colors } from '../output/colors';
 import { all } from '../output/units';
 import type { Session } from '../session';
+import { checkAgent, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
 import { checkEngines } from './engine-checks';
 import type { Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
@@ -14,14 +15,9 @@ import { sentence } from './host-matrix';
 const marks = { ok: colors.green('✔'), warning: colors.yellow('!'), broken: colors.red('✘') };
 
 export async function doctor(session: Session) {
-  const findings: Finding[] = [];
   // One attempt only, so that problems are reported instead of retried.
   const api = new Api(session.api.address, 1);
-  for (const examine of [gateway, readiness, cluster, hosts, networks, overlay]) {
-    const found = await session.out.progress('checking', examine(api));
-    findings.push(...found);
-    if (found.some(({ state }) => state === 'broken') && examine === gateway) break;
-  }
+  const findings = await session.out.progress('checking', examineAll(api, usualPlaces));
   findings.push(...(await session.out.progress('checking', examined('engines', checkEngines))));
   const ok = findings.every(({ state }) => state !== 'broken');
   session.out.show({ ok, findings }, () =>
@@ -30,6 +26,21 @@ export async function doctor(session: Session) {
       .join('\n'),
   );
   if (!ok) process.exitCode = 5;
+}
+
+export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding[]> {
+  const ofAgent = await examined('agent', () => checkAgent(places));
+  const findings = await gateway(api);
+  if (findings.some(({ state }) => state === 'broken')) {
+    if (api.address.source !== 'default' || !isWorker(places)) return [...findings, ...ofAgent];
+    const detail =
+      'none is configured, so only this host is checked: to check the cluster, set SKEIN_URL and SKEIN_TOKEN';
+    return [finding('gateway', 'warning', detail), ...ofAgent];
+  }
+  for (const examine of [readiness, cluster, ipam, registry, hosts, networks, overlay]) {
+    findings.push(...(await examine(api)));
+  }
+  return [...findings, ...ofAgent];
 }
 
 async function gateway(api: Api): Promise<Finding[]> {
@@ -86,6 +97,23 @@ function alarmText(alarm: string, replica: string | undefined): string {
   }
 }
 
+/** Without it, no container gets an address. */
+async function ipam(api: Api): Promise<Finding[]> {
+  return examined('ipam', async () => {
+    await api.get('/v1/exclusions', { limit: 1 });
+    return [finding('ipam', 'ok', 'answers')];
+  });
+}
+
+async function registry(api: Api): Promise<Finding[]> {
+  return examined('registry', async () => {
+    const { historyFault } = await api.get('/v1/hosts', { limit: 1 });
+    if (historyFault === undefined)
+      return [finding('registry', 'ok', 'answers, and records history')];
+    return [finding('registry', 'broken', `cannot record history: ${historyFault}`)];
+  });
+}
+
 async function hosts(api: Api): Promise<Finding[]> {
   return examined('hosts', async () => {
     const known = await api.list('/v1/hosts', 'hosts');
@@ -99,6 +127,10 @@ async function hosts(api: Api): Promise<Finding[]> {
       ...known.flatMap(({ name, faults = [] }) =>
         faults.map((fault) => finding(`host ${name}`, 'broken', hostFaultText(fault))),
       ),
+      ...known.flatMap(({ name, udpBlockedFrom: from }) => {
+        const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port for UDP`;
+        return from === undefined ? [] : [finding(`host ${name}`, 'warning', detail)];
+      }),
       // Dropped frames caused no harm, and their sender may no longer exist.
       ...known.flatMap(({ name, dropped }) => {
         const text = droppedText(dropped);
@@ -145,15 +177,22 @@ async function overlay(api: Api): Promise<Finding[]> {
     const { pairs } = await api.get('/v1/reachability');
     const known = await api.list('/v1/hosts', 'hosts');
     const faulty = pairs.filter(({ state }) => state !== 'ok');
-    if (faulty.length === 0) {
-      return [finding('overlay', 'ok', waysText(pairs.length))];
+    if (pairs.length === 0) {
+      const up = new Set(known.filter(({ state }) => state === 'up').map(({ id }) => id));
+      const spanning = (await api.list('/v1/networks', 'networks')).some(
+        (network) => network.hosts.filter((id) => up.has(id)).length > 1,
+      );
+      if (!spanning) return [finding('overlay', 'ok', 'no network spans hosts yet')];
+      const detail =
+        'no path between hosts has been tested yet: probes take some seconds, and need IPv6 in the kernel';
+      return [finding('overlay', 'warning', detail)];
     }
+    if (faulty.length === 0) return [finding('overlay', 'ok', waysText(pairs.length))];
     return faulty.map((pair) => finding('overlay', 'broken', sentence(pair, known)));
   });
 }
 
 function waysText(tried: number): string {
-  if (tried === 0) return 'no path between hosts has been tested yet';
   return tried === 1
     ? 'the only tested path between hosts works'
     : `all ${tried} tested paths between hosts work`;

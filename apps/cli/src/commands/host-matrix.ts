@@ -1,6 +1,11 @@
 // skein host matrix: which hosts reach each other over the overlay.
 
-import type { HostFault, reachabilityContract, ReplyOf } from '@skein/contracts';
+import {
+  pathRemedy,
+  type HostFault,
+  type reachabilityContract,
+  type ReplyOf,
+} from '@skein/contracts';
 import { colors } from '../output/colors';
 import type { Session } from '../session';
 
@@ -44,20 +49,12 @@ function cell(from: NamedHost, to: NamedHost, pair: Pair | undefined): string {
   return (colours[pair.state] ?? colors.red)(`${pair.state}${time}`);
 }
 
-const troubles: Readonly<Record<string, string>> = {
-  damaged: 'frames arrive damaged: check checksum offloading on the path',
-  small:
-    'only small frames arrive: the MTU of the underlay is lower than configured; set a lower `mtu`',
-  none: 'no frames arrive: check the underlay and its firewalls for the VXLAN port (UDP)',
-};
-
 /** The fault between two hosts and what to check. A fault that one of the hosts reports comes first. */
 export function sentence(pair: Pair, hosts: readonly NamedHost[]): string {
   const [from, to] = [pair.from, pair.to].map((id) => hosts.find((host) => host.id === id));
   const own = [from, to].map((host) => causeAt(host, pair.network)).find(Boolean);
-  const trouble = pair.mtu === undefined ? troubles[pair.state] : measured(pair.mtu);
   const head = `${from?.name ?? pair.from} → ${to?.name ?? pair.to} on ${pair.network}`;
-  return `${head}: ${own ?? trouble ?? pair.state}`;
+  return `${head}: ${own ?? pathRemedy(pair)}`;
 }
 
 /** A fault of the host or of its network that explains the broken path. */
@@ -66,9 +63,4 @@ function causeAt(host: NamedHost | undefined, network: string): string | undefin
     (each) => each.endpoint === undefined && [undefined, network].includes(each.network),
   );
   return fault && `${host?.name} reports: ${fault.message}`;
-}
-
-/** Only for networks with a configured MTU. For others the agents set a measured one. */
-function measured(mtu: number): string {
-  return `frames larger than an MTU of ${mtu} are lost: fix the underlay, or create the network with --mtu ${mtu}`;
 }

@@ -167,8 +167,9 @@ function blockedText(from: readonly string[] | undefined): string | undefined {
   );
 }
 
-function stateText({ state, isDraining }: HostView): string {
-  const text = state === 'up' ? colors.green(state) : colors.red(state);
+function stateText({ state, isDraining, brokenPathsTo }: HostView): string {
+  const broken = brokenPathsTo && colors.red(`, ${counted(brokenPathsTo.length, 'broken path')}`);
+  const text = state === 'up' ? colors.green(state) + (broken ?? '') : colors.red(state);
   return isDraining === true ? `${text}, drained` : text;
 }
 

@@ -28,6 +28,8 @@ export interface HostView {
   readonly name: string;
   readonly state: string;
   readonly isDraining: boolean;
+  /** It has a fault, or does not reach another host over the overlay. */
+  readonly isFaulty: boolean;
   readonly endpoints: number;
   readonly networks: number;
   readonly programmed: number;
@@ -143,6 +145,7 @@ const hostView = (host: Host): HostView => ({
   name: host.name,
   state: host.state,
   isDraining: host.isDraining === true,
+  isFaulty: host.faults !== undefined || host.brokenPathsTo !== undefined,
   endpoints: host.endpoints,
   networks: host.networks,
   programmed: host.programmed,

@@ -3,7 +3,7 @@
 import { colors } from '../output/colors';
 import { truncate, widthOf } from '../output/text-width';
 import { marginText } from '../commands/quorum';
-import { formatBytes, formatDuration } from '../output/units';
+import { counted, formatBytes, formatDuration } from '../output/units';
 import type { TopView } from './cluster-poller';
 
 export const panes = ['hosts', 'networks', 'events'] as const;
@@ -43,7 +43,7 @@ export function frame(view: TopView, state: FrameState): string[] {
   return lines.slice(0, rows).map((line) => paint(line, columns));
 }
 
-function head({ cluster, at }: TopView): Line[] {
+function head({ cluster, hosts, at }: TopView): Line[] {
   const clock = new Date(at).toISOString().slice(11, 19);
   if (cluster === null) return [[{ text: `skein top  ${clock}`, style: colors.bold }], [], [], []];
   const { leaderId, term, revision, commitsPerSecond, quorum, bytes, members, alarms } = cluster;
@@ -74,8 +74,14 @@ function head({ cluster, at }: TopView): Line[] {
         : [{ text: `  alarm: ${alarms.join(', ')}`, style: colors.red }]),
     ],
     [{ text: 'members ' }, ...ids],
-    [],
+    faultLine(hosts),
   ];
+}
+
+function faultLine(hosts: TopView['hosts']): Line {
+  const faulty = hosts.filter(({ isFaulty }) => isFaulty).length;
+  const text = `faults or broken overlay paths on ${counted(faulty, 'host')}: run skein doctor`;
+  return faulty === 0 ? [] : [{ text, style: colors.red }];
 }
 
 function foot({ failure }: TopView): Span {
@@ -93,18 +99,23 @@ interface List {
 
 function hostList({ hosts, at }: TopView, { focus }: FrameState): List {
   const title = row('  HOST', 'STATE', 'ENDPOINTS', 'REPAIRS', 'SINCE');
-  const up = hosts.filter(({ state }) => state === 'up').length;
+  const up = hosts.filter(({ state, isFaulty }) => state === 'up' && !isFaulty).length;
   return {
     pane: 'hosts',
     title: [heading(`${title}`, focus === 'hosts'), { text: `  ${up}/${hosts.length} up` }],
     rows: hosts.map((host) => {
-      const shown = host.isDraining && host.state === 'up' ? 'draining' : host.state;
-      const style = host.state !== 'up' ? colors.red : host.isDraining ? colors.yellow : plain;
+      const shown = stateOf(host);
+      const style = shown === 'up' ? plain : shown === 'draining' ? colors.yellow : colors.red;
       const since = formatDuration(wholeSeconds(at - host.since));
       const { name, endpoints, repairs } = host;
       return [{ text: row(`  ${name}`, shown, String(endpoints), String(repairs), since), style }];
     }),
   };
+}
+
+function stateOf({ state, isFaulty, isDraining }: TopView['hosts'][number]): string {
+  if (state !== 'up') return state;
+  return isFaulty ? 'faulty' : isDraining ? 'draining' : state;
 }
 
 const wholeSeconds = (ms: number): number => Math.max(0, Math.floor(ms / 1_000) * 1_000);

@@ -35,6 +35,7 @@ function viewOf(hosts: number, networks: number): TopView {
       name: `h${n + 1}`,
       state: n === 1 ? 'down' : 'up',
       isDraining: n === 2,
+      isFaulty: n === 3,
       endpoints: n,
       networks: 1,
       programmed: 1_031,
@@ -91,6 +92,13 @@ describe('a frame', () => {
     expect(text).toMatch(/net-1\s+254\/254/);
     expect(text).toMatch(/net-2\s+1\/1\.8e19/);
     expect(text).toContain('40  endpoint.attached name=e40');
+  });
+
+  it('does not count a host as up if its containers cannot talk', () => {
+    const text = shown(viewOf(4, 2), stateOf(80, 24)).join('\n');
+    expect(text).toContain('2/4 up');
+    expect(text).toMatch(/h4\s+faulty/);
+    expect(text).toContain('faults or broken overlay paths on 1 host: run skein doctor');
   });
 
   it('shows hosts and networks side by side on a wide terminal', () => {

@@ -57,6 +57,8 @@ export class HistoryWriter {
   #writing: Promise<void> | undefined;
   /** Addresses to compare the holdings with when these have reached the same revision. */
   #comparison: AddressesAt | undefined;
+  /** The error of the latest write, if it failed. */
+  failure: string | undefined;
   #stopped = false;
   #isClosing = false;
   /** Starts the next write without waiting for more revisions. */
@@ -245,12 +247,14 @@ export class HistoryWriter {
       const taken = this.#batches.slice(0, maxMergedBatches);
       try {
         this.#options.store.write(merged(taken));
+        this.failure = undefined;
         this.#batches.splice(0, taken.length);
         this.#persisted = taken.at(-1)?.through ?? this.#persisted;
         this.#written = this.#persisted;
         this.#resolveReaders();
       } catch (thrown) {
-        this.#options.logger.error({ error: String(thrown) }, 'failed to write the history');
+        this.failure = String(thrown);
+        this.#options.logger.error({ error: this.failure }, 'failed to write the history');
         await new Promise((resolve) => setTimeout(resolve, retryMs));
       }
     }

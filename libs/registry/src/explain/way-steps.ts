@@ -1,6 +1,6 @@
 // The steps about the underlay: whether it supports the network's MTU, and the latest probes between the hosts. Pure.
 
-import type { TriedWay } from '@skein/contracts';
+import { pathRemedy, type TriedWay } from '@skein/contracts';
 import { overlayMtuOf } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
 import { step, unknownStep, type End, type Step } from './step';
@@ -38,7 +38,9 @@ export function probeStep(network: NetworkEntry, at: End, target: End): Step {
     });
   }
   const { networkId: _network, host: _host, ...found } = way;
-  return step('probe', way.state === 'ok', describe(way, from, to), { ...facts, ...found });
+  const isOk = way.state === 'ok';
+  const remedy = isOk ? '' : `; ${pathRemedy({ state: way.state, mtu: way.carriesMtu })}`;
+  return step('probe', isOk, describe(way, from, to) + remedy, { ...facts, ...found });
 }
 
 const nameOf = ({ endpoint, host }: End): string => host?.name ?? endpoint.host;

@@ -80,6 +80,7 @@ export class Queries {
     const thought = opinions.get(host.id);
     const lease = this.#lease(host);
     const udpBlockedFrom = [...(blocked.get(host.id) ?? [])].sort();
+    const brokenPathsTo = this.#brokenPathsFrom(host);
     const faults = this.#faultsOf(host.id).slice(0, maxListedFaults);
     return {
       ...host,
@@ -92,6 +93,7 @@ export class Queries {
       ...(thought === undefined ? {} : { opinions: thought }),
       ...(lease === undefined ? {} : { lease }),
       ...(heldBackMs === 0 ? {} : { heldBackMs }),
+      ...(brokenPathsTo.length === 0 ? {} : { brokenPathsTo }),
       ...(udpBlockedFrom.length === 0 ? {} : { udpBlockedFrom }),
     };
   }
@@ -134,6 +136,14 @@ export class Queries {
       state: isLive ? 'live' : 'suspended',
       ...(faults.length === 0 ? {} : { faults }),
     };
+  }
+
+  #brokenPathsFrom({ id, state }: HostEntry): string[] {
+    const paths = state === 'up' ? (this.#roster.heard(id)?.reachability ?? []) : [];
+    return paths
+      .filter((path) => path.state !== 'ok' && this.#view.state.host(path.host)?.state === 'up')
+      .map(({ host }) => host)
+      .sort();
   }
 
   #faultsOf(hostId: string): readonly AgentFault[] {

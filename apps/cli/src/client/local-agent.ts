@@ -1,0 +1,75 @@
+// The agent of this machine: its status, and the errors in its log.
+
+import { execFileSync } from 'node:child_process';
+import { createConnection } from 'node:net';
+import { join } from 'node:path';
+import { localStatusSchema, statusSocketName, type LocalStatus } from '@skein/contracts';
+import * as z from 'zod';
+
+export const agentUnit = 'skein-agent.service';
+const timeoutMs = 5_000;
+const logLines = 50;
+
+/** Null if no agent answers in this folder. */
+export async function askAgent(stateDir: string): Promise<LocalStatus | null> {
+  const path = join(stateDir, statusSocketName);
+  const socket = createConnection({ path, signal: AbortSignal.timeout(timeoutMs) });
+  try {
+    const parts = await socket.setEncoding('utf8').toArray();
+    return localStatusSchema.parse(JSON.parse(parts.join('')));
+  } catch {
+    return null;
+  }
+}
+
+export interface LoggedError {
+  readonly text: string;
+  /** The agent has ended, or the cluster has refused it. Waiting does not help. */
+  readonly isFinal: boolean;
+}
+
+const entrySchema = z.object({
+  level: z.string(),
+  msg: z.string(),
+  code: z.string().optional(),
+  err: z.object({ message: z.string() }).optional(),
+  reason: z.string().optional(),
+  fault: z.string().optional(),
+  remedy: z.string().optional(),
+});
+
+/** The latest error that the agent has logged since this time, in milliseconds since 1970. */
+export function loggedError(sinceMs: number): LoggedError | undefined {
+  // By identifier: a process that exits at once may be gone before the journal finds its unit.
+  const which = ['--identifier=skein-agent', `--since=@${(sinceMs / 1_000).toFixed(3)}`];
+  const format = [`--lines=${logLines}`, '--output=cat', '--quiet'];
+  try {
+    return lastError(
+      execFileSync('journalctl', [...which, ...format], { stdio: 'pipe' }).toString(),
+    );
+  } catch {
+    return undefined;
+  }
+}
+
+/** Prefers a final error. Lines that are not JSON come from an agent that can't even log, as with invalid settings. */
+export function lastError(log: string): LoggedError | undefined {
+  const lines = log.split('\n').filter((line) => line.trim() !== '');
+  const errors = lines.filter((line) => line.startsWith('{')).flatMap(errorIn);
+  const plain = [...new Set(lines.filter((line) => !line.startsWith('{')))].join(' ');
+  const other = plain === '' ? errors.at(-1) : { text: plain, isFinal: false };
+  return errors.findLast(({ isFinal }) => isFinal) ?? other;
+}
+
+function errorIn(line: string): LoggedError[] {
+  try {
+    const { level, msg, code, err, reason, fault, remedy } = entrySchema.parse(JSON.parse(line));
+    const cause = err?.message ?? reason ?? fault ?? remedy;
+    if (cause === undefined) return [];
+    const text = `${msg}: ${cause}${code === undefined ? '' : ` (${code})`}`;
+    const isRefused = level === 'error' ? code !== undefined : code === 'host_conflict';
+    return [{ text, isFinal: level === 'fatal' || isRefused }];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,55 @@
+// The part of `skein doctor` that asks the agent of this machine. It needs no gateway, which most hosts do not have.
+
+import { existsSync } from 'node:fs';
+import { pathRemedy, type LocalStatus } from '@skein/contracts';
+import { agentUnit, askAgent, loggedError } from '../client/local-agent';
+import { settingsPath, stateDir } from './agent-files';
+import type { Finding } from './finding';
+import { hostFaultText } from './host';
+
+/** Where this machine has the files. */
+export interface AgentPlaces {
+  /** Exists if an agent is configured. */
+  readonly settings: string;
+  /** Exists if a gateway is configured. */
+  readonly gateway: string;
+  readonly stateDir: string;
+}
+
+export const usualPlaces: AgentPlaces = {
+  settings: settingsPath,
+  gateway: '/etc/skein/gateway.creds',
+  stateDir,
+};
+
+/** An agent logs a repeated error only once. */
+const logAgeMs = 3_600_000;
+
+/** Whether this machine has an agent and no gateway. */
+export function isWorker(places: AgentPlaces): boolean {
+  return existsSync(places.settings) && !existsSync(places.gateway);
+}
+
+export async function checkAgent(places: AgentPlaces): Promise<Finding[]> {
+  if (!existsSync(places.settings)) return [];
+  const status = await askAgent(places.stateDir);
+  if (status !== null) return findingsOf(status);
+  const cause = loggedError(Date.now() - logAgeMs)?.text;
+  const logged = cause === undefined ? '' : `; its last error: ${cause}`;
+  return [broken(`does not answer: see systemctl status ${agentUnit}${logged}`)];
+}
+
+function findingsOf({ host, trouble, faults, paths }: LocalStatus): Finding[] {
+  const problems = [
+    ...(trouble === undefined ? [] : [`host ${host} is not up: ${trouble}`]),
+    ...faults.map(hostFaultText),
+    ...paths.flatMap((path) =>
+      path.state === 'ok' ? [] : `${host} → ${path.host} on ${path.network}: ${pathRemedy(path)}`,
+    ),
+  ];
+  if (problems.length > 0) return problems.map(broken);
+  const reached = paths.length === 0 ? '' : `, and all tested paths to other hosts work`;
+  return [{ check: 'agent', state: 'ok', detail: `host ${host} is up${reached}` }];
+}
+
+const broken = (detail: string): Finding => ({ check: 'agent', state: 'broken', detail });

@@ -1,0 +1,110 @@
+// The checks around the start of an installed agent: that it can open its ports, and that its host comes up.
+
+import { execFileSync } from 'node:child_process';
+import { networkInterfaces } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
+import { SkeinError } from '@skein/errors';
+import { address, formatAddress } from '@skein/ip';
+import { agentUnit, askAgent, type LoggedError } from '../client/local-agent';
+
+/** Longer than an election of managers, and than a change of the active registry. */
+const upTimeoutMs = 60_000;
+const pollMs = 250;
+
+interface Listener {
+  /** Such as `7946/tcp`. */
+  readonly port: string;
+  /** The address, as `ss` prints it. */
+  readonly place: string;
+  /** Undefined: the socket belongs to the kernel. */
+  readonly holder: { readonly name: string; readonly pid: number } | undefined;
+}
+
+/** Throws if an agent with these lines of settings could not open its ports. `agentPid`: an agent that will be restarted. Needs root. */
+export function demandPorts(settings: string, agentPid: number): void {
+  const valueOf = (name: string): string | undefined =>
+    [...settings.matchAll(new RegExp(`^${name}=['"]?([^'"\\n]+)`, 'gm'))].at(-1)?.[1];
+  const vtep = formatAddress(address(valueOf('SKEIN_VTEP') ?? ''));
+  const own = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  if (!own.some((each) => each.address === vtep)) {
+    const message = `Field 'vtep': no link of this machine that is up has the address ${vtep}`;
+    throw new SkeinError('invalid_request', message, { field: 'vtep' });
+  }
+  const gossipPort = Number(valueOf('SKEIN_GOSSIP_PORT') ?? 7_946);
+  const vxlanPort = Number(valueOf('SKEIN_VXLAN_PORT') ?? 4_789);
+  const others = (filter: string[]): Listener[] =>
+    listeners(filter).filter(({ holder }) => holder?.pid !== agentPid);
+
+  const places = [vtep.includes(':') ? `[${vtep}]` : vtep, ...wildcardsFor(vtep)];
+  const [atGossip] = others(['--tcp', '--udp', `sport = :${gossipPort}`]).filter(({ place }) =>
+    places.includes(place),
+  );
+  if (atGossip !== undefined) {
+    throw inUse(
+      atGossip,
+      'Choose another port for gossip with --gossip-port, and open it in the firewalls. Docker Swarm uses 7946.',
+    );
+  }
+  // VXLAN devices share the kernel's socket.
+  const atVxlan = others(['--udp', `sport = :${vxlanPort}`]).find(
+    ({ holder }) => holder !== undefined,
+  );
+  if (atVxlan !== undefined) {
+    throw inUse(atVxlan, 'Stop that program, or set another SKEIN_VXLAN_PORT on all hosts.');
+  }
+}
+
+/** As `ss` prints them. `*` is both families. */
+const wildcardsFor = (vtep: string): string[] => ['*', vtep.includes(':') ? '[::]' : '0.0.0.0'];
+
+function listeners(filter: readonly string[]): Listener[] {
+  const options = ['--no-header', '--listening', '--numeric', '--processes'];
+  const lines = execFileSync('ss', [...options, ...filter], { encoding: 'utf8' }).split('\n');
+  return lines.flatMap((line) => {
+    const [, state, place = '', port] = /(LISTEN|UNCONN) +\d+ +\d+ +(\S+):(\d+) /.exec(line) ?? [];
+    if (state === undefined) return [];
+    const [, name, pid] = /users:\(\("(.*?)",pid=(\d+)/.exec(line) ?? [];
+    const holder = name === undefined ? undefined : { name, pid: Number(pid) };
+    return [{ port: `${port}/${state === 'LISTEN' ? 'tcp' : 'udp'}`, place, holder }];
+  });
+}
+
+function inUse({ port, holder }: Listener, hint: string): SkeinError {
+  const by = holder === undefined ? 'the kernel' : `${holder.name} (pid ${holder.pid})`;
+  return new SkeinError('port_in_use', `Port ${port} is in use by ${by}`, { facts: { hint } });
+}
+
+/** 0 if the agent does not run. */
+export function agentPid(): number {
+  const asked = ['show', '--property=MainPID', '--value', agentUnit];
+  try {
+    return Number(execFileSync('systemctl', asked, { stdio: 'pipe' }).toString());
+  } catch {
+    return 0;
+  }
+}
+
+/** Throws with the cause if the host does not come up. The agent keeps trying. */
+export async function waitUntilUp(
+  stateDir: string,
+  logged: () => LoggedError | undefined,
+  timeoutMs = upTimeoutMs,
+): Promise<void> {
+  const endMs = performance.now() + timeoutMs;
+  for (;;) {
+    const status = await askAgent(stateDir);
+    if (status !== null && status.trouble === undefined) return;
+    const error = logged();
+    if (error?.isFinal === true) throw notUp(error.text);
+    if (performance.now() > endMs) {
+      throw notUp(status?.trouble ?? error?.text ?? 'the agent does not answer');
+    }
+    await delay(pollMs);
+  }
+}
+
+export function notUp(cause: string): SkeinError {
+  const hint = `The agent keeps trying; its log: journalctl -u ${agentUnit}. To change an option, run this command again.`;
+  const message = `The agent is installed, but its host is not up: ${cause}`;
+  return new SkeinError('unavailable', message, { facts: { hint } });
+}
