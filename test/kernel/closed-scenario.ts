@@ -1,7 +1,7 @@
 // Endpoints and hosts that send frames into networks that they do not belong to, on the real kernel in private namespaces: three hosts on
 // an underlay with both families, of which the third is in no network. Prints the observations; closed.test.ts checks them.
 
-import { execFile, execFileSync, fork, spawn, type ChildProcess } from 'node:child_process';
+import { execFile, execFileSync, fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -16,7 +16,7 @@ import {
   trackConnections,
   trackedAt,
 } from './forged-frames';
-import { heard, hello } from './greetings';
+import { heard, hello, segment } from './greetings';
 import type { HostReply, HostRequest } from './overlay-host';
 
 const run = promisify(execFile);
@@ -307,28 +307,6 @@ async function multicast(h1: Host, h2: Host, members: readonly ReturnType<typeof
     rows,
     off: off.changes,
   };
-}
-
-/** The maximum segment size of a TCP connection from a to b, whose interfaces both have a larger MTU than the network. */
-async function segment(): Promise<number> {
-  sh('ip -n a link set eth0 mtu 1500; ip -n b link set eth0 mtu 1500');
-  const serve = `require('net').createServer((s)=>s.on('error',()=>{})).listen(9,()=>console.log('ready'));setTimeout(()=>process.exit(),5000);`;
-  const server = spawn('nsenter', ['--net=/run/netns/b', '--', process.execPath, '-e', serve]);
-  await once(server.stdout, 'data');
-  const call = `require('net').connect(9,'10.1.0.6',()=>{
-    console.log(require('child_process').execFileSync('ss',['-tinH','dport','=','9']).toString());process.exit()});
-    setTimeout(()=>process.exit(),3000);`;
-  const { stdout } = await run('nsenter', [
-    '--net=/run/netns/a',
-    '--',
-    process.execPath,
-    '-e',
-    call,
-  ]);
-  const left = once(server, 'exit');
-  server.kill('SIGKILL');
-  await left;
-  return Number(/\bmss:(\d+)/.exec(stdout)?.[1] ?? 0);
 }
 
 async function observe() {

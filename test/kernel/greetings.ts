@@ -1,4 +1,4 @@
-// Sends datagrams from one network namespace to another and checks whether they arrive.
+// Sends from one network namespace to another and checks what arrives.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -38,4 +38,27 @@ export function hello(to: string, by?: string): string {
   const bind = by === undefined ? '' : `s.bind(0,'${by}',()=>s.setBroadcast(true));`;
   return `const s=require('dgram').createSocket('${type}');s.on('error',()=>{});${bind}
     let n=0;setInterval(()=>{s.send('hello',9,'${to}',()=>{});if(++n>6)process.exit()},60);`;
+}
+
+/** The maximum segment size of a TCP connection from a to b, whose interfaces both have a larger MTU than the network. */
+export async function segment(): Promise<number> {
+  for (const name of ['a', 'b'])
+    await run('ip', ['-n', name, 'link', 'set', 'eth0', 'mtu', '1500']);
+  const serve = `require('net').createServer((s)=>s.on('error',()=>{})).listen(9,()=>console.log('ready'));setTimeout(()=>process.exit(),5000);`;
+  const server = spawn('nsenter', ['--net=/run/netns/b', '--', process.execPath, '-e', serve]);
+  await once(server.stdout, 'data');
+  const call = `require('net').connect(9,'10.1.0.6',()=>{
+    console.log(require('child_process').execFileSync('ss',['-tinH','dport','=','9']).toString());process.exit()});
+    setTimeout(()=>process.exit(),3000);`;
+  const { stdout } = await run('nsenter', [
+    '--net=/run/netns/a',
+    '--',
+    process.execPath,
+    '-e',
+    call,
+  ]);
+  const left = once(server, 'exit');
+  server.kill('SIGKILL');
+  await left;
+  return Number(/\bmss:(\d+)/.exec(stdout)?.[1] ?? 0);
 }

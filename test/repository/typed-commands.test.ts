@@ -74,7 +74,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'docs/runbooks/join-a-host.md': {
     'skein host token revoke': 'test/authority/join-a-host.test.ts',
     'skein agent': 'test/authority/join-a-host.test.ts',
-    'skein host list': 'test/authority/join-a-host.test.ts',
+    'skein doctor': 'test/authority/join-a-host.test.ts',
     'skein host remove': 'test/leases/leases.test.ts',
   },
   'docs/runbooks/restore.md': {

@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { Programmer } from '@skein/agent';
-import { statusSocketName, type LocalStatus, type Reachability } from '@skein/contracts';
+import type { LocalStatus, Reachability } from '@skein/contracts';
+import { statusSocketName } from '@skein/installation';
 import type { Logger } from '@skein/messaging';
 import { listenAt } from './docker/local-socket';
 

@@ -24,7 +24,7 @@ export * from './share';
 export * from './faults';
 export * from './host-agent';
 export * from './reachability';
-export * from './local-status';
+export type { LocalStatus } from './local-status';
 export * from './traffic';
 export * from './hosts';
 export * from './registry';

@@ -25,21 +25,6 @@ export const reachabilitySchema = z.object({
 });
 export type Reachability = z.output<typeof reachabilitySchema>;
 
-const remedies: Readonly<Record<Reachability['state'], string>> = {
-  ok: 'frames of all sizes arrive',
-  damaged: 'frames arrive damaged: check checksum offloading on the path',
-  small:
-    'only small frames arrive: the MTU of the underlay is lower than configured; set a lower `mtu`',
-  none: 'no frames arrive: check the underlay and its firewalls for the VXLAN port (UDP)',
-};
-
-/** What is wrong with a path and what to do, in the same words for every command. */
-export function pathRemedy({ state, mtu }: Pick<Reachability, 'state' | 'mtu'>): string {
-  // Only for networks with a configured MTU. For others the agents set a measured one.
-  if (mtu === undefined) return remedies[state];
-  return `frames larger than an MTU of ${mtu} are lost: fix the underlay, or create the network with --mtu ${mtu}`;
-}
-
 /** The path to another host in one network, as this host last measured it. */
 export const triedWaySchema = z.object({
   networkId: idSchema,

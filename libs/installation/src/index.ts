@@ -48,3 +48,6 @@ export function remedyFor(program: string, home: string): string {
   const debian = `install it (Debian, Ubuntu: apt install ${packages[program] ?? program}`;
   return `${debian}${program === 'nats-server' ? '; others: https://nats.io/download' : ''})`;
 }
+
+/** In the agent's identity folder. The agent writes its status as JSON to each connection, and closes it. */
+export const statusSocketName = 'status.sock';

@@ -3,7 +3,8 @@
 import { execFileSync } from 'node:child_process';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
-import { localStatusSchema, statusSocketName, type LocalStatus } from '@skein/contracts';
+import type { LocalStatus } from '@skein/contracts';
+import { statusSocketName } from '@skein/installation';
 import * as z from 'zod';
 
 export const agentUnit = 'skein-agent.service';
@@ -16,7 +17,7 @@ export async function askAgent(stateDir: string): Promise<LocalStatus | null> {
   const socket = createConnection({ path, signal: AbortSignal.timeout(timeoutMs) });
   try {
     const parts = await socket.setEncoding('utf8').toArray();
-    return localStatusSchema.parse(JSON.parse(parts.join('')));
+    return JSON.parse(parts.join('')) as LocalStatus;
   } catch {
     return null;
   }

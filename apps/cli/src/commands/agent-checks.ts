@@ -1,7 +1,8 @@
 // The part of `skein doctor` that asks the agent of this machine. It needs no gateway, which most hosts do not have.
 
 import { existsSync } from 'node:fs';
-import { pathRemedy, type LocalStatus } from '@skein/contracts';
+import type { LocalStatus } from '@skein/contracts';
+import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent, loggedError } from '../client/local-agent';
 import { settingsPath, stateDir } from './agent-files';
 import type { Finding } from './finding';

@@ -1,11 +1,7 @@
 // skein host matrix: which hosts reach each other over the overlay.
 
-import {
-  pathRemedy,
-  type HostFault,
-  type reachabilityContract,
-  type ReplyOf,
-} from '@skein/contracts';
+import type { HostFault, reachabilityContract, ReplyOf } from '@skein/contracts';
+import { pathRemedy } from '@skein/errors';
 import { colors } from '../output/colors';
 import type { Session } from '../session';
 

@@ -1,6 +1,7 @@
 // The steps about the underlay: whether it supports the network's MTU, and the latest probes between the hosts. Pure.
 
-import { pathRemedy, type TriedWay } from '@skein/contracts';
+import type { TriedWay } from '@skein/contracts';
+import { pathRemedy } from '@skein/errors';
 import { overlayMtuOf } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
 import { step, unknownStep, type End, type Step } from './step';

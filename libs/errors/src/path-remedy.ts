@@ -1,0 +1,21 @@
+// What is wrong with a path between two hosts and what to do, in the same words for every command.
+
+const remedies = {
+  ok: 'frames of all sizes arrive',
+  damaged: 'frames arrive damaged: check checksum offloading on the path',
+  small:
+    'only small frames arrive: the MTU of the underlay is lower than configured; set a lower `mtu`',
+  none: 'no frames arrive: check the underlay and its firewalls for the VXLAN port (UDP)',
+};
+
+interface ProbedPath {
+  readonly state: keyof typeof remedies;
+  /** The largest MTU that worked, if only small frames arrive. */
+  readonly mtu?: number | undefined;
+}
+
+export function pathRemedy({ state, mtu }: ProbedPath): string {
+  if (mtu === undefined) return remedies[state];
+  // This lasts only in networks with a configured MTU. For others the agents set a measured one.
+  return `frames larger than an MTU of ${mtu} are lost: fix the underlay, or create the network with --mtu ${mtu}`;
+}
