@@ -75,7 +75,7 @@ async function start(docker: DockerStack, host: HostId, name: string, ...options
 }
 
 export async function serveOnlyWhenReady(docker: DockerStack): Promise<void> {
-  const { h2 } = docker.engines;
+  const { h1, h2 } = docker.engines;
   const member = ['--network-alias', 'pool', '--label', 'com.docker.compose.service=shop'];
   const [steady, changing] = await Promise.all([
     start(docker, 'h1', 'steady', ...member),
@@ -106,9 +106,11 @@ export async function serveOnlyWhenReady(docker: DockerStack): Promise<void> {
     'Traced: steady. Left out: changing (unhealthy)',
   );
   await h2.run('exec', 'changing', 'touch', '/tmp/ok');
-  await h2.run('pause', 'changing');
-  await expectState('paused');
-  await h2.run('unpause', 'changing');
+  // Not the other one: Docker 20.10 may hang if a pause interrupts a health check.
+  await h1.run('pause', 'steady');
+  await expectBackends(docker, 'shop', { steady: 'paused', changing: 'live' });
+  await expectAnswer(docker, 'shop', [changing]);
+  await h1.run('unpause', 'steady');
   await expectState('live');
   await control.call('kill', { process: 'agent-h2' });
   await h2.run('kill', '--signal', 'TERM', 'changing');
@@ -116,7 +118,7 @@ export async function serveOnlyWhenReady(docker: DockerStack): Promise<void> {
   await expectState('stopping');
   await h2.run('restart', '-t', '0', 'changing');
   await expectAnswer(docker, 'pool', [steady, await docker.addressOf('h2', 'changing', 'web')]);
-  await Promise.all([docker.engines.h1.run('rm', '-f', 'steady'), h2.run('rm', '-f', 'changing')]);
+  await Promise.all([h1.run('rm', '-f', 'steady'), h2.run('rm', '-f', 'changing')]);
   await expectAnswer(docker, 'pool', []);
 }
 

@@ -25,8 +25,8 @@ export interface ContainerReporterOptions {
   readonly logger: Logger;
 }
 
-/** Delay after the engine's event that it connects a container. It answers its client some milliseconds after the event. */
-const connectDelayMs = 25;
+/** The engine sends the events of a connect and a pause some milliseconds before it has finished them. */
+const finishMs = 25;
 const retryMs = 1_000;
 /** statfs type of a mounted namespace. */
 const namespaceFileSystem = 0x6e736673;
@@ -41,6 +41,8 @@ export class ContainerReporter {
   readonly #warnings = new Map<string, string>();
   /** By container. Reports of one container run one after the other, so that an older one never replaces a newer one. */
   readonly #reporting = new Map<string, Promise<void>>();
+  /** Containers that were paused when they were last seen. */
+  #paused = new Set<string>();
   readonly #due = new Set<string>();
   readonly #timers = new Map<string, NodeJS.Timeout>();
   #isStopped = false;
@@ -58,11 +60,13 @@ export class ContainerReporter {
     const { container: connected, signal } = actor.Attributes;
     // The engine's client is waiting, but not for the names. Committing them later leaves the CPU to the engine.
     if (type === 'network' && action === 'connect' && connected !== undefined) {
-      this.#reportAfter(connectDelayMs, connected);
+      this.#reportAfter(finishMs, connected);
     }
     if (type !== 'container' || !changingActions.test(action)) return;
     if (action === 'kill') this.#signals.note(actor.ID, Number(signal), timeNano / 1e6);
-    this.#reportAfter(0, actor.ID);
+    if (action === 'pause') this.#paused.add(actor.ID);
+    if (action === 'unpause' || action === 'rename') this.#paused.delete(actor.ID);
+    this.#reportAfter(action === 'pause' ? finishMs : 0, actor.ID);
   }
 
   /** A container that cannot be reported does not keep the others from it. */
@@ -72,6 +76,7 @@ export class ContainerReporter {
       for (const id of known.keys()) if (!pluginState.holds.has(id)) known.delete(id);
     }
     this.#signals.forgetOld(systemTime.wallMs());
+    this.#paused = new Set(containers.filter(isPaused).map(({ Id }) => Id));
     for (const container of containers.filter(isRunning)) {
       const isAttached = engineIdsOf(container).some((id) => this.#holdOf(id) !== undefined);
       if (isAttached) await this.#report(container.Id).catch(onFault);
@@ -111,6 +116,7 @@ export class ContainerReporter {
   /** Only for running containers: before that, the engine is still setting up the sandbox. */
   async #inspect(containerId: string): Promise<void> {
     const { api, onRunning } = this.#options;
+    if (this.#paused.has(containerId) && (await this.#reportPaused(containerId))) return;
     const container = await api.container(containerId);
     if (container?.State.Running !== true) return;
     for (const { EndpointID: engineId, Aliases, DNSNames } of container.NetworkSettings.Networks) {
@@ -123,6 +129,25 @@ export class ContainerReporter {
       });
     }
     onRunning(container);
+  }
+
+  /**
+   * Docker 20.10 does not answer an inspection while a container is paused in the middle of its health check. It still lists it. Returns
+   * false if the container must be inspected: it runs again, or its names were never sent.
+   */
+  async #reportPaused(containerId: string): Promise<boolean> {
+    const { hostId: host, api, messenger, committed } = this.#options;
+    const [listed] = await api.containers(containerId);
+    if (listed === undefined || !isPaused(listed)) return false;
+    const holds = engineIdsOf(listed).flatMap((id) => this.#holdOf(id) ?? []);
+    if (holds.some(({ id }) => committed(id)?.sandbox === undefined)) return false;
+    for (const { id: endpointId, network } of holds) {
+      const unready = committed(endpointId)?.unready;
+      if (unready === 'paused' || unready === 'stopping') continue;
+      this.#sent.delete(endpointId);
+      await describeEndpoint(messenger, { host, network, endpointId, readiness: 'paused' });
+    }
+    return true;
   }
 
   async #describe(hold: Hold, container: Container, aliases: readonly string[]): Promise<void> {
@@ -202,6 +227,10 @@ export class ContainerReporter {
 
 function isRunning({ State: state }: ContainerSummary): boolean {
   return state === 'running' || state === 'paused';
+}
+
+function isPaused({ State: state }: ContainerSummary): boolean {
+  return state === 'paused';
 }
 
 function engineIdsOf({ NetworkSettings: settings }: ContainerSummary): string[] {

@@ -168,9 +168,12 @@ export class EngineApi {
     return z.array(networkSchema).parse(await this.#call('GET', `/networks?${query}`));
   }
 
-  /** Includes stopped containers, since a container that is starting already has endpoints. */
-  async containers(): Promise<ContainerSummary[]> {
-    return z.array(containerSummarySchema).parse(await this.#call('GET', '/containers/json?all=1'));
+  /** All, or the one with this id. Includes stopped containers, since a container that is starting already has endpoints. */
+  async containers(id?: string): Promise<ContainerSummary[]> {
+    const query = id === undefined ? 'all=1' : `all=1&${filters({ id: [id] })}`;
+    return z
+      .array(containerSummarySchema)
+      .parse(await this.#call('GET', `/containers/json?${query}`));
   }
 
   /** Null if it does not exist. */

@@ -184,6 +184,18 @@ it.each([
   expect(asked.at(-1)).toMatchObject({ readiness });
 });
 
+it('reports a paused container without inspecting it, which the engine may never answer', async () => {
+  [state, stored] = ['paused', { sandbox: { netns: '/run/docker/netns/1' } }];
+  link.start();
+  await compared();
+  expect(asked[0]).toEqual({
+    host: 'h1',
+    network: 'vault',
+    endpointId: 'own-vault',
+    readiness: 'paused',
+  });
+});
+
 it('knows from the share that a container is stopping, after a restart of the agent', async () => {
   stored = { name: 'my_db', aliases: ['db', 'ledger'], unready: 'stopping' };
   link.start();
