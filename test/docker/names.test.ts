@@ -1,14 +1,16 @@
 // Names of containers across hosts: every name that Docker's own resolver finds on one host is found from another host, also after a
-// container has left its first network.
+// container has left its first network. Then the table of cases for all runtimes.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
-import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { imageName, lackingForCni, lackingForEngines } from '@skein/docker-engines';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
+import { lackingCompilers } from './lookup/lookup-programs';
+import { testNamesTable } from './names-table';
 import { chosenEngine } from './tested-engine';
 
 const timeoutMs = 120_000;
@@ -115,5 +117,11 @@ describeWherePossible(lacking, 'names of containers', () => {
       expect(problems).toEqual([]);
     },
     timeoutMs,
+  );
+
+  describeWherePossible(
+    lackingForCni(engine.path) ?? lackingCompilers(engine.path),
+    'in every runtime, with glibc, musl and Go',
+    () => testNamesTable(() => docker, engine.path),
   );
 });

@@ -44,6 +44,12 @@ export interface Runtime {
   /** Runs a program of busybox in the container, and returns its output. */
   exec(name: string, ...argv: readonly string[]): Promise<string>;
   remove(name: string): Promise<unknown>;
+  /** Keeps the container, for `resume`. */
+  stop?(name: string): Promise<unknown>;
+  resume?(name: string): Promise<unknown>;
+  rename?(name: string, next: string): Promise<unknown>;
+  connect?(name: string, network: string): Promise<unknown>;
+  disconnect?(name: string, network: string): Promise<unknown>;
   /** Ends the container without a call to the plugin. Containers of Docker end with their engine. */
   crash?(name: string): Promise<unknown>;
 }
@@ -105,9 +111,21 @@ function given(values: Readonly<Record<string, string | undefined>>): string[] {
   );
 }
 
+/** The commands that Docker and Podman have in common. */
+function commonCommands(run: (...args: readonly string[]) => Promise<string>): Partial<Runtime> {
+  return {
+    stop: (name) => run('stop', '-t', '0', name),
+    resume: (name) => run('start', name),
+    rename: (name, next) => run('rename', name, next),
+    connect: (name, network) => run('network', 'connect', network, name),
+    disconnect: (name, network) => run('network', 'disconnect', network, name),
+  };
+}
+
 function dockerRuntime({ engines }: DockerStack, host: HostId): Runtime {
   const engine = engines[host];
   return {
+    ...commonCommands((...args) => engine.run(...args)),
     start: async ({ name, network, secondNetwork, alias, address, mac, port }) => {
       const options = given({
         '--name': name,
@@ -160,6 +178,7 @@ function swarmRuntime({ engines }: DockerStack, host: HostId): Runtime {
 
 function podmanRuntime(podman: Podman, host: CniHost): Runtime {
   return {
+    ...commonCommands((...args) => output(podman.run(...args))),
     start: ({ name, network, secondNetwork, alias, address, mac, port }) => {
       const own = given({ alias, ip: address, mac }).join();
       const options = [
@@ -222,6 +241,11 @@ function standardChain(portMappings: readonly object[]): object[] {
   ];
 }
 
+interface NetavarkRequest {
+  readonly network: object | undefined;
+  readonly [field: string]: unknown;
+}
+
 /** A container is a network namespace. */
 async function netavarkRuntime(
   { stack }: DockerStack,
@@ -229,7 +253,10 @@ async function netavarkRuntime(
   names: readonly string[],
 ): Promise<Runtime> {
   const { control } = stack.cluster;
-  const setups = new Map<string, { readonly netns: string; readonly requests: object[] }>();
+  const setups = new Map<
+    string,
+    { readonly netns: string; readonly requests: NetavarkRequest[] }
+  >();
   const networks = new Map<string, object>();
   const call = (body: object, ...args: readonly string[]): Promise<string> => {
     const plugin = [join(host.folder, 'skein'), ...args];
@@ -242,7 +269,7 @@ async function netavarkRuntime(
   return {
     start: async ({ name, network, secondNetwork, alias, address, mac, port }) => {
       const { netns } = await control.call('addContainer', { name });
-      const request = (on: string, options: object): object => ({
+      const request = (on: string, options: object): NetavarkRequest => ({
         container_id: name,
         container_name: name,
         port_mappings: port && [{ host_port: port, container_port: 80, protocol: 'tcp', range: 1 }],
@@ -262,6 +289,18 @@ async function netavarkRuntime(
     },
     exec: (container, ...argv) =>
       output(control.call('run', { container, argv: ['busybox', ...argv] })),
+    connect: async (name, network) => {
+      const { netns = '', requests = [] } = setups.get(name) ?? {};
+      const options = { interface_name: `eth${requests.length}` };
+      const request = { ...requests[0], network: networks.get(network), network_options: options };
+      requests.push(request);
+      await call(request, 'setup', netns);
+    },
+    disconnect: async (name, network) => {
+      const { netns = '', requests = [] } = setups.get(name) ?? {};
+      const at = requests.findIndex((each) => each.network === networks.get(network));
+      for (const each of requests.splice(at, 1)) await call(each, 'teardown', netns);
+    },
     remove: async (name) => {
       const { netns = '', requests = [] } = setups.get(name) ?? {};
       for (const each of requests) await call(each, 'teardown', netns);

@@ -13,6 +13,7 @@ import {
   type View,
 } from '@skein/names';
 import type { Libc } from '../libc';
+import { FormerNames } from './former-names';
 import { Forwarder, type Via } from './forwarder';
 import { NameserversFile } from './nameservers-file';
 import { Resolver, resolverPort } from './resolver';
@@ -54,6 +55,7 @@ export class NameService {
   readonly #sandboxes = new Map<string, SandboxResolver>();
   readonly #host: Place = { path: ownNetns, resolver: null, fault: null };
   readonly #responder = new Responder();
+  readonly #formerNames = new FormerNames();
   /** The host's own name servers. */
   readonly #upstream: Upstream;
 
@@ -140,6 +142,10 @@ export class NameService {
     const entry = this.#entries.get(netns);
     if (entry === undefined) return;
     const { endpoints } = entry;
+    for (const endpoint of put) {
+      const known = endpoints.get(endpoint.id);
+      if (known !== undefined) this.#formerNames.note(known, endpoint);
+    }
     if (removed === 'others') {
       endpoints.clear();
       entry.zone = new Zone<ShareEndpoint>(entry.network, []);
@@ -201,7 +207,12 @@ export class NameService {
       new SandboxResolver(sandbox, {
         ...{ libc, warn, dockerSocket: settings.dockerSocket },
         respond: (message, via, engine) =>
-          this.#respond(message, via, () => this.#viewOfSandbox(resolver.sandbox), engine),
+          this.#respond(
+            message,
+            via,
+            () => this.#viewOfSandbox(resolver.sandbox),
+            this.#formerNames.without(engine),
+          ),
       });
     this.#sandboxes.set(sandbox.key, resolver);
     resolver.update(sandbox, isJoining);

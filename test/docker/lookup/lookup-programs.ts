@@ -1,0 +1,73 @@
+// Programs that resolve names with glibc, musl and Go's resolver, and a name server outside of Skein for the hosts of a cluster.
+
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { enginePaths } from '@skein/docker-engines';
+import { hostIds, type DockerStack } from '../docker-stack';
+import { output } from '../runtimes';
+
+export const libraries = ['glibc', 'musl', 'go'] as const;
+/** What the outside name server knows. The hosts have `search corp.test`. */
+export const outside = {
+  'example.com': '198.51.100.1',
+  'www.corp.test': '198.51.100.2',
+  'wiki.corp.test': '198.51.100.3',
+} as const;
+
+const nameServer = '192.0.2.254';
+const source = (name: string): string => new URL(name, import.meta.url).pathname;
+const run = promisify(execFile);
+
+export function lackingCompilers(path: string): string | null {
+  const has = (name: string): boolean => path.split(':').some((at) => existsSync(join(at, name)));
+  return ['gcc', 'musl-gcc', 'go'].every(has) ? null : 'not installed: gcc, musl-tools, golang-go';
+}
+
+/** Linked statically, so that they run in any container. */
+export async function buildLookups(folder: string): Promise<void> {
+  mkdirSync(folder);
+  const env = { ...process.env, GOCACHE: `${folder}-cache`, GOPATH: `${folder}-cache` };
+  await Promise.all([
+    run('gcc', ['-static', '-o', join(folder, 'glibc'), source('lookup.c')]),
+    run('musl-gcc', ['-static', '-o', join(folder, 'musl'), source('lookup.c')]),
+    run('go', ['build', '-o', join(folder, 'go'), source('lookup.go')], {
+      env: { ...env, CGO_ENABLED: '0' },
+    }),
+  ]);
+}
+
+/** Runs all programs in `folder`. Its output has one line for each library and name. */
+export function lookupCommand(folder: string, names: readonly string[]): string[] {
+  return [
+    'sh',
+    '-c',
+    `for each in ${libraries.join(' ')}; do "$0/$each" "$@"; done`,
+    folder,
+    ...names,
+  ];
+}
+
+/** The server ends with the cluster, and the file is mounted only in the cluster and its engines. */
+export async function useOutsideServer({ stack }: DockerStack, folder: string): Promise<void> {
+  const { control, record } = stack.cluster;
+  const inCluster = (script: string, ...args: readonly string[]): Promise<string> =>
+    output(control.call('run', { world: true, argv: ['sh', '-ec', script, ...args] }));
+  const file = join(folder, 'resolv.conf');
+  writeFileSync(file, `nameserver ${nameServer}\nsearch corp.test\n`);
+  await inCluster(
+    '"$@" >"$0" 2>&1 & until [ -s "$0" ]; do sleep 0.05; done; grep listening "$0"',
+    ...[join(folder, 'name-server.log'), process.execPath, source('name-server.mjs'), nameServer],
+    ...Object.entries(outside).map((pair) => pair.join('=')),
+  );
+  await inCluster('mount --bind "$0" /etc/resolv.conf', file);
+  for (const host of hostIds) {
+    const { pidFile } = enginePaths(record.dataDir, host);
+    await inCluster(
+      'nsenter -m -t "$(cat "$1")" mount --bind "$0" /etc/resolv.conf',
+      file,
+      pidFile,
+    );
+  }
+}
