@@ -90,6 +90,6 @@ export function registerAgentCommands(program: Command): void {
     .addHelpText('after', examples(['skein agent uninstall --dry-run', 'skein agent uninstall']))
     .action(async (given: AgentFlags & Pick<Partial<UninstallOptions>, 'purge'>) => {
       const { uninstall } = await import('./commands/agent');
-      uninstall({ ...commonOf(given), purge: given.purge === true });
+      uninstall({ ...commonOf(given), home: homeFolder(), purge: given.purge === true });
     });
 }

@@ -65,7 +65,7 @@ async function installed(more: Partial<InstallOptions> = {}) {
 
 function uninstalled(more: { dryRun?: boolean; purge?: boolean } = {}) {
   output = '';
-  uninstall({ json: true, dryRun: false, purge: false, root, ...more });
+  uninstall({ home, json: true, dryRun: false, purge: false, root, ...more });
   return JSON.parse(output) as { removed: string[]; left: { path: string; reason: string }[] };
 }
 

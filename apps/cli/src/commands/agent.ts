@@ -73,6 +73,8 @@ export interface InstallOptions extends Common {
 }
 
 export interface UninstallOptions extends Common {
+  /** Folder of the program. */
+  readonly home: string;
   /** Also delete the host's identity and the state of its Docker plugin. */
   readonly purge: boolean;
 }
@@ -134,7 +136,7 @@ async function startAgent(): Promise<void> {
   await waitUntilUp(stateDir, () => loggedError(sinceMs));
 }
 
-export function uninstall({ json, dryRun, root, purge }: UninstallOptions): void {
+export function uninstall({ home, json, dryRun, root, purge }: UninstallOptions): void {
   const out = new Output(json);
   const found = foundIn(root);
   if (found(manifestPath) === null) {
@@ -148,8 +150,10 @@ export function uninstall({ json, dryRun, root, purge }: UninstallOptions): void
   if (isLive && !dryRun) demandRoot();
   const commands = isLive ? ['systemctl stop skein-agent.service'] : [];
   const after = isLive ? ['systemctl daemon-reload'] : [];
+  let inUse = namespacesIn(root);
   if (!dryRun) {
     for (const command of commands) run(command);
+    if (isLive) inUse = cleanUp(home);
     for (const path of [...remove, manifestPath]) rmSync(join(root, path));
     if (purge) rmSync(join(root, stateDir), { recursive: true, force: true });
     for (const command of after) run(command);
@@ -158,7 +162,7 @@ export function uninstall({ json, dryRun, root, purge }: UninstallOptions): void
     for (const folder of folders) removeEmpty(join(root, folder));
   }
   const removed = [...remove, manifestPath, ...(purge ? [stateDir] : [])];
-  const stays = [...left, ...(purge ? [] : leftBehind(root, remove)), ...namespacesIn(root)];
+  const stays = [...left, ...(purge ? [] : leftBehind(root, remove)), ...inUse];
   out.show({ dryRun, root, removed, left: stays, commands: [...commands, ...after] }, () =>
     [
       ...commands.map((command) => `run     ${command}`),
@@ -279,6 +283,16 @@ function leftBehind(root: string, removed: readonly string[]) {
     }));
 }
 
+/** Removes what the agent has created on this machine. Returns what running containers still need. */
+function cleanUp(home: string): { path: string; reason: string }[] {
+  const script = join(home, 'deploy/skein-cleanup');
+  const printed = execFileSync('sh', [script, 'start'], { encoding: 'utf8' });
+  return [...printed.matchAll(/^(.+?): (.+)$/gm)].map(([, path = '', reason = '']) => ({
+    path,
+    reason,
+  }));
+}
+
 /** Containers continue to use these namespaces. */
 function namespacesIn(root: string) {
   const folder = join(root, '/run/netns');
@@ -287,6 +301,6 @@ function namespacesIn(root: string) {
     .filter((name) => /^skein-\d+$/.test(name))
     .map((name) => ({
       path: `/run/netns/${name}`,
-      reason: 'still used by running containers; delete it with `ip netns delete`',
+      reason: 'it is removed when its containers have ended',
     }));
 }
