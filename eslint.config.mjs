@@ -165,6 +165,7 @@ export default tseslint.config(
     ignores: [
       '**/*.test.ts',
       '**/backup-*.ts',
+      '**/restore-directory.ts',
       '**/commands/{agent,docker-swarm,engine-checks}.ts',
     ],
     rules: {

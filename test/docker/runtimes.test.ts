@@ -11,6 +11,7 @@ import { DockerStack, type EndpointAnswer } from './docker-stack';
 import { InterruptedCalls, type Calls } from './interrupted-calls';
 import { killDuringAttach, killDuringJoinAndLeave, killUnreported } from './leftovers';
 import { killDuringCheckAndGc, killDuringNetworkCreation } from './network-calls';
+import { restoreBackup, takeBackup } from './restore';
 import { forEach, soon, unawaited } from './runtime-steps';
 import {
   engineRuntimes,
@@ -294,6 +295,33 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       await fromPeer('pod');
       expect(await docker.usedAddresses('web')).toBe(2);
       await output(podman.run('pod', 'rm', '--force', '--time', '0', 'pod'));
+      await expectReleased();
+    },
+    timeoutMs,
+  );
+
+  it(
+    'keep their interfaces, addresses and names when a backup from before their start is restored',
+    async () => {
+      const options = (runtime: RuntimeName): Partial<ContainerSpec> => ({
+        address: fixed(runtime).address,
+      });
+      expect(await starts('ended', scriptRuntimes, options).start()).toEqual([]);
+      const backup = await takeBackup(docker.stack, folder);
+      expect(await removals('ended', scriptRuntimes).start()).toEqual([]);
+      await expectReleased();
+      expect(await starts('later', runtimeNames, options).start()).toEqual([]);
+      await expectAttached('later');
+      const held = async (): Promise<string[]> =>
+        (await docker.endpoints('web')).map(({ id, addresses }) => `${id} ${addresses}`).toSorted();
+      const links = (): Promise<string[]> =>
+        Promise.all(runtimeNames.map((each) => runtimes[each].exec(`later-${each}`, 'ip', 'link')));
+      const before = { held: await held(), links: await links() };
+      await restoreBackup(docker.stack, backup);
+      await soon(async () => expect(await held()).toEqual(before.held));
+      await expectAttached('later');
+      expect(await links()).toEqual(before.links);
+      expect(await removals('later').start()).toEqual([]);
       await expectReleased();
     },
     timeoutMs,

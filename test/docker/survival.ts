@@ -2,11 +2,9 @@
 // with both address families. The tests build on each other.
 
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
-import { engineCommand, enginePaths, lackingForEngines } from '@skein/docker-engines';
-import { eventually } from '../support/eventually';
+import { engineCommand, enginePaths, imageName, lackingForEngines } from '@skein/docker-engines';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
 import { chosenEngine, type TestedEngine } from './tested-engine';
@@ -201,24 +199,20 @@ function survival({ path, major }: TestedEngine, isSecond: boolean): void {
 
   if (!isSecond)
     it(
-      'when a machine boots before the managers: containers with a restart policy get their address later',
+      'when a machine boots before the managers: Docker works, and containers with a restart policy start later',
       async () => {
         const always = ['--restart', 'always', '--ip', '10.84.0.33'];
         await docker.run('h3', 'kept', '--network', 'web', ...always);
         await control().call('kill', { process: 'engine-h3' });
         await control().call('rebootHost', { host: 'h3' });
         await control().call('kill', { process: 'nats' });
-        const starts = ['agent-h3', 'engine-h3'].map((process) =>
-          control().call('start', { process }),
-        );
-        // The agent saves an endpoint without addresses when it requests one.
-        const saved = join(docker.stack.cluster.record.dataDir, 'hosts', 'h3', 'docker-door.json');
-        await eventually(
-          () => /"addresses":\[\][^}]*"isReleased":false/.test(readFileSync(saved, 'utf8')),
-          60_000,
-        );
+        const agent = control().call('start', { process: 'agent-h3' });
+        await control().call('start', { process: 'engine-h3' });
+        const state = () => docker.engines.h3.run('inspect', '-f', '{{.State.Error}}', 'kept');
+        expect(await state()).toContain("Skein's cluster does not answer");
+        await docker.engines.h3.run('run', '--rm', '--network', 'none', imageName, 'true');
         await control().call('start', { process: 'nats' });
-        await Promise.all(starts);
+        await agent;
         expect(await docker.unreached('h1', 'one', '10.84.0.33')).toEqual([]);
         expect(await docker.engines.h3.run('inspect', '-f', '{{.State.Running}}', 'kept')).toBe(
           'true',

@@ -2,9 +2,10 @@
 // a new epoch. Messages from replicas of the old epoch are then ignored.
 
 import { createHash, randomInt } from 'node:crypto';
-import { SkeinError, type recoverContract, type ReplyOf } from '@skein/contracts';
+import { restoredMark, SkeinError, type recoverContract, type ReplyOf } from '@skein/contracts';
 import { epochRandomLimit, nextEpoch } from '@skein/replica';
 import type { ServiceLogger } from '@skein/service-boot';
+import { answerOf } from '@skein/store-server';
 import type { ConsensusConfiguration } from './consensus.config';
 import type { Replica } from './replica';
 import { configurationOf } from './replica-status';
@@ -67,7 +68,17 @@ export class Recovery {
       { clusterId, replicaId, epoch, before },
       'an operator made this replica the only voter of a new epoch',
     );
+    await this.markRestored();
     return { ...this.preview(), nextEpoch: epoch, confirmed: true };
+  }
+
+  /** Writes may have been lost, so the registry must ask the hosts for their endpoints. Proposed before any request of a client. */
+  private async markRestored(): Promise<void> {
+    const { core } = this.replica;
+    await answerOf((answer) => core.submit(restoredMark, answer)).catch((thrown: unknown) => {
+      const facts = { error: String(thrown) };
+      this.logger.error(facts, 'failed to mark the store as restored: hosts may lose endpoints');
+    });
   }
 
   /** Invariant: only a replica that can lead the new epoch creates it. Otherwise it would lock out the working replicas. */

@@ -1,6 +1,7 @@
 // The agent of one host: connects gossip, heartbeats, kernel, names and container runtimes, and starts and stops them in order.
 
 import {
+  EndpointLedger,
   HeartbeatLoop,
   LeaseGuard,
   limitReports,
@@ -17,6 +18,7 @@ import {
   agentTrafficContract,
   kernelRepairedEvent,
   programContract,
+  reportEndpointsContract,
   type ParsedRequestOf,
   type ReplyOf,
   type ShareNetwork,
@@ -29,13 +31,16 @@ import { systemTime } from '@skein/time';
 import { memberParts, type Repair } from '@skein/vxlan';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
+import { LedgerFile } from './ledger-file';
 import { Gossip } from './membership/gossip';
 import type { NameFeed } from './names/name-feed';
 import { NetlinkWatch } from './netlink-watch';
 import { hasIpv6, probeSockets } from './overlay-probes';
-import type { Runtimes } from './runtimes/runtimes';
+import { isOfRuntime, type Runtimes } from './runtimes/runtimes';
+import { isNamespace } from './runtimes/sandbox';
 import { serveStatus } from './status-socket';
 import { tunnelCheck, Underlay } from './underlay';
+import type { UnsavedFiles } from './unsaved-files';
 
 export type AgentStatus = ReplyOf<typeof agentStatusContract>;
 
@@ -46,6 +51,7 @@ export interface AgentParts {
   readonly runtimes: Runtimes;
   /** Already started. */
   readonly names: NameFeed;
+  readonly unsaved: UnsavedFiles;
 }
 
 export class HostAgent {
@@ -56,6 +62,7 @@ export class HostAgent {
   readonly #watch = new NetlinkWatch((netns) => this.#kernel.pathOf(netns));
   readonly #names: NameFeed;
   readonly #programmer: Programmer;
+  readonly #ledger: EndpointLedger;
   readonly #gossip: Gossip;
   readonly #heartbeats: HeartbeatLoop;
   readonly #guard: LeaseGuard;
@@ -67,8 +74,11 @@ export class HostAgent {
   #closeStatus: (() => void) | undefined;
   readonly #runtimes: Runtimes;
 
-  constructor(config: HostAgentConfig, { messenger, logger, runtimes, names }: AgentParts) {
-    const { hostId, bootId, vtep, vxlanPort, netnsPrefix, netnsDir } = config;
+  constructor(
+    config: HostAgentConfig,
+    { messenger, logger, runtimes, names, unsaved }: AgentParts,
+  ) {
+    const { hostId, bootId, vtep, vxlanPort, netnsPrefix, netnsDir, identityDir } = config;
     this.#config = config;
     this.#messenger = messenger;
     this.#logger = logger;
@@ -89,6 +99,13 @@ export class HostAgent {
       onChange: () => this.#heartbeats.renew(),
       logger,
     });
+    this.#ledger = new EndpointLedger({
+      ...{ hostId, isOfRuntime, hasSandbox: isNamespace },
+      storage: identityDir === undefined ? undefined : new LedgerFile(identityDir, bootId, unsaved),
+      share: () => this.#programmer.share,
+      onRestored: () => runtimes.sendAgain(),
+    });
+    const tunnelFaults = tunnelCheck(vtep);
     this.#programmer = new Programmer({
       hostId,
       bootId,
@@ -111,7 +128,8 @@ export class HostAgent {
       onRepair: (repair) => this.#reportRepair(repair),
       onTaken: () => this.#runtimes.shareChanged(),
       onProgrammed: () => this.#guard.refresh(),
-      hostFaults: tunnelCheck(vtep),
+      onShare: (changes) => this.#ledger.follow(changes),
+      hostFaults: () => [...tunnelFaults(), ...unsaved.faults, ...this.#ledger.faults()],
       onGuardMended: () => this.#guard.reopen(),
       logger,
     });
@@ -157,8 +175,7 @@ export class HostAgent {
   async stop(): Promise<void> {
     this.#closeStatus?.();
     await stopServing(this.#servings);
-    await this.#runtimes.stop();
-    this.#heartbeats.stop();
+    await Promise.all([this.#runtimes.stop(), this.#heartbeats.announceStop()]);
     this.#underlay.stop();
     this.#programmer.stop();
     this.#watch.stop();
@@ -174,6 +191,7 @@ export class HostAgent {
     return [
       messenger.serve(programContract, (push) => this.#program(push), own),
       messenger.serve(agentTrafficContract, () => this.#traffic(), own),
+      messenger.serve(reportEndpointsContract, (page) => this.#ledger.report(page), own),
       messenger.serve(agentStatusContract, (asked) => this.status(asked), own),
     ];
   }
@@ -321,6 +339,7 @@ export class HostAgent {
         ...this.#programmer.listedFaults,
         ...this.#runtimes.heartbeatFields,
       }),
+      onAnswer: () => this.#runtimes.answered(),
       onEnrolment: () => this.#runtimes.followEnrolment(),
       onRegistered: ({ peers, minRevision }) => {
         this.#programmer.registered(minRevision);
@@ -340,6 +359,7 @@ export class HostAgent {
       isShareKnown: () => this.#programmer.programmed.revision > 0,
       committed: (id) => this.#programmer.endpoint(id),
       faults: () => this.#programmer.faults,
+      onDetach: (id) => this.#ledger.release(id),
       onExpected: (networkId) => this.#expect(networkId),
     });
   }

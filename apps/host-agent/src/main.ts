@@ -1,11 +1,13 @@
 // Runs on every host, in its network namespace: programs the kernel with the state that the registry sends, and reports the result.
 
 import { service, tellSystemd } from '@skein/service-boot';
+import { systemTime } from '@skein/time';
 import { hostAgentConfigSchema } from './host-agent.config';
 import { HostAgentModule } from './host-agent.module';
 import { identify } from './identity/identify';
 import { NameFeed } from './names/name-feed';
 import { Runtimes } from './runtimes/runtimes';
+import { UnsavedFiles } from './unsaved-files';
 
 export const start = service(import.meta.url, {
   name: 'host-agent',
@@ -17,7 +19,7 @@ export const start = service(import.meta.url, {
     const names = new NameFeed(config, logger);
     const [runtimes] = await Promise.all([Runtimes.start(config, logger, names), names.start()]);
     await tellSystemd(logger);
-    return { runtimes, names };
+    return { runtimes, names, unsaved: new UnsavedFiles(systemTime, logger) };
   },
   identify,
   module: (config, parts, prepared) => HostAgentModule.of(config, { ...parts, ...prepared }),

@@ -2,15 +2,17 @@
 // revision and the state of other hosts as its gossip sees them. Registers again when the registry asks for it.
 
 import {
+  asksForRetry,
   heartbeatContract,
   pauseMs,
   registerHostContract,
   SkeinError,
+  withRetry,
   type ReplyOf,
   type RequestOf,
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import { elapsed, type Time } from '@skein/time';
 import type { Moment } from './lease';
 
 export interface HeartbeatLoopOptions {
@@ -22,6 +24,8 @@ export interface HeartbeatLoopOptions {
   readonly onRegistered: (reply: ReplyOf<typeof registerHostContract>) => void;
   /** The registry answered the heartbeat sent at `sentAt` with a lease. */
   readonly onLease?: ((sentAt: Moment, leaseMs: number) => void) | undefined;
+  /** The registry has accepted a request, or refused this boot. */
+  readonly onAnswer?: (() => void) | undefined;
   /** The networks that this host may use have changed. */
   readonly onEnrolment?: (() => void) | undefined;
   /** The registry refuses this boot of the host, so its endpoints must be withdrawn. Called at each such refusal. */
@@ -35,6 +39,8 @@ const registrationPauses = { from: 200, to: 3_000 };
 const registrationTimeoutMs = 3_000;
 /** Short, so that a registry that does not respond can't make the lease expire before its successor renews it. */
 const heartbeatTimeoutMs = 1_000;
+/** How long a stopping agent tries to tell the registry, which may be stopping too. */
+const stopNoticeMs = 1_000;
 /** Interval for asking whether an operator has admitted this host again. */
 const dismissedRetryMs = 5_000;
 
@@ -73,6 +79,26 @@ export class HeartbeatLoop {
     this.#cancel?.();
   }
 
+  /** Stops, and asks the registry to keep this host up while the agent restarts. Never rejects. */
+  async announceStop(): Promise<void> {
+    const { messenger, heartbeat, time, logger } = this.#options;
+    this.stop();
+    if (!this.#isRegistered) return;
+    const endMs = time.monotonicMs() + stopNoticeMs;
+    const remainingMs = (): number => Math.ceil(endMs - time.monotonicMs());
+    const last = { ...heartbeat(), isStopping: true as const };
+    await withRetry(
+      () => messenger.request(heartbeatContract, last, { timeoutMs: remainingMs() }),
+      {
+        mayRepeat: asksForRetry,
+        pause: (ms) => elapsed(time, ms),
+        remainingMs,
+      },
+    ).catch((thrown: unknown) => {
+      logger.info({ fault: String(thrown) }, 'failed to tell the registry that the agent stops');
+    });
+  }
+
   #after(delayMs: number): void {
     if (this.#isStopped) return;
     this.#cancel = this.#options.time.after(delayMs, () => void this.#beat());
@@ -84,6 +110,7 @@ export class HeartbeatLoop {
       else await this.#register();
       this.#failures = 0;
       this.#lastFailure = 'registering again';
+      if (!this.#isStopped) this.#options.onAnswer?.();
       this.#after(this.#isRegistered ? heartbeatMs : 0);
     } catch (thrown) {
       const refusal = SkeinError.from(thrown);
@@ -103,14 +130,16 @@ export class HeartbeatLoop {
   }
 
   #dismissed(refusal: SkeinError): void {
-    const { logger, onDismissed } = this.#options;
+    const { logger, onDismissed, onAnswer } = this.#options;
     this.#isRegistered = false;
     if (!this.#wasDismissed) {
       const { code, message: remedy } = refusal;
       logger.error({ code, remedy }, 'the registry refuses this host: withdrawing its endpoints');
     }
     this.#wasDismissed = true;
-    if (!this.#isStopped) onDismissed?.(refusal);
+    if (this.#isStopped) return;
+    onDismissed?.(refusal);
+    onAnswer?.();
     this.#after(dismissedRetryMs);
   }
 

@@ -1,5 +1,11 @@
 // The decisions of a host's agent. Kernel, DNS resolvers and clock are ports.
 
+export {
+  EndpointLedger,
+  ledgerEntrySchema,
+  type LedgerEntry,
+  type LedgerStorage,
+} from './endpoint-ledger';
 export { HeartbeatLoop, heartbeatMs, type HeartbeatLoopOptions } from './heartbeat-loop';
 export { limitReports, type HostReports } from './host-reports';
 export { HostLease, type Moment } from './lease';

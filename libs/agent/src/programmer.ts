@@ -16,7 +16,13 @@ import { atMost, type Time } from '@skein/time';
 import type { Observed, Repair } from '@skein/vxlan';
 import { LookBudget } from './look-budget';
 import type { Dropped, Reconciler } from './reconciler';
-import { PushParts, ShareIntake, type ProgramRequest, type Push } from './share-intake';
+import {
+  PushParts,
+  ShareIntake,
+  type EndpointChange,
+  type ProgramRequest,
+  type Push,
+} from './share-intake';
 
 export type ProgramReply = ReplyOf<typeof programContract>;
 
@@ -32,6 +38,8 @@ export interface ProgrammerOptions {
    * is sent first.
    */
   readonly onTaken?: (() => boolean) | undefined;
+  /** Called before a share is programmed. `changes` is null if not only endpoints have changed. */
+  readonly onShare?: ((changes: readonly EndpointChange[] | null) => void) | undefined;
   /** Awaited before a push is answered, so that guards are open for the share's new endpoints. */
   readonly onProgrammed?: (() => Promise<void>) | undefined;
   /** Faults that concern the whole host, in addition to those of its kernel. */
@@ -218,8 +226,9 @@ export class Programmer {
 
   /** If only endpoints on other hosts have changed, guards need no update. */
   async #programTaken(): Promise<void> {
-    const { reconciler, onProgrammed, hostId } = this.#options;
+    const { reconciler, onShare, onProgrammed, hostId } = this.#options;
     const changes = this.#intake.changes();
+    onShare?.(changes);
     if (changes !== null && (await reconciler.programChanges(changes))) {
       this.#noteProgrammed();
       if (changes.some(({ after }) => after?.host === hostId)) await onProgrammed?.();

@@ -18,6 +18,9 @@ export const agentFaultSchema = z.object({
 });
 export type AgentFault = z.output<typeof agentFaultSchema>;
 
+/** The `vni` of a fault that does not keep the host from programming any network. */
+export const noNetwork = 0;
+
 /** Maximum number of faults in a heartbeat, and shown for a host. */
 export const maxListedFaults = 32;
 

@@ -4,8 +4,9 @@ import * as z from 'zod';
 import { defineContract } from './contract';
 import { agentFaultSchema } from './faults';
 import { idSchema, revisionSchema } from './names';
+import { page } from './page';
 import { triedWaySchema } from './reachability';
-import { digestSchema, shareDeltaSchema, shareSchema } from './share';
+import { digestSchema, shareDeltaSchema, shareEndpointSchema, shareSchema } from './share';
 
 const service = 'host-agent';
 
@@ -73,6 +74,21 @@ export const programContract = defineContract({
   perInstance: true,
   /** Larger pushes, or those above the NATS server's limit, are sent in parts. */
   maxBodyBytes: 4 * 1_048_576,
+});
+
+export const reportEndpointsContract = defineContract({
+  service,
+  verb: 'report-endpoints',
+  description:
+    'Lists the endpoints that this host has programmed, so that a restored store can keep them.',
+  request: z.strictObject(page),
+  reply: z.object({
+    /** Absent: the agent has not been sent a share since the host booted, or could not save it. */
+    endpoints: z.array(shareEndpointSchema).optional(),
+    cursor: z.string().optional(),
+  }),
+  idempotent: true,
+  perInstance: true,
 });
 
 export const rowSchema = z.object({

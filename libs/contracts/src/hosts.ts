@@ -128,6 +128,8 @@ export const heartbeatContract = defineContract({
     faults: z.array(agentFaultSchema).max(maxListedFaults).optional(),
     /** Mark of the enrolment that it has. Absent: it does not ask for changes. */
     enrolment: z.string().max(128).optional(),
+    /** The last heartbeat of an agent that was told to stop, usually for a restart. Older registries refuse it. */
+    isStopping: z.literal(true).optional(),
   }),
   speaker: 'host',
   reply: z.object({

@@ -62,8 +62,25 @@ export const keys = {
   accessTokens: `${stateRoot}token/`,
   accessUse: (id: string) => `${stateRoot}token-use/${id}`,
   accessUses: `${stateRoot}token-use/`,
+  /** Exists from a restore or a recovery until the store has the endpoints of all hosts. Its value is not read. */
+  restored: `${stateRoot}restored`,
   hostIdentity: (hostId: string) => `${stateRoot}host-identity/${hostId}`,
   removedHost: (hostId: string) => `${stateRoot}removed-host/${hostId}`,
+} as const;
+
+/**
+ * The first write to a store that has gone back to an earlier state. It ends all activations, whose replicas know a later state, and
+ * makes the next registry ask the hosts for their endpoints.
+ */
+export const restoredMark = {
+  type: 'txn',
+  compare: [{ key: keys.hosts, prefix: true, target: 'version', operator: '=', value: 0 }],
+  // Without hosts, no container can run.
+  success: [],
+  failure: [
+    { type: 'delete', key: keys.actors, prefix: true },
+    { type: 'put', key: keys.restored, value: '' },
+  ],
 } as const;
 
 /** Names of the leases that Skein itself uses. */

@@ -26,6 +26,7 @@ import { defaultLivenessLimits } from './hosts/liveness-rule';
 import { Roster } from './hosts/roster';
 import type { SendCommand } from './network-commands';
 import type { Fence, IdGenerator } from './ports';
+import { RestoreMerge } from './restore/restore-merge';
 import { ServiceCatalog } from './services/service-catalog';
 import type { HostEntry } from './state/entries';
 import type { FreshView } from './state/fresh-view';
@@ -86,7 +87,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const silentInMs = (host: HostEntry): number | null => fencing.silentInMs(host);
   const lastHolder = new LastHolder({ view, feeds, silentInMs });
   const addressRelease = new AddressRelease({ view, send, lastHolder, time, logger });
-  const attachments = new Attachments({ store, view, feeds, send, time, ids });
+  const restore = new RestoreMerge({ store, view, messenger, send, fence, time, logger });
+  const attachments = new Attachments({ store, view, feeds, send, time, ids, restore });
   const enrolments = new Enrolments({
     view,
     messenger,
@@ -121,7 +123,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
     traffic: new TrafficQuery({ view, messenger, time }),
-    queries: new Queries({ view, roster, feeds, time, leaseMs, registry }),
+    queries: new Queries({ view, roster, feeds, time, leaseMs, registry, restore }),
     services,
     explainer: new Explainer({ store, view, feeds, services, messenger }),
     liveness: new LivenessLoop({
@@ -135,6 +137,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     }),
     addressRelease,
     commands,
+    restore,
   };
 }
 
@@ -146,13 +149,16 @@ export function startDomain({
   addressRelease,
   nameHandover,
   commands,
+  restore,
 }: Domain): () => void {
   feeds.start();
+  restore.start();
   liveness.start();
   fencing.start();
   addressRelease.start();
   nameHandover.start();
   return () => {
+    restore.stop();
     fencing.stop();
     liveness.stop();
     addressRelease.stop();

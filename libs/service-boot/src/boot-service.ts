@@ -77,6 +77,7 @@ export interface BootOptions<S extends z.ZodObject, Prepared = undefined> {
     config: Readonly<z.output<S>>,
     common: CommonConfiguration,
     logger: ServiceLogger,
+    prepared: Prepared,
   ) => Promise<Identity | undefined>;
   /** Starts the module. Default: `startModule`. The gateway starts an HTTP server. */
   readonly start?: (
@@ -175,7 +176,7 @@ async function startAll<S extends z.ZodObject, Prepared>(
   { common, config, logger, closers }: Starting<Readonly<z.output<S>>>,
 ): Promise<void> {
   const prepared = (await options.prepare?.(config, logger)) as Prepared;
-  const identity = await options.identify?.(config, common, logger);
+  const identity = await options.identify?.(config, common, logger, prepared);
   const version = options.version ?? buildInfo.version;
   const instanceId = options.instanceId?.(config);
   const listing = { version, description: options.description, instanceId };

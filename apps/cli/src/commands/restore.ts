@@ -8,7 +8,13 @@ import { readOwnFile } from '@skein/files';
 import { commandName } from '@skein/installation';
 import { isAlive, listRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
 import { localName } from '../local/cluster';
-import { epochOf, loadBackup, writeReplica, type LoadedBackup } from '../local/restore-directory';
+import {
+  epochOf,
+  loadBackup,
+  markRestored,
+  writeReplica,
+  type LoadedBackup,
+} from '../local/restore-directory';
 import { fields, time } from '../output/table';
 import { formatBytes } from '../output/units';
 import type { Output } from '../output/output';
@@ -68,6 +74,11 @@ export async function restore(out: Output, home: string, file: string, options: 
   const question = `Replace the current data with the backup of revision ${plan.backupRevision}?`;
   if (!(await demandConsent(question, options.yes ?? false))) return;
   const key = options.keyFile === undefined ? undefined : keyBytes(options.keyFile);
+  if (!markRestored(loaded.store)) {
+    out.note(
+      'The store of the backup is full, so containers that started after it lose their addresses.',
+    );
+  }
   writeTarget(target, loaded, epoch, key);
   target.settle();
   out.show({ ...plan, restored: true }, () => doneText(plan, options.dataDir !== undefined));

@@ -3,7 +3,7 @@
 
 import { existsSync, lchownSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BackupHeader } from '@skein/contracts';
+import { restoredMark, type BackupHeader } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { readKey, readPieces } from '@skein/files';
 import {
@@ -56,6 +56,13 @@ export async function loadBackup(
   }
 }
 
+/** Makes the registry ask the hosts for their endpoints before it sends them this state. False if the store refuses the write. */
+export function markRestored(store: Store): boolean {
+  // Without a time, so that all replicas get the same state.
+  const command = { at: 0, requests: [restoredMark] };
+  return store.apply(store.appliedIndex + 1, command).every(({ ok }) => ok);
+}
+
 /** The epoch of the log in a directory, or undefined without a log. Throws `replica_running`. */
 export async function epochOf(location: LogLocation): Promise<number | undefined> {
   const { directory } = location;
@@ -91,7 +98,7 @@ export interface DirectoryContent {
 /** The data is on disk when this returns. Moves an existing log aside within the directory. */
 export function writeReplica(location: LogLocation, content: DirectoryContent): void {
   const { header, store, members, epoch, key } = content;
-  const { index, term } = header;
+  const [index, term] = [store.appliedIndex, header.term];
   const configuration = { incoming: [...members].sort(), outgoing: [], learners: [] };
   try {
     createReplicaDirectory(location, {

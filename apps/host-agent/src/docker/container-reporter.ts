@@ -1,13 +1,13 @@
 // Reports the engine's containers to the registry: their names, their sandboxes, and whether they can serve. An event only says which
 // container to inspect, and `EngineLink` regularly asks for all of them, so a missed event is corrected.
 
-import { readlinkSync, statfsSync } from 'node:fs';
 import { asksForRetry, SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
 import { containerReadiness } from '../runtimes/container-readiness';
 import { describeEndpoint, isCommitted, type Description } from '../runtimes/describe-endpoint';
 import { portLabels } from '../runtimes/published-ports';
+import { isNamespace } from '../runtimes/sandbox';
 import type { Container, ContainerSummary, EngineApi, EngineEvent } from './engine-api';
 import { endpointNames, type Hold, type PluginState } from './plugin-core';
 import { StopSignals } from './stop-signals';
@@ -28,8 +28,6 @@ export interface ContainerReporterOptions {
 /** The engine sends the events of a connect and a pause some milliseconds before it has finished them. */
 const finishMs = 25;
 const retryMs = 1_000;
-/** statfs type of a mounted namespace. */
-const namespaceFileSystem = 0x6e736673;
 const changingActions = /^(start|rename|pause|unpause|kill|health_status.*)$/;
 
 export class ContainerReporter {
@@ -54,6 +52,10 @@ export class ContainerReporter {
   stop(): void {
     this.#isStopped = true;
     for (const timer of this.#timers.values()) clearTimeout(timer);
+  }
+
+  forgetSent(): void {
+    this.#sent.clear();
   }
 
   handle({ Type: type, Action: action, Actor: actor, timeNano }: EngineEvent): void {
@@ -244,15 +246,5 @@ function withoutContainer(holds: readonly Hold[], containers: readonly Container
 
 /** The network namespace: the engine's mount if it is visible here, else that of the container's process. Null if neither exists. */
 function sandboxPath({ State: { Pid: pid }, NetworkSettings: { SandboxKey: key } }: Container) {
-  try {
-    if (key !== '' && statfsSync(key).type === namespaceFileSystem) return key;
-  } catch {
-    // The engine's mounts may not be visible here.
-  }
-  try {
-    readlinkSync(`/proc/${pid}/ns/net`);
-    return pid === 0 ? null : `/proc/${pid}/ns/net`;
-  } catch {
-    return null;
-  }
+  return [key, `/proc/${pid}/ns/net`].find(isNamespace) ?? null;
 }

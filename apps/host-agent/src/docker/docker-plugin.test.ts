@@ -21,6 +21,7 @@ let errors: SkeinError[];
 /** Ids of endpoints in the requests to the registry. */
 let attached: string[];
 let detached: string[];
+let nowMs: number;
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-plugin-'));
@@ -35,7 +36,9 @@ beforeEach(async () => {
       throw errors.shift() ?? new SkeinError('pool_exhausted', 'simulated');
     },
   };
-  endpoints = new HostEndpoints({ hostId: 'h1', time: systemTime, logger: silentLogger });
+  nowMs = 0;
+  const time = { ...systemTime, monotonicMs: () => nowMs };
+  endpoints = new HostEndpoints({ hostId: 'h1', time, logger: silentLogger });
   plugin = new DockerPlugin({
     ...{ hostId: 'h1', stateDir: folder, pluginSocket: join(folder, 'skein.sock') },
     endpoints,
@@ -97,4 +100,17 @@ it('answers calls that need only its own state before the cluster is reached, an
   expect(attached).toEqual([]);
   await connect();
   expect(await address).toContain('pool_exhausted');
+});
+
+it.each([
+  ['before the cluster was ever reached', false],
+  ['after the cluster was reached', true],
+])('refuses calls without waiting during an outage %s', async (_, wasReached) => {
+  if (wasReached) await connect();
+  nowMs += 10_000;
+  expect(await askForAddress()).toContain("unavailable: Skein's cluster does not answer");
+  expect(attached).toEqual([]);
+  if (wasReached) expect(endpoints.answered()).toBe(true);
+  else await connect();
+  expect(await askForAddress()).toContain('pool_exhausted');
 });

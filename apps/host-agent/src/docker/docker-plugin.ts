@@ -1,10 +1,11 @@
 // Docker's network plugin on one host: executes the decisions of the plugin core at the registry and saves the plugin's state. Its
-// socket is open before the cluster is reached: calls that need only the saved state are answered, the others wait.
+// socket is open before the cluster is reached: calls that need only the saved state are answered, the others wait, and are refused
+// during an outage.
 
 import { randomBytes } from 'node:crypto';
 import { declareNetworkContract, SkeinError } from '@skein/contracts';
 import type { Deadline, Logger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { atMost, systemTime } from '@skein/time';
 import type { Sandbox } from '../names/resolver-protocol';
 import type { HostEndpoints } from '../runtimes/host-endpoints';
 import type { ClusterSide, RuntimePlugin } from '../runtimes/runtime-plugin';
@@ -20,6 +21,7 @@ import {
 import { PluginStateFile } from './plugin-state-file';
 import { EngineLink } from './engine-link';
 import { Enrolment } from './enrolment';
+import { FailedStarts } from './failed-starts';
 import { PluginServer } from './plugin-server';
 import { ReleasedAddresses } from './released-addresses';
 
@@ -44,11 +46,6 @@ interface ReachedCluster {
 
 /** Time limit of a call. The engine has no timeout for plugins of this kind, and holds a lock during the call. */
 const callLimitMs = 9_000;
-/**
- * Time limit of a call before the cluster is reached. An engine that boots tries to start its containers only once, and managers that
- * lost power at the same time need longer to boot than a host. But the engine answers no requests until this is over.
- */
-const bootLimitMs = 120_000;
 /** How long the registry waits until the hosts of the network have programmed the endpoint. */
 const programWaitMs = 3_000;
 const engineFields = { engine: 'docker', waitMs: programWaitMs } as const;
@@ -63,6 +60,7 @@ export class DockerPlugin implements RuntimePlugin {
   readonly #reached: Promise<ReachedCluster>;
   #resolveReached: (cluster: ReachedCluster) => void = () => undefined;
   #cluster: ReachedCluster | undefined;
+  readonly #failedStarts: FailedStarts | undefined;
   readonly #released = new ReleasedAddresses();
   /** Attaches in progress, by the endpoint's id. */
   readonly #attaching = new Map<string, Promise<unknown>>();
@@ -72,10 +70,17 @@ export class DockerPlugin implements RuntimePlugin {
     this.#options = options;
     this.#file = new PluginStateFile(stateDir);
     this.#plugin = new PluginCore(this.#file.read(logger));
+    const { dockerSocket, endpoints } = options;
+    const isClusterUp = (): boolean => endpoints.untilOutageMs > 0;
+    this.#failedStarts =
+      dockerSocket === undefined
+        ? undefined
+        : new FailedStarts({ socket: dockerSocket, isClusterUp, time: systemTime, logger });
     this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
     this.#server = new PluginServer({
       socket,
-      limitMs: () => (this.#cluster === undefined ? bootLimitMs : callLimitMs),
+      limitMs: () =>
+        callLimitMs + (this.#cluster === undefined ? options.endpoints.untilOutageMs : 0),
       answer: (call, deadline) => this.#answer(call, deadline),
       logger,
     });
@@ -101,9 +106,18 @@ export class DockerPlugin implements RuntimePlugin {
     });
     this.#cluster = { enrolment, engine: this.#linkTo(side, enrolment) };
     // First, because the waiting calls may request the same addresses.
-    await Promise.all(this.#plugin.postponed().map(({ id, network }) => this.#detach(id, network)));
+    await this.#detachPostponed();
     this.#resolveReached(this.#cluster);
     this.#cluster.engine?.start();
+    this.#failedStarts?.start();
+  }
+
+  resume(): void {
+    void this.#detachPostponed();
+  }
+
+  sendAgain(): void {
+    this.#cluster?.engine?.describeAgain();
   }
 
   followEnrolment(): void {
@@ -112,7 +126,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   async stop(): Promise<void> {
     this.#options.onStop?.();
-    await this.#cluster?.engine?.stop();
+    await Promise.all([this.#cluster?.engine?.stop(), this.#failedStarts?.stop()]);
     await this.#server.stop();
     this.#file.close(this.#plugin.pluginState);
   }
@@ -127,13 +141,38 @@ export class DockerPlugin implements RuntimePlugin {
       release: (id, network) => this.#detach(id, network),
       save: () => {
         void this.#tellSandboxes();
-        this.#file.write(this.#plugin.pluginState);
+        this.#trySave();
       },
     });
   }
 
   async #tellSandboxes(): Promise<void> {
     await this.#options.onSandboxes?.(this.#plugin.pluginState.sandboxes());
+  }
+
+  /** For changes that the engine's own state shows again, so that a full disk does not keep names from being sent. */
+  #trySave(): void {
+    try {
+      this.#file.write(this.#plugin.pluginState);
+    } catch {
+      // The next call of the engine writes the whole state, or fails with the reason.
+    }
+  }
+
+  /** Throws `unavailable` during an outage. A starting engine answers no request until each of its containers has had an answer. */
+  async #demandCluster(): Promise<ReachedCluster> {
+    const { endpoints } = this.#options;
+    if (this.#cluster === undefined)
+      await atMost(systemTime, endpoints.untilOutageMs, this.#reached);
+    if (this.#cluster !== undefined && endpoints.untilOutageMs > 0) return this.#reached;
+    throw new SkeinError(
+      'unavailable',
+      "Skein's cluster does not answer: see 'skein doctor'. Containers with a restart policy start when it is back",
+    );
+  }
+
+  async #detachPostponed(): Promise<void> {
+    await Promise.all(this.#plugin.postponed().map(({ id, network }) => this.#detach(id, network)));
   }
 
   /** Rejects with the error text for the engine, which begins with the error code. */
@@ -146,6 +185,7 @@ export class DockerPlugin implements RuntimePlugin {
       return body;
     } catch (thrown) {
       const { code, message } = SkeinError.from(thrown);
+      this.#failedStarts?.expect(code);
       throw new Error(`${code}: ${message}`, { cause: thrown });
     }
   }
@@ -202,7 +242,7 @@ export class DockerPlugin implements RuntimePlugin {
   }
 
   async #refreshNetworks(deadline: Deadline): Promise<void> {
-    const { enrolment } = await this.#reached;
+    const { enrolment } = await this.#demandCluster();
     await this.#options.endpoints.ask(() => enrolment.refresh(), deadline);
   }
 
@@ -228,7 +268,7 @@ export class DockerPlugin implements RuntimePlugin {
     deadline: Deadline,
   ): Promise<Attached> {
     const { endpoints } = this.#options;
-    await this.#reached;
+    await this.#demandCluster();
     // Repeating a detach only waits until the addresses are free.
     const free = (endpointId: string): Promise<void> =>
       endpoints.detach({ endpointId, network, waitMs: programWaitMs }, deadline);
@@ -246,6 +286,7 @@ export class DockerPlugin implements RuntimePlugin {
   async #plug(id: string, deadline: Deadline): Promise<void> {
     const network = this.#plugin.pluginState.holds.get(id)?.network;
     if (network === undefined) return;
+    await this.#demandCluster();
     const request = { ...engineFields, endpointId: id, network };
     await this.#options.endpoints.waitUntilPlugged(request, deadline).catch((thrown: unknown) => {
       const { code, message } = SkeinError.from(thrown);
@@ -259,8 +300,9 @@ export class DockerPlugin implements RuntimePlugin {
   async #detach(id: string, network: string): Promise<void> {
     const hold = this.#plugin.pluginState.holds.get(id);
     if (hold !== undefined) this.#released.add(hold);
-    if (this.#cluster === undefined) this.#plugin.postpone(id);
-    else if (await this.#options.endpoints.tryDetach(id, network)) this.#plugin.detached(id);
+    const { endpoints } = this.#options;
+    if (this.#cluster === undefined || endpoints.untilOutageMs === 0) this.#plugin.postpone(id);
+    else if (await endpoints.tryDetach(id, network)) this.#plugin.detached(id);
   }
 
   async #declare({ name, internal, subnets }: Declaration, deadline: Deadline): Promise<void> {

@@ -133,6 +133,21 @@ const containerSchema = z.object({
 });
 export type Container = z.output<typeof containerSchema>;
 
+const lastStartSchema = z
+  .object({
+    Name: z.string(),
+    State: z.object({ Status: z.string(), Error: z.string().default('') }),
+    HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }).nullish() }),
+  })
+  .transform(({ Name, State, HostConfig }) => ({
+    name: Name.replace(/^\//, ''),
+    status: State.Status,
+    /** Why the last start has failed. Empty if it has not. */
+    error: State.Error,
+    restartPolicy: HostConfig.RestartPolicy?.Name ?? '',
+  }));
+export type LastStart = z.output<typeof lastStartSchema>;
+
 const pluginSchema = z.object({ Enabled: z.boolean() });
 
 const eventSchema = z.object({
@@ -182,6 +197,16 @@ export class EngineApi {
       or404: true,
     });
     return found === null ? null : containerSchema.parse(found);
+  }
+
+  /** Null if the container does not exist. */
+  async lastStart(id: string): Promise<LastStart | null> {
+    const found = await this.#call('GET', `/containers/${id}/json`, { or404: true });
+    return found === null ? null : lastStartSchema.parse(found);
+  }
+
+  async startContainer(id: string): Promise<void> {
+    await this.#call('POST', `/containers/${id}/start`, { or404: true });
   }
 
   async createNetwork(

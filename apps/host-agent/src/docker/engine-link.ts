@@ -96,6 +96,12 @@ export class EngineLink {
     });
   }
 
+  /** Sends the names of all containers again. */
+  describeAgain(): void {
+    this.#reporter.forgetSent();
+    this.compare();
+  }
+
   async #compareWhileDue(): Promise<void> {
     while (this.#isDue && !this.#stopped.signal.aborted) {
       this.#isDue = false;

@@ -6,6 +6,7 @@ import type { Logger } from '@skein/messaging';
 import { credentialsOf, type CommonConfiguration, type Identity } from '@skein/service-boot';
 import { systemTime } from '@skein/time';
 import type { HostAgentConfig } from '../host-agent.config';
+import type { UnsavedFiles } from '../unsaved-files';
 import { HostIdentity } from './host-identity';
 import { IdentityFolder } from './identity-folder';
 import { joinClient } from './join-client';
@@ -15,10 +16,11 @@ export async function identify(
   { hostId, identityDir, joinToken }: HostAgentConfig,
   common: CommonConfiguration,
   logger: Logger,
+  { unsaved }: { readonly unsaved: UnsavedFiles },
 ): Promise<Identity | undefined> {
   const credentials = credentialsOf(common);
   if (identityDir === undefined || credentials === undefined) return undefined;
-  const saved = IdentityFolder.open(identityDir);
+  const saved = IdentityFolder.open(identityDir, unsaved);
   const { publicKey, seed } = saved;
   const { natsUrl: servers, natsCa: caFile } = common;
   const client = joinClient({ servers, caFile, credentials, host: hostId, publicKey });

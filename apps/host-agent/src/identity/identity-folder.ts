@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createHostKey, isSeed, publicKeyOf } from '@skein/authority';
 import { fileError, readValue } from '@skein/files';
+import type { UnsavedFiles } from '../unsaved-files';
 
 export class IdentityFolder {
   readonly seed: Uint8Array;
@@ -12,6 +13,7 @@ export class IdentityFolder {
 
   private constructor(
     private readonly folder: string,
+    private readonly unsaved: UnsavedFiles,
     seed: Uint8Array,
   ) {
     this.seed = seed;
@@ -19,7 +21,7 @@ export class IdentityFolder {
   }
 
   /** Creates the folder and the key if they do not exist. */
-  static open(folder: string): IdentityFolder {
+  static open(folder: string, unsaved: UnsavedFiles): IdentityFolder {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const keyPath = join(folder, 'host.nk');
     if (!existsSync(keyPath)) writeFile(keyPath, new TextDecoder().decode(createHostKey().seed));
@@ -28,15 +30,16 @@ export class IdentityFolder {
       const reason = 'is damaged; restore it, or delete it and join the host again';
       throw fileError(keyPath, undefined, reason);
     }
-    return new IdentityFolder(folder, new TextEncoder().encode(seed));
+    return new IdentityFolder(folder, unsaved, new TextEncoder().encode(seed));
   }
 
   get credential(): string | undefined {
     return readIfThere(join(this.folder, 'host.jwt'));
   }
 
+  /** Never throws: the saved credential is needed only by an agent that starts while the registry is away. */
   saveCredential(jwt: string): void {
-    writeFile(join(this.folder, 'host.jwt'), jwt);
+    this.unsaved.save('its credential', () => writeFile(join(this.folder, 'host.jwt'), jwt));
   }
 
   /** The join token from an operator. The file is read each time. */

@@ -42,6 +42,8 @@ export interface HostEndpointsOptions {
 const registryTimeoutMs = 7_500;
 /** Requests end this long before their time limit, so that the runtime gets their error. */
 const answerMs = 200;
+/** Longer than a start of the agent or a change of leaders takes, and short enough for Docker, which is blocked while it waits. */
+const outageMs = 10_000;
 const sharePollMs = 200;
 const busyPauseMs = 200;
 
@@ -50,6 +52,8 @@ export class HostEndpoints {
   readonly #reached: Promise<ClusterSide>;
   #resolveReached: (cluster: ClusterSide) => void = () => undefined;
   #cluster: ClusterSide | undefined;
+  /** When the registry last answered, or the agent started. */
+  #answeredAt: number;
   /** The registry's answers to attaches between their two steps, by the endpoint's id. Undefined if the answer was lost. */
   readonly #answers = new Map<string, Promise<AttachReply | undefined>>();
   /** Called when the share contains the endpoint of this id. */
@@ -57,6 +61,7 @@ export class HostEndpoints {
 
   constructor(options: HostEndpointsOptions) {
     this.#options = options;
+    this.#answeredAt = options.time.monotonicMs();
     this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
   }
 
@@ -64,7 +69,20 @@ export class HostEndpoints {
     return this.#cluster !== undefined;
   }
 
+  /** How much longer the registry may be silent until that counts as an outage. 0 during an outage. */
+  get untilOutageMs(): number {
+    return Math.max(0, this.#answeredAt + outageMs - this.#options.time.monotonicMs());
+  }
+
+  /** To be called with each answer of the registry. Returns true if it ends an outage. */
+  answered(): boolean {
+    const wasOutage = this.untilOutageMs === 0;
+    this.#answeredAt = this.#options.time.monotonicMs();
+    return wasOutage;
+  }
+
   connect(side: ClusterSide): void {
+    this.answered();
     this.#cluster = side;
     this.#resolveReached(side);
   }
@@ -168,6 +186,7 @@ export class HostEndpoints {
   async detach(request: DetachRequest, limit?: TimeLimit): Promise<void> {
     const body = { host: this.#options.hostId, ...request };
     this.#answers.delete(request.endpointId);
+    (await this.#reached).onDetach?.(request.endpointId);
     await this.ask(
       ({ messenger }, timeoutMs) => messenger.request(detachOwnContract, body, { timeoutMs }),
       limit,

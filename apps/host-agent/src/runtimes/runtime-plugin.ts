@@ -8,6 +8,10 @@ export interface RuntimePlugin {
   /** Called once, when the registry has registered or refused this boot of the host. */
   connect(side: ClusterSide): Promise<void> | void;
   stop(): Promise<void> | void;
+  /** Called when the registry answers again after an outage. */
+  resume?(): void;
+  /** Called after a restore of the store, which may lack what the plugin has sent. */
+  sendAgain?(): void;
   /** For a plugin that lists the networks that this host may attach to. The mark identifies its list, and is sent with heartbeats. */
   readonly enrolmentMark?: string;
   /** Called when that list is outdated. */
@@ -25,6 +29,8 @@ export interface ClusterSide {
   readonly committed: (endpointId: string) => ShareEndpoint | undefined;
   /** What this host could not program. */
   readonly faults: () => readonly AgentFault[];
+  /** Called before this host asks to detach the endpoint. */
+  readonly onDetach?: (endpointId: string) => void;
   /** Called with the id of a network that is about to get an endpoint of an engine on this host. */
   readonly onExpected: (networkId: string) => void;
 }

@@ -1,8 +1,10 @@
 // The table of plugins for container runtimes. Starts, connects and stops those that this host is configured for.
 
+import type { ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
 import { openCniPlugin } from '../cni/cni-plugin';
+import { idStart } from '../cni/container-interfaces';
 import { openPodmanReporter } from '../cni/podman-reporter';
 import { openDockerPlugin } from '../docker/open-docker-plugin';
 import type { HostAgentConfig } from '../host-agent.config';
@@ -25,6 +27,11 @@ const pluginTable: readonly OpenPlugin[] = [
   openPodmanReporter,
   ({ hostId }, _, logger) => new DisabledIpv6({ hostId, logger, time: systemTime }), // all runtimes
 ];
+
+/** Whether one of the plugins has attached the endpoint. */
+export function isOfRuntime({ engine, id }: ShareEndpoint): boolean {
+  return engine !== undefined || id.startsWith(idStart);
+}
 
 export class Runtimes {
   private constructor(
@@ -52,6 +59,15 @@ export class Runtimes {
 
   async stop(): Promise<void> {
     for (const plugin of this.plugins.toReversed()) await plugin.stop();
+  }
+
+  /** To be called with each answer of the registry. */
+  answered(): void {
+    if (this.endpoints.answered()) for (const plugin of this.plugins) plugin.resume?.();
+  }
+
+  sendAgain(): void {
+    for (const plugin of this.plugins) plugin.sendAgain?.();
   }
 
   /** Returns true if a call of a runtime has waited for this change. */

@@ -39,6 +39,7 @@ export interface AttachmentsOptions {
   readonly send: SendCommand;
   readonly time: Time;
   readonly ids: IdGenerator;
+  readonly restore: { demandMerged(context: RequestContext): Promise<void> };
 }
 
 export interface Attached extends Programmed {
@@ -97,7 +98,8 @@ export class Attachments {
     context: CommandContext,
     once?: Once,
   ): Promise<EndpointEntry[]> {
-    const { view, send, time } = this.#options;
+    const { view, send, time, restore } = this.#options;
+    if (view.isRestored) await restore.demandMerged(context);
     const cause = { request: context.requestId, at: time.wallMs() };
     for (let attempt = 1; ; attempt += 1) {
       const current = plans.map((plan) => ({

@@ -53,6 +53,6 @@ export function describedRecord(
 }
 
 /** A renamed container must not keep its former name. */
-function generatedName({ id, name }: Pick<EndpointRecord, 'id' | 'name'>): string {
+export function generatedName({ id, name }: Pick<EndpointRecord, 'id' | 'name'>): string {
   return name.startsWith('ep-') ? name : `ep-${hashToHex(hashText(id)).slice(0, 12)}`;
 }

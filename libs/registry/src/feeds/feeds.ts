@@ -31,6 +31,7 @@ export class Feeds {
   readonly #feeds = new Map<string, HostFeed>();
   readonly #pacer: PushPacer;
   #unsubscribe: (() => void) | undefined;
+  #wasRestored = false;
 
   constructor(options: FeedsOptions) {
     this.#options = options;
@@ -40,6 +41,7 @@ export class Feeds {
   start(): void {
     const { view } = this.#options;
     for (const host of view.state.hosts()) this.#updateFeed(host.id);
+    this.#wasRestored = view.isRestored;
     this.#unsubscribe = view.onChange((change) => this.#changed(change));
   }
 
@@ -95,6 +97,9 @@ export class Feeds {
   #changed({ touched, since, hosts }: ViewChange): void {
     for (const hostId of hosts) this.#updateFeed(hostId);
     for (const [hostId, items] of touched) this.#feeds.get(hostId)?.touch(items, since);
+    const { isRestored } = this.#options.view;
+    if (this.#wasRestored && !isRestored) for (const feed of this.#feeds.values()) feed.resync();
+    this.#wasRestored = isRestored;
   }
 
   #isUp(hostId: string): boolean {

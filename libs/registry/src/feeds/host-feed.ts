@@ -11,7 +11,7 @@ import type { PushPacer } from './push-pacer';
 
 export interface FeedOptions {
   readonly hostId: string;
-  readonly view: Pick<FreshView, 'revision' | 'state'>;
+  readonly view: Pick<FreshView, 'revision' | 'state'> & { readonly isRestored?: boolean };
   readonly program: Program;
   readonly pacer: PushPacer;
   readonly time: Pick<Time, 'after'>;
@@ -191,6 +191,8 @@ export class HostFeed {
 
   #push(): void {
     if (this.#sent !== undefined || this.#cancelRetry !== undefined || this.#stopped) return;
+    // The share may lack running containers (P4).
+    if (this.#options.view.isRestored === true) return;
     if (this.#base !== null && isUntouched(this.#pending)) return;
     if (this.#awaitsHeartbeat) {
       this.#cancelRetry = this.#options.time.after(firstHeartbeatMs, () => this.begin());

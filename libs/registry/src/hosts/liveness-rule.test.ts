@@ -33,6 +33,16 @@ const table: [string, Observation, string[]][] = [
     ['a'],
   ],
   [
+    'reported dead while its agent restarts',
+    seen([host('a', { silentMs: 19_999, isStopping: true }), host('b', accusing('a'))]),
+    [],
+  ],
+  [
+    'reported dead, and its stopped agent has not returned',
+    seen([host('a', { silentMs: 20_000, isStopping: true }), host('b', accusing('a'))]),
+    ['a'],
+  ],
+  [
     'reported dead by one of two hosts',
     seen([host('a', silent), host('b', accusing('a')), host('c')]),
     [],

@@ -10,6 +10,8 @@ export interface LivenessLimits {
   readonly suspectSilenceMs: number;
   /** After this time without a heartbeat, a host is down unless another host reports it alive. */
   readonly loneSilenceMs: number;
+  /** A host whose agent has announced its stop is not marked as down before this time, so that a restart withdraws no name. */
+  readonly restartMs: number;
   /** Number of hosts that must report a host as dead. */
   readonly accusers: number;
   /** Time window of the limit on hosts that are marked as down. */
@@ -20,6 +22,7 @@ export const defaultLivenessLimits: LivenessLimits = {
   silenceMs: 1_500,
   suspectSilenceMs: 3_500,
   loneSilenceMs: 10_000,
+  restartMs: 20_000,
   accusers: 2,
   brakeMs: 10_000,
 };
@@ -29,6 +32,8 @@ export interface ObservedHost {
   /** Committed state. */
   readonly state: 'up' | 'down';
   readonly lastHeardAt: number;
+  /** Its latest heartbeat announced that the agent stops. */
+  readonly isStopping?: boolean | undefined;
   /** Hosts that its latest heartbeat reported as dead or left. */
   readonly accuses: readonly string[];
   /** Hosts that it reported as suspect. */
@@ -56,7 +61,9 @@ export function decideCut(seen: Observation, limits: LivenessLimits): Cut {
   if (seen.now < seen.holdDownUntil) return { down: [], braked: [] };
   const up = seen.hosts.filter((host) => host.state === 'up');
   const silentMsOf = (host: ObservedHost): number => Math.floor(seen.now - host.lastHeardAt);
-  const silent = up.filter((host) => silentMsOf(host) >= limits.silenceMs);
+  const silent = up.filter(
+    (host) => silentMsOf(host) >= (host.isStopping === true ? limits.restartMs : limits.silenceMs),
+  );
   if (silent.length === 0) return { down: [], braked: [] };
   const judges = up.filter((host) => silentMsOf(host) < limits.silenceMs);
   const needed = Math.min(limits.accusers, judges.length);

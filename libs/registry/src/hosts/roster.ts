@@ -14,6 +14,7 @@ export type Heartbeat = ParsedRequestOf<typeof heartbeatContract>;
 export interface Heard {
   readonly at: number;
   readonly programmed: number;
+  readonly isStopping?: boolean | undefined;
   /** Number of drift repairs of all kinds. */
   readonly repairs: number;
   readonly accuses: readonly string[];
@@ -60,7 +61,7 @@ export class Roster {
   }
 
   heartbeat(heartbeat: Heartbeat, at: number): void {
-    const { host, programmed, repairs, opinions, reachability, dropped } = heartbeat;
+    const { host, programmed, repairs, opinions, reachability, dropped, isStopping } = heartbeat;
     const about = (...states: Opinion['state'][]): string[] =>
       opinions.filter(({ state }) => states.includes(state)).map((each) => each.host);
     const accuses = about('dead', 'left');
@@ -68,7 +69,7 @@ export class Roster {
     const vouchesFor = about('alive');
     const blockedTo = opinions.filter(({ udpBlocked }) => udpBlocked).map((each) => each.host);
     const total = Object.values(repairs).reduce((sum, count) => sum + count, 0);
-    const said = { accuses, suspects, vouchesFor, blockedTo, reachability, dropped };
+    const said = { accuses, suspects, vouchesFor, blockedTo, reachability, dropped, isStopping };
     this.#heard.set(host, { at, programmed, repairs: total, ...said });
   }
 
@@ -118,8 +119,8 @@ export class Roster {
     return [...hosts].map(({ id, state }) => {
       const heard = this.#heard.get(id);
       const { at: lastHeardAt = this.#since, accuses = [], vouchesFor = [] } = heard ?? {};
-      const { suspects = [] } = heard ?? {};
-      return { id, state, lastHeardAt, accuses, suspects, vouchesFor };
+      const { suspects = [], isStopping } = heard ?? {};
+      return { id, state, lastHeardAt, accuses, suspects, vouchesFor, isStopping };
     });
   }
 }

@@ -60,6 +60,7 @@ export class FreshView {
   readonly #waiting = new Set<Waiting>();
   #revision = 0;
   #networkChanges = 0;
+  #isRestored = false;
 
   constructor({ store, time, logger }: { store: Store; time: Time; logger: Logger }) {
     this.#store = store;
@@ -74,6 +75,11 @@ export class FreshView {
   /** Increases when the record of any network is created, changed or deleted. */
   get networkChanges(): number {
     return this.#networkChanges;
+  }
+
+  /** True from a restore until the store has the endpoints of all hosts. */
+  get isRestored(): boolean {
+    return this.#isRestored;
   }
 
   /** Finds a network by id, or by name in any letter case. The same applies to hosts and endpoints. */
@@ -203,6 +209,7 @@ export class FreshView {
   /** Replaces everything with the state at `revision`. */
   reset(revision: number, kvs: readonly KeyValue[]): void {
     this.detachments.clear();
+    this.#isRestored = false;
     const present = kvs.flatMap((kv) => this.#parse(kv, 'put') ?? []);
     const keep = new Set(present.map((change) => `${change.kind}/${change.id}`));
     const gone = this.#all().filter((change) => !keep.has(`${change.kind}/${change.id}`));
@@ -242,6 +249,7 @@ export class FreshView {
   }
 
   #parse(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
+    if (kv.key === keys.restored) this.#isRestored = type === 'put';
     try {
       if (kv.key.startsWith(keys.allDetachments)) {
         this.#noteDetachment(kv, type);

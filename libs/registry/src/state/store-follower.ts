@@ -114,7 +114,8 @@ export class StoreFollower {
   async #readState(): Promise<{ revision: number; kvs: KeyValue[] }> {
     const { revision } = await this.#store.range({ key: stateRoot, prefix: true, countOnly: true });
     const kvs: KeyValue[][] = [];
-    for (const prefix of [keys.networks, keys.hosts, keys.allEndpoints, keys.allDetachments]) {
+    const { networks, hosts, allEndpoints, allDetachments, restored } = keys;
+    for (const prefix of [networks, hosts, allEndpoints, allDetachments, restored]) {
       kvs.push(await this.#readPrefix(prefix, revision));
     }
     return { revision, kvs: kvs.flat() };

@@ -13,7 +13,7 @@ import {
 } from '@skein/contracts';
 import { AddressRouter } from '@skein/address-service';
 import { address, sortableAddress } from '@skein/ip';
-import { Deadline, silentLogger, type RequestContext } from '@skein/messaging';
+import { Deadline, silentLogger, type Messenger, type RequestContext } from '@skein/messaging';
 import { KeptShare } from '@skein/share';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client';
 import { systemTime, type Time } from '@skein/time';
@@ -109,6 +109,8 @@ export class World {
   isActive = true;
   /** Conditions for the registration of a host. */
   admit: Admit | undefined;
+  /** Answers requests to agents, other than pushes. */
+  askAgent: Messenger['request'] = () => Promise.reject(new SkeinError('unavailable', 'none'));
   domain!: Domain;
   view!: FreshView;
   #follower!: StoreFollower;
@@ -125,6 +127,7 @@ export class World {
   async close(): Promise<void> {
     this.domain.feeds.stop();
     this.domain.commands.stop();
+    this.domain.restore.stop();
     this.#follower.stop();
     await this.ipam.stop();
   }
@@ -238,7 +241,7 @@ export class World {
     this.domain = domainOf(
       {
         config: { holdDownMs: 0 },
-        messenger: { request: () => Promise.reject(new SkeinError('unavailable', 'none')) },
+        messenger: { request: (...given) => this.askAgent(...given) },
         logger,
         store,
         view,
@@ -252,5 +255,6 @@ export class World {
       () => ({ key: activation, target: 'createRevision', operator: '=', value: fencing }),
     );
     this.domain.feeds.start();
+    this.domain.restore.start();
   }
 }

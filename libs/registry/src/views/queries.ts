@@ -16,6 +16,7 @@ import type { Time } from '@skein/time';
 import type { Feeds } from '../feeds/feeds';
 import type { HostRegistry } from '../hosts/host-registry';
 import type { Roster } from '../hosts/roster';
+import type { RestoreMerge } from '../restore/restore-merge';
 import type { FreshView } from '../state/fresh-view';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 
@@ -27,6 +28,7 @@ export interface QueriesOptions {
   /** Duration of the leases that hosts get. */
   readonly leaseMs: number;
   readonly registry: Pick<HostRegistry, 'heldBackMs'>;
+  readonly restore: Pick<RestoreMerge, 'faultsOf'>;
 }
 
 /** Reports of hosts without a heartbeat for this long are outdated. */
@@ -81,7 +83,8 @@ export class Queries {
     const lease = this.#lease(host);
     const udpBlockedFrom = [...(blocked.get(host.id) ?? [])].sort();
     const brokenPathsTo = this.#brokenPathsFrom(host);
-    const faults = this.#faultsOf(host.id).slice(0, maxListedFaults);
+    const all = [...this.#options.restore.faultsOf(host), ...this.#faultsOf(host.id)];
+    const faults = all.slice(0, maxListedFaults);
     return {
       ...host,
       programmed,

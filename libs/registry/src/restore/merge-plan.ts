@@ -1,0 +1,48 @@
+// Compares the endpoints of a restored store with those that the hosts have, and plans the changes that make the store agree. Pure.
+
+import type { EndpointRecord, ShareEndpoint } from '@skein/contracts';
+
+export interface HostReport {
+  readonly bootId: string;
+  /** Undefined if the agent does not know its endpoints. The stored ones then count as running. */
+  readonly endpoints: readonly ShareEndpoint[] | undefined;
+}
+
+export interface MergePlan {
+  /** Stored endpoints of containers that have ended. */
+  readonly ended: readonly EndpointRecord[];
+  /** Endpoints of the hosts that the store lacks. */
+  readonly missing: readonly ShareEndpoint[];
+}
+
+export function planMerge(
+  stored: readonly EndpointRecord[],
+  reports: ReadonlyMap<string, HostReport>,
+): MergePlan {
+  const reported = [...reports].flatMap(([hostId, { endpoints = [] }]) =>
+    // A host speaks only for itself.
+    endpoints.filter(({ host }) => host === hostId),
+  );
+  const storedIds = new Set(stored.map(({ id }) => id));
+  const reportedIds = new Set(reported.map(({ id }) => id));
+  const missing = reported.filter(({ id }) => !storedIds.has(id));
+  const needed = new Set(missing.flatMap(claimsOf));
+  const ended = stored.filter((endpoint) => {
+    const { id, host, engine, container } = endpoint;
+    if (reportedIds.has(id) || reports.get(host)?.endpoints === undefined) return false;
+    // An endpoint that was attached by a request returns, since its deletion may be the reason for the restore.
+    const isOfRuntime = engine !== undefined || container !== undefined;
+    return isOfRuntime || claimsOf(endpoint).some((claim) => needed.has(claim));
+  });
+  return { ended, missing };
+}
+
+/** Everything that only one endpoint of a network can have. */
+function claimsOf(endpoint: EndpointRecord | ShareEndpoint): string[] {
+  const { networkId, host, name, addresses, mac, sandbox } = endpoint;
+  return [
+    ...[...addresses, mac].map((each) => `address ${each}`),
+    `name ${name}`,
+    ...(sandbox === undefined ? [] : [`sandbox ${host} ${sandbox.netns}`]),
+  ].map((claim) => `${networkId} ${claim}`);
+}

@@ -1,0 +1,175 @@
+// A registry on a restored store, with the real ledgers of agents that have seen a later state.
+
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { EndpointLedger } from '@skein/agent';
+import {
+  agentStatusContract,
+  keys,
+  reportEndpointsContract,
+  restoredMark,
+  SkeinError,
+  stateRoot,
+  type KeyValue,
+  type Share,
+} from '@skein/contracts';
+import { readAll } from '@skein/store-client';
+import { elapsed, systemTime } from '@skein/time';
+import { settled } from '../testing/records';
+import { context, World } from '../testing/world';
+
+const hosts = ['h1', 'h2'];
+const container = { runtime: 'cni', id: 'c' } as const;
+
+let world: World;
+let backup: KeyValue[];
+/** Hosts whose agent does not run, or is of an older release. */
+let absent: Set<string>;
+let older: Set<string>;
+
+beforeEach(async () => {
+  [absent, older] = [new Set(), new Set()];
+  world = await World.open();
+  await world.network('n1', 'web');
+  for (const id of hosts) await world.host(id);
+});
+afterEach(() => world.close());
+
+async function takeBackup(): Promise<void> {
+  ({ kvs: backup } = await readAll(world.store, { prefix: stateRoot }));
+}
+
+/** Replaces the world with one whose store has the backup, and whose agents have the shares of now. */
+async function restore(): Promise<void> {
+  await settled();
+  const before = world;
+  await before.close();
+  world = await World.open();
+  const ledgers = new Map<string, EndpointLedger>();
+  for (const [hostId, agent] of before.agents) {
+    const ledger = new EndpointLedger({
+      ...{ hostId, storage: undefined, share: () => agent.kept.toShare() as Share },
+      ...{ isOfRuntime: () => false, hasSandbox: () => true, onRestored: () => undefined },
+    });
+    ledger.follow(null);
+    ledgers.set(hostId, ledger);
+    world.agents.set(hostId, agent);
+    agent.pushes = 0;
+  }
+  world.askAgent = (async (contract: unknown, body: never, { instance }: { instance: string }) => {
+    const isUnknown = contract === reportEndpointsContract && older.has(instance);
+    if (absent.has(instance) || isUnknown) throw new SkeinError('unavailable', 'no receiver');
+    if (contract === agentStatusContract) return { bootId: world.agent(instance).bootId };
+    return ledgers.get(instance)?.report(body);
+  }) as World['askAgent'];
+  const puts = backup
+    .filter(({ key }) => !key.startsWith(keys.actors))
+    .map(({ key, value }) => ({ type: 'put' as const, key, value }));
+  await world.store.txn({ success: [...puts, ...restoredMark.failure] });
+  await settled();
+}
+
+async function merged(): Promise<string[]> {
+  while (world.view.isRestored) await elapsed(systemTime, 10);
+  await settled();
+  const endpoints = [...world.view.state.endpoints()];
+  return endpoints.map(({ name, host, addresses }) => `${name} ${host} ${addresses}`).toSorted();
+}
+
+function run(host: string, name: string, last: number): Promise<unknown> {
+  const request = { host, network: 'web', endpointId: `cni-${name}-${host}`, name, container };
+  const more = { addresses: [`10.1.0.${last}`], waitMs: 300 };
+  return world.domain.ownEndpoints.attach({ ...request, ...more }, context());
+}
+
+async function end(host: string, name: string): Promise<void> {
+  const request = { host, network: 'web', endpointId: `cni-${name}-${host}`, waitMs: 300 };
+  await world.domain.ownEndpoints.detach(request, context());
+}
+
+const detach = (endpoint: string): Promise<unknown> =>
+  world.domain.detachments.delete({ network: 'web', endpoint, waitMs: 300 }, context());
+
+it('keeps running containers, also with the address or name that the backup gives to an ended one', async () => {
+  await run('h1', 'stays', 10);
+  await run('h1', 'ends', 11);
+  await run('h1', 'my_db', 12);
+  await takeBackup();
+  await end('h1', 'ends');
+  await end('h1', 'my_db');
+  await run('h2', 'heir', 11);
+  await run('h2', 'my_db', 13);
+  await restore();
+  expect(await merged()).toEqual([
+    'heir h2 10.1.0.11/16',
+    'my_db h2 10.1.0.13/16',
+    'stays h1 10.1.0.10/16',
+  ]);
+  expect(world.agent('h1').kept.toShare().endpoints).toHaveLength(3);
+  await expect(run('h1', 'rival', 11)).rejects.toMatchObject({ code: 'address_taken' });
+  await run('h1', 'next', 12);
+});
+
+it('brings back endpoints that a client has deleted, unless a running one has their address', async () => {
+  await world.attach('web', 'h1', { name: 'deleted', addresses: ['10.1.0.10'] });
+  await world.attach('web', 'h1', { name: 'replaced', addresses: ['10.1.0.11'] });
+  await takeBackup();
+  await detach('deleted');
+  await detach('replaced');
+  await run('h2', 'heir', 11);
+  await restore();
+  expect(await merged()).toEqual(['deleted h1 10.1.0.10/16', 'heir h2 10.1.0.11/16']);
+});
+
+it('attaches nothing and sends no share until every host has reported, and names the missing one', async () => {
+  await takeBackup();
+  await run('h2', 'late', 2);
+  absent.add('h2');
+  await restore();
+  const endpoints = [{ host: 'h1' }];
+  const attach = world.domain.attachments.create(
+    { network: 'web', endpoints, waitMs: 0 },
+    context(250),
+  );
+  await expect(attach).rejects.toMatchObject({ code: 'unavailable', facts: { hosts: 'h2' } });
+  const shown = world.domain.queries.hosts({ limit: 10 }).hosts;
+  expect(shown.map(({ faults }) => faults?.[0]?.code)).toEqual([undefined, 'report_missing']);
+  for (const id of hosts) world.heartbeat(id);
+  expect(hosts.map((id) => world.agent(id).pushes)).toEqual([0, 0]);
+  absent.clear();
+  expect(await merged()).toEqual(['late h2 10.1.0.2/16']);
+});
+
+it('keeps the stored endpoints of a host whose agent cannot report', async () => {
+  await run('h1', 'unknown', 10);
+  await takeBackup();
+  await end('h1', 'unknown');
+  await run('h2', 'loses', 10);
+  await run('h2', 'unknown', 11);
+  older.add('h1');
+  await restore();
+  expect(await merged()).toEqual([
+    expect.stringMatching(/^ep-\w+ h2 10.1.0.11/),
+    'unknown h1 10.1.0.10/16',
+  ]);
+});
+
+it('leaves out endpoints of a network that is newer than the backup', async () => {
+  await takeBackup();
+  await world.network('n2', 'newer', { vni: 101 });
+  await world.attach('newer', 'h1');
+  await run('h1', 'kept', 10);
+  await restore();
+  expect(await merged()).toEqual(['kept h1 10.1.0.10/16']);
+});
+
+it('keeps more endpoints than fit into one answer', async () => {
+  await takeBackup();
+  const endpoints = Array.from({ length: 250 }, () => ({ host: 'h1' }));
+  for (let batch = 0; batch < 10; batch += 1) {
+    await world.domain.attachments.create({ network: 'web', endpoints, waitMs: 3_000 }, context());
+  }
+  const before = await merged();
+  await restore();
+  expect(before).toHaveLength(2_500);
+  expect(await merged()).toEqual(before);
+}, 60_000);

@@ -1,0 +1,253 @@
+// After a restore, the store lacks the containers that started since the backup. This asks every host for its endpoints and commits them.
+//
+// Invariant (P1): until all hosts have answered or were removed, nothing is attached, since any free address may be in use.
+// Invariant (P4): until then no host is sent its share, which would unplug those containers. So the reports do not change, and the next
+// active registry can start again.
+
+import {
+  agentStatusContract,
+  keys,
+  reportEndpointsContract,
+  SkeinError,
+  type AgentFault,
+  type EndpointRecord,
+  type ShareEndpoint,
+} from '@skein/contracts';
+import { Deadline, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
+import { withGivenNames } from '@skein/share';
+import type { Store } from '@skein/store-client';
+import { atMost, elapsed, type Time } from '@skein/time';
+import { isRefusal, waitOf } from '../endpoints/attachments';
+import { generatedName } from '../endpoints/described-record';
+import type { SendCommand } from '../network-commands';
+import type { Fence } from '../ports';
+import type { HostEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+import { planMerge, type HostReport } from './merge-plan';
+
+export interface RestoreMergeOptions {
+  readonly store: Store;
+  readonly view: FreshView;
+  readonly messenger: Pick<Messenger, 'request'>;
+  readonly send: SendCommand;
+  readonly fence: Fence;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+const retryMs = 300;
+const askTimeoutMs = 3_000;
+const catchUpMs = 2_000;
+/** How long an attach waits for the merge. */
+const attachWaitMs = 2_000;
+const maxNamedHosts = 10;
+/** Fits into one transaction of an external etcd. */
+const batchSize = 16;
+
+export class RestoreMerge {
+  readonly #options: RestoreMergeOptions;
+  readonly #reports = new Map<string, HostReport>();
+  /** Undefined if no merge is running. */
+  #merging: Promise<void> | undefined;
+  /** Undefined while this is stopped. */
+  #unsubscribe: (() => void) | undefined;
+
+  constructor(options: RestoreMergeOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    const { view } = this.#options;
+    const mergeIfDue = (): void => {
+      if (!view.isRestored) return;
+      this.#merging ??= this.#merge().finally(() => (this.#merging = undefined));
+    };
+    this.#unsubscribe = view.onChange(mergeIfDue);
+    mergeIfDue();
+  }
+
+  stop(): void {
+    this.#unsubscribe?.();
+    this.#unsubscribe = undefined;
+  }
+
+  /** Waits briefly for a running merge. Throws `unavailable` if it has not ended. */
+  async demandMerged(context: RequestContext): Promise<void> {
+    const { view, time } = this.#options;
+    if (this.#merging !== undefined) {
+      await atMost(time, waitOf({ waitMs: attachWaitMs }, context), this.#merging);
+    }
+    if (!view.isRestored) return;
+    const names = this.#awaited().map(({ name }) => name);
+    const hosts = names.slice(0, maxNamedHosts).join(', ');
+    const message =
+      names.length === 0
+        ? 'The store was restored, and the endpoints of the hosts are being added: try again'
+        : `The store was restored, and not all hosts have reported their endpoints (${hosts}): start their agents, or remove them with 'skein host remove'`;
+    throw new SkeinError('unavailable', message, { facts: { hosts } });
+  }
+
+  faultsOf({ id, name, bootId }: HostEntry): AgentFault[] {
+    if (!this.#options.view.isRestored || this.#reports.get(id)?.bootId === bootId) return [];
+    const message = `has not reported its endpoints since the restore, so no host can attach: start its agent, or run 'skein host remove ${name}'`;
+    return [{ code: 'report_missing', message }];
+  }
+
+  async #merge(): Promise<void> {
+    const { view, time, logger } = this.#options;
+    logger.warn({}, 'the store was restored: asking all hosts for their endpoints');
+    while (view.isRestored && this.#unsubscribe !== undefined) {
+      await this.#tryMerge().catch((thrown: unknown) => {
+        logger.warn({ error: String(thrown) }, 'failed to add the endpoints of the hosts');
+      });
+      if (view.isRestored) await elapsed(time, retryMs);
+    }
+    this.#reports.clear();
+  }
+
+  /** Changes nothing while a report is missing. */
+  async #tryMerge(): Promise<void> {
+    const { store, view, fence, logger } = this.#options;
+    await Promise.allSettled(
+      this.#awaited().map(async ({ id }) => this.#reports.set(id, await this.#ask(id))),
+    );
+    if (this.#awaited().length > 0) return;
+    // An earlier attempt may have ended the merge, and hosts may have attached since.
+    if ((await store.get(keys.restored)) === undefined) return;
+    await view.refresh(keys.allEndpoints, Deadline.after(catchUpMs));
+    const { ended, missing } = planMerge([...view.state.endpoints()], this.#reports);
+    // First, because running containers may have their addresses and names.
+    for (const [networkId, batch] of batchesOf(ended)) {
+      const endpointIds = batch.map(({ id }) => id);
+      await this.#send(networkId, { kind: 'detach', endpointIds, isSilent: true });
+    }
+    await this.#releaseUnplugged(new Set(missing.map(({ id }) => id)));
+    for (const [networkId, batch] of batchesOf(missing)) await this.#keep(networkId, batch);
+    const { succeeded, revision } = await store.txn({
+      compare: [fence()],
+      success: [{ type: 'delete', key: keys.restored }],
+    });
+    if (!succeeded) return;
+    const counts = { ended: ended.length, missing: missing.length };
+    logger.info(counts, 'the store has the endpoints of all hosts');
+    await view.reached(revision, catchUpMs);
+  }
+
+  /** Hosts without a report of their registered boot. */
+  #awaited(): HostEntry[] {
+    const hosts = this.#options.view.state.hosts();
+    return hosts.filter(({ id, bootId }) => this.#reports.get(id)?.bootId !== bootId);
+  }
+
+  async #ask(instance: string): Promise<HostReport> {
+    const options = { instance, timeoutMs: askTimeoutMs };
+    const { messenger } = this.#options;
+    // Fails if the agent does not run. If only the next request has no receiver, the agent is of an older release.
+    const { bootId } = await messenger.request(agentStatusContract, {}, options);
+    const endpoints: ShareEndpoint[] = [];
+    let cursor: string | undefined;
+    do {
+      const page = await messenger
+        .request(reportEndpointsContract, { limit: 1_000, cursor }, options)
+        .catch(async (thrown: unknown) => {
+          if (SkeinError.from(thrown).code !== 'unavailable' || cursor !== undefined) throw thrown;
+          await messenger.request(agentStatusContract, {}, options);
+          return undefined;
+        });
+      if (page?.endpoints === undefined) return { bootId, endpoints: undefined };
+      endpoints.push(...page.endpoints.map((each) => withGivenNames(each) as ShareEndpoint));
+      ({ cursor } = page);
+    } while (cursor !== undefined);
+    return { bootId, endpoints };
+  }
+
+  /** Frees the addresses of endpoints that were being detached at the time of the backup, unless a host still has them. */
+  async #releaseUnplugged(plugged: ReadonlySet<string>): Promise<void> {
+    const unplugged = [...this.#options.view.detachments.values()].filter(
+      ({ endpointId, host }) =>
+        !plugged.has(endpointId) && this.#reports.get(host ?? '')?.endpoints !== undefined,
+    );
+    for (const [networkId, batch] of batchesOf(unplugged)) {
+      const endpointIds = batch.map(({ endpointId }) => endpointId);
+      await this.#send(networkId, { kind: 'release', endpointIds });
+    }
+  }
+
+  /** A batch is refused as a whole, so its endpoints are then tried alone. The host reports one that can't be kept as a fault. */
+  async #keep(networkId: string, batch: readonly Kept[]): Promise<void> {
+    try {
+      await this.#attach(networkId, batch);
+    } catch (thrown) {
+      const { code, message } = SkeinError.from(thrown);
+      if (!isRefusal(thrown) || code === 'precondition_failed') throw thrown;
+      if (batch.length > 1 && code !== 'network_not_found') {
+        for (const endpoint of batch) await this.#keep(networkId, [endpoint]);
+      } else if (code === 'endpoint_name_taken' && batch[0]?.shared === undefined) {
+        await this.#keep(networkId, batch.map(sharing));
+      } else {
+        const facts = { endpoints: batch.map(({ name }) => name), code, reason: message };
+        this.#options.logger.error(facts, 'endpoints of a host cannot be kept');
+      }
+    }
+  }
+
+  async #attach(networkId: string, batch: readonly Kept[]): Promise<void> {
+    const { view } = this.#options;
+    const hosts = new Map<string, HostEntry>();
+    const endpoints = batch.flatMap((endpoint) => {
+      const { addresses, mac, ...record } = endpoint;
+      const host = view.state.host(record.host);
+      // The host was removed or has rebooted since its report.
+      if (host === undefined || host.bootId !== this.#reports.get(host.id)?.bootId) return [];
+      hosts.set(host.id, host);
+      return {
+        ...{ endpointId: record.id, host: host.id, bootId: host.bootId, mac },
+        addresses: addresses.map((text) => text.slice(0, text.indexOf('/'))),
+        families: [...new Set(addresses.map((text) => (text.includes(':') ? 'ipv6' : 'ipv4')))],
+        record: { ...record, labels: {}, created: this.#cause() },
+      };
+    });
+    if (endpoints.length === 0) return;
+    const conditions = [...hosts].map(([id, { revision }]) => ({ key: keys.host(id), revision }));
+    await this.#send(networkId, { kind: 'attach', endpoints, conditions });
+  }
+
+  async #send(networkId: string, command: WithoutCause<Parameters<SendCommand>[1]>): Promise<void> {
+    await this.#options.send(networkId, { ...command, cause: this.#cause() });
+  }
+
+  #cause(): { request: string; at: number } {
+    return { request: 'restore', at: this.#options.time.wallMs() };
+  }
+}
+
+type WithoutCause<Command> = Command extends unknown ? Omit<Command, 'cause'> : never;
+
+type Kept = ShareEndpoint & Pick<EndpointRecord, 'shared'>;
+
+/** Shares all its names. `NameHandover` then gives it those that no other endpoint holds. */
+function sharing({ name, aliases, ...endpoint }: Kept): Kept {
+  return {
+    ...endpoint,
+    name: generatedName({ ...endpoint, name }),
+    aliases: [],
+    shared: { name, aliases },
+  };
+}
+
+function batchesOf<Item extends { readonly networkId: string }>(
+  items: readonly Item[],
+): [string, Item[]][] {
+  const batches: [string, Item[]][] = [];
+  const open = new Map<string, Item[]>();
+  for (const item of items) {
+    let batch = open.get(item.networkId);
+    if (batch === undefined || batch.length === batchSize) {
+      batch = [];
+      open.set(item.networkId, batch);
+      batches.push([item.networkId, batch]);
+    }
+    batch.push(item);
+  }
+  return batches;
+}

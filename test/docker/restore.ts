@@ -1,0 +1,29 @@
+// Backs up and restores the managers of a cluster whose hosts keep running.
+
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { home, skein } from '../support/skein-command';
+import type { Stack } from '../support/stack';
+import { output } from './runtimes';
+
+const managers = ['m1', 'm2', 'm3'];
+
+export async function takeBackup({ cluster }: Stack, folder: string): Promise<string> {
+  const file = join(folder, 'backup');
+  const env = { ...process.env, SKEIN_URL: cluster.record.url, SKEIN_TOKEN: cluster.token };
+  await promisify(execFile)(join(home, 'skein'), ['cluster', 'backup', file], { env });
+  return file;
+}
+
+export async function restoreBackup({ cluster }: Stack, file: string): Promise<void> {
+  const all = (work: (id: string) => Promise<unknown>): Promise<unknown> =>
+    Promise.all(managers.map(work));
+  await all((id) => cluster.control.call('kill', { process: `consensus-${id}` }));
+  await all((id) => {
+    const place = ['--data-dir', join(cluster.record.dataDir, id), '--replica-id', id];
+    const members = ['--members', managers.join(), '--epoch', '9'];
+    return output(skein('cluster', 'restore', file, ...place, ...members, '--yes'));
+  });
+  await all((id) => cluster.control.call('start', { process: `consensus-${id}` }));
+}
