@@ -10,61 +10,25 @@ set -euo pipefail
 package=$(realpath "$1")
 folder=$(realpath -m "$2")
 store=${3:-managers}
-groups=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/skein-debian-hosts
+export world=$folder/world
+. "$(dirname "$0")/../../lab/application/hosts.sh"
 
 if [ -z "${SKEIN_HOSTS_WORLD:-}" ]; then
   common=systemd,systemd-sysv,dbus,procps,iproute2,nftables,iputils-ping,libatomic1
-  mkdir -p "$folder/world" "$groups"
   [ -e "$folder/bullseye/bin/systemctl" ] || debootstrap --variant=minbase --include=$common bullseye "$folder/bullseye"
   [ -e "$folder/bookworm/bin/systemctl" ] ||
     debootstrap --variant=minbase --include=$common,nats-server,adduser bookworm "$folder/bookworm"
-  # The kernel ends what is in a group a moment after the script.
-  trap 'for _ in $(seq 50); do find "$groups" -depth -type d -exec rmdir {} \; 2>/dev/null; [ -e "$groups" ] || break; sleep 0.1; done; rmdir "$folder/world"' EXIT
-  SKEIN_HOSTS_WORLD=1 unshare --net --mount --pid --fork --kill-child --mount-proc "$0" "$package" "$folder" "$store"
+  groups=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/skein-debian-hosts
+  export groups SKEIN_HOSTS_WORLD=1
+  in_world "$0" "$package" "$folder" "$store"
   exit
 fi
 
-world=$folder/world
-mount -t tmpfs tmpfs "$world"
-ip link set lo up
-ip link add br0 type bridge
-ip link set br0 up
-declare -A process
-
-# boot HOST RELEASE ADDRESS
-boot() {
-  local root=$world/$1/root
-  mkdir -p "$world/$1/changes" "$world/$1/work" "$root" "$groups/$1"
-  mount -t overlay -o "lowerdir=$folder/$2,upperdir=$world/$1/changes,workdir=$world/$1/work" overlay "$root"
-  echo "$1" >"$root/etc/hostname"
-  cp "$package" "$root/root/skein.deb"
-  (
-    echo "$BASHPID" >"$groups/$1/cgroup.procs"
-    exec unshare --mount --uts --ipc --net --pid --cgroup --fork --kill-child sh -ec '
-      cd "$1"
-      mount -t proc proc proc
-      mount -t sysfs sysfs sys
-      mount -t cgroup2 cgroup2 sys/fs/cgroup
-      mount -t tmpfs -o mode=755 tmpfs run
-      mount -t tmpfs -o mode=755 tmpfs dev
-      for device in null:3 zero:5 full:7 random:8 urandom:9; do mknod -m 666 "dev/${device%:*}" c 1 "${device#*:}"; done
-      mkdir dev/pts dev/shm old
-      mount -t devpts -o newinstance,ptmxmode=0666 devpts dev/pts
-      ln -s pts/ptmx dev/ptmx
-      pivot_root . old
-      umount -l /old
-      exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin container=lxc /lib/systemd/systemd
-    ' sh "$root"
-  ) </dev/null >"$world/$1/console" 2>&1 &
-  local parent=$!
-  until process[$1]=$(pgrep -P "$parent") && on "$1" test -S /run/systemd/private 2>/dev/null; do sleep 0.2; done
-  ip link add "to-$1" type veth peer name eth0 netns "${process[$1]}"
-  ip link set "to-$1" master br0 up
-  on "$1" ip link set lo up
-  on "$1" ip link set eth0 up
-  on "$1" ip address add "$3/24" dev eth0
+# start HOST RELEASE ADDRESS
+start() {
+  boot "$1" "$folder/$2" "$3"
+  cp "$package" "$world/$1/root/root/skein.deb"
 }
-on() { nsenter -t "${process[$1]}" --all env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive "${@:2}"; }
 skein() {
   on h1 env "$(cat "$world/h1/root/root/authority/client.env")" \
     SKEIN_STORE_CA=/root/store.pem SKEIN_STORE_CERT=/root/store.pem SKEIN_STORE_KEY=/root/store.key skein "$@"
@@ -89,7 +53,7 @@ is_whole() { skein cluster status 2>/dev/null | grep -q '3 of 3 voters alive'; }
 etcd=etcds://10.77.0.9:2371,10.77.0.9:2372,10.77.0.9:2373
 # Three members on a fourth host, which demand a client certificate. One certificate serves as CA, server and client.
 start_etcd() {
-  boot e bookworm 10.77.0.9
+  start e bookworm 10.77.0.9
   openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=store -addext subjectAltName=IP:10.77.0.9 \
     -keyout "$world/store.key" -out "$world/store.pem" 2>/dev/null
   cp "$(command -v etcd)" "$world"/store.* "$world/e/root/root/"
@@ -128,9 +92,9 @@ works_on() {
 }
 
 step "boot and install"
-boot h1 bookworm 10.77.0.1
-boot h2 bullseye 10.77.0.2
-boot h3 bookworm 10.77.0.3
+start h1 bookworm 10.77.0.1
+start h2 bullseye 10.77.0.2
+start h3 bookworm 10.77.0.3
 for host in h1 h2 h3; do
   apt $host install /root/skein.deb
   on $host pgrep -f /usr/lib/skein && fail "something started before it was configured on $host"
@@ -190,6 +154,7 @@ time on e skein demo --once >"$world/demo" 2>&1 || fail "the demo: $(cat "$world
 tail -n 5 "$world/demo"
 
 step "purge"
+on h3 ip netns delete c
 apt h3 purge skein
 left=$(on h3 find / -xdev -name '*skein*' ! -path /root/skein.deb)
 [ -z "$left" ] || fail "left behind: $left"

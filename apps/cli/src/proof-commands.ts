@@ -30,6 +30,7 @@ export function registerProofCommands(program: Command): void {
         'system',
         'gateway',
         'etcd-api',
+        'application',
       ]),
     )
     .description('verify the promises on real processes, disks and kernels while faults occur')
@@ -40,7 +41,7 @@ export function registerProofCommands(program: Command): void {
     )
     .option(
       '--only <proofs>',
-      'consensus: some of faults,old-leader,disks,damage,members,growth,encryption',
+      'consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps',
       commas,
     )
     .option(
@@ -59,11 +60,15 @@ export function registerProofCommands(program: Command): void {
         "system: run on this store instead of Skein's managers",
       ).choices(['etcd']),
     )
+    .option(
+      '--package <file>',
+      'application: install this Debian package; default: one of this clone',
+    )
     .option('--json', 'print JSON')
     .option('--no-color', 'print without colors')
     .addHelpText(
       'after',
-      '\nExamples:\n  skein verify consensus\n  skein verify consensus --only faults --seconds 600\n  skein verify system --seconds 60 --seed 7\n  skein verify system --store etcd\n  skein verify gateway --seconds 30 --seed 7\n  skein verify etcd-api --requests 2000',
+      '\nExamples:\n  skein verify consensus\n  skein verify consensus --only faults --seconds 600\n  skein verify system --seconds 60 --seed 7\n  skein verify system --store etcd\n  skein verify gateway --seconds 30 --seed 7\n  skein verify etcd-api --requests 2000\n  skein verify application --only restore,power-cut',
     )
     .action(async (what: Verifiable, options: Omit<VerifyOptions, 'home' | 'path'>) => {
       const { verify } = await (await loadLab('verify')).verify();

@@ -11,6 +11,7 @@ import { Output } from '../output/output';
 export interface ProofOptions {
   readonly home: string;
   readonly path: string;
+  /** 0 for a run of fixed steps, which has no seed. */
   readonly seconds: number;
   readonly seed?: number | undefined;
   readonly json: boolean;
@@ -56,7 +57,7 @@ export async function runProof<Report extends { readonly passed: boolean }>(
     note(text);
   };
   try {
-    note(colors.dim(`seed ${seed}, ${seconds} s of ${of}`));
+    if (seconds > 0) note(colors.dim(`seed ${seed}, ${seconds} s of ${of}`));
     const report = await run({
       home,
       path: searchPath(home, path),

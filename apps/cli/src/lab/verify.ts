@@ -42,6 +42,7 @@ export interface VerifyOptions {
   readonly seed?: number;
   readonly requests?: number;
   readonly store?: 'etcd';
+  readonly package?: string;
   readonly json?: boolean;
 }
 
@@ -52,20 +53,21 @@ const systemSeconds = 600;
 const gatewaySeconds = 60;
 
 /** The parts that can be verified. */
-export type Verifiable = 'consensus' | 'system' | 'gateway' | 'etcd-api';
+export type Verifiable = 'consensus' | 'system' | 'gateway' | 'etcd-api' | 'application';
 
 const optionsOf: Readonly<Record<Verifiable, readonly string[]>> = {
   consensus: ['seconds', 'only'],
   system: ['seconds', 'seed', 'store'],
   gateway: ['seconds', 'seed'],
   'etcd-api': ['requests', 'seed'],
+  application: ['only', 'package'],
 };
 
 /** Throws `invalid_request` for an option that belongs to another part. */
 export async function verify(what: Verifiable, options: VerifyOptions): Promise<void> {
   const { home, path, seed, json = false } = options;
   const taken = optionsOf[what];
-  for (const name of ['seconds', 'only', 'seed', 'requests', 'store'] as const) {
+  for (const name of ['seconds', 'only', 'seed', 'requests', 'store', 'package'] as const) {
     if (options[name] === undefined || taken.includes(name)) continue;
     throw new SkeinError('invalid_request', `verify ${what} does not take --${name}`, {
       field: name,
@@ -79,6 +81,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
       requests,
       seed: seed ?? Math.floor(Math.random() * maxSeed),
     });
+  }
+  if (what === 'application') {
+    const { verifyApplication } = await import('./verify-application');
+    return verifyApplication({ ...options, json });
   }
   if (what === 'system') {
     const { verifySystem } = await import('./verify-system');

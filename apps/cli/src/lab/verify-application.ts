@@ -1,0 +1,50 @@
+// skein verify application: runs an application on booted hosts, and prints the failed requests of each step. The implementation is in
+// lab/application.
+
+import { resolve } from 'node:path';
+import { runApplication, stepNames, type ApplicationReport } from '@skein/application';
+import { SkeinError } from '@skein/errors';
+import { colors } from '../output/colors';
+import type { Output } from '../output/output';
+import { runProof, type ProofOptions } from './verify-run';
+
+interface Choices {
+  readonly only?: readonly string[] | undefined;
+  readonly package?: string | undefined;
+}
+
+export async function verifyApplication(
+  options: Omit<ProofOptions, 'seconds'> & Choices,
+): Promise<void> {
+  const { only } = options;
+  const unknown = only?.find((name) => !stepNames.includes(name));
+  if (unknown !== undefined) {
+    const message = `Step '${unknown}' not found: the steps are ${stepNames.join(', ')}`;
+    throw new SkeinError('invalid_request', message, { field: 'only' });
+  }
+  const debianPackage = options.package === undefined ? undefined : resolve(options.package);
+  return runProof(
+    'steps',
+    { ...options, seconds: 0 },
+    (run) => runApplication({ ...run, only, debianPackage }),
+    reportText,
+  );
+}
+
+function reportText(out: Output, { passed, steps }: ApplicationReport): string {
+  const mark = (isGood: boolean): string => (isGood ? colors.green('✔') : colors.red('✘'));
+  const rows = steps.map(({ name, sent, failed }) => [
+    name,
+    String(sent),
+    String(Object.values(failed).reduce((sum, count) => sum + count, 0)),
+  ]);
+  return [
+    ...steps.map(({ passed: isGood, title, seen, problems }) =>
+      [`${mark(isGood)} ${title}`, ...[...seen, ...problems].map((line) => `    ${line}`)].join(
+        '\n',
+      ),
+    ),
+    `\n${out.table(['step', 'requests', 'failed'], rows, 'no steps')}\n`,
+    `${mark(passed)} ${passed ? 'all steps passed' : 'a step failed; repeat it with --only STEP'}`,
+  ].join('\n');
+}

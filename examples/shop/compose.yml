@@ -1,0 +1,31 @@
+# No service has `depends_on`, since Compose sees only its own host. A container that starts too early is restarted.
+services:
+  nginx:
+    image: shop
+    command: nginx -c /shop/nginx.conf -g 'daemon off;'
+    volumes: ['./:/shop:ro']
+    ports: ['80:80']
+    restart: unless-stopped
+    networks: [front]
+  web:
+    image: shop
+    command: python3 /shop/web.py
+    init: true
+    volumes: ['./:/shop:ro']
+    restart: unless-stopped
+    healthcheck:
+      test: [CMD, curl, -fs, 'localhost:8000/health']
+      interval: 5s
+    networks: [front, back]
+  redis:
+    image: shop
+    command: redis-server --protected-mode no --save ''
+    restart: unless-stopped
+    networks:
+      back:
+        aliases: [cache]
+networks:
+  front:
+    external: true
+  back:
+    external: true

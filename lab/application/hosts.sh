@@ -1,0 +1,96 @@
+#!/bin/bash
+# Hosts that boot systemd in namespaces, with a bridge between them and their disks in memory. Source this file, or call a function as
+# `hosts.sh FUNCTION ARGUMENT…`. All but `in_world` run inside a world, with $world (an empty folder) and $groups (a cgroup) exported.
+
+# in_world COMMAND…: runs it in new network, mount and pid namespaces. All hosts end with it.
+in_world() {
+  mkdir -p "$world" "$groups"
+  local code=0
+  unshare --net --mount --pid --fork --kill-child --mount-proc sh -ec '
+    mount -t tmpfs tmpfs "$world"
+    ip link set lo up
+    ip link add br0 type bridge
+    ip link set br0 up
+    exec "$@"' sh "$@" || code=$?
+  # The kernel ends the processes of a group a moment later.
+  for _ in $(seq 300); do
+    find "$groups" -depth -type d -exec rmdir {} \; 2>/dev/null || true
+    [ -e "$groups" ] || break
+    sleep 0.1
+  done
+  rmdir "$world"
+  return $code
+}
+
+# boot HOST SYSTEM ADDRESS [ROUTER]: SYSTEM is a folder that debootstrap has made. A host that has booted before keeps its disk.
+boot() {
+  local host=$world/$1
+  if [ ! -e "$host" ]; then
+    mkdir -p "$host"/{changes,work,root,docker} "$groups/$1"
+    mount -t overlay -o "lowerdir=$2,upperdir=$host/changes,workdir=$host/work" overlay "$host/root"
+    echo "$1" >"$host/root/etc/hostname"
+    echo "127.0.0.1 localhost $1" >"$host/root/etc/hosts"
+    echo "nameserver ${4:-127.0.0.1}" >"$host/root/etc/resolv.conf"
+    mkdir -p "$host/root/var/lib/docker"
+  fi
+  cat /proc/sys/kernel/random/uuid >"$host/boot_id"
+  rm -f "$host/wired"
+  local group
+  group=$(mktemp -d "$groups/$1/boot-XXXX")
+  (
+    echo "$BASHPID" >"$group/cgroup.procs"
+    exec unshare --mount --uts --ipc --net --pid --cgroup --fork --kill-child sh -ec '
+      until [ -e "$1/wired" ]; do sleep 0.05; done
+      cd "$1/root"
+      # Docker cannot put its overlay file systems on another one.
+      mount --bind ../docker var/lib/docker
+      mount -t proc proc proc
+      mount --bind ../boot_id proc/sys/kernel/random/boot_id
+      mount -t sysfs sysfs sys
+      mount -t cgroup2 cgroup2 sys/fs/cgroup
+      mount -t tmpfs -o mode=755 tmpfs run
+      mount -t tmpfs -o mode=755 tmpfs dev
+      for device in null:3 zero:5 full:7 random:8 urandom:9; do mknod -m 666 "dev/${device%:*}" c 1 "${device#*:}"; done
+      mkdir -p dev/pts dev/shm old
+      mount -t devpts -o newinstance,ptmxmode=0666 devpts dev/pts
+      ln -s pts/ptmx dev/ptmx
+      pivot_root . old
+      umount -l /old
+      mount --make-rshared /
+      exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin container=lxc /lib/systemd/systemd
+    ' sh "$host"
+  ) </dev/null >"$host/console" 2>&1 &
+  until pgrep -P $! >"$host/pid"; do sleep 0.05; done
+  local pid
+  pid=$(cat "$host/pid")
+  ip link add "to-$1" type veth peer name eth0 netns "$pid"
+  ip link set "to-$1" master br0 up
+  nsenter -t "$pid" --net ip -batch - <<END
+link set lo up
+link set eth0 up
+address add $3/24 dev eth0
+${4:+route add default via $4}
+END
+  touch "$host/wired"
+  until on "$1" test -S /run/systemd/private 2>/dev/null; do sleep 0.2; done
+}
+
+# on HOST COMMAND…
+on() {
+  nsenter -t "$(cat "$world/$1/pid")" --all env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive "${@:2}"
+}
+
+# cut_power HOST…: no process of these hosts gets to clean up.
+cut_power() {
+  local host
+  for host in "$@"; do ip link delete "to-$host"; done
+  for host in "$@"; do kill -KILL "$(cat "$world/$host/pid")"; done
+  for host in "$@"; do
+    while grep -q 'populated 1' "$groups/$host/cgroup.events"; do sleep 0.1; done
+  done
+}
+
+if [ "${BASH_SOURCE[0]}" = "$0" ]; then
+  set -euo pipefail
+  "$@"
+fi

@@ -1,0 +1,100 @@
+// Steps that take whole hosts away: a power cut, and the removal of Skein.
+
+import { demandEqual, soon, within } from './checks';
+import { addressOf, hostIds, type HostId } from './hosts';
+import type { Step } from './step';
+
+const dockerWithinSeconds = 20;
+const containersWithinSeconds = 30;
+/** Without its plugin, Docker waits 15 s for each call. */
+const commandWithinSeconds = 10;
+
+export const powerCut: Step = {
+  name: 'power-cut',
+  title: 'cut the power, and boot one host before the others',
+  interrupts: true,
+  // This container must stay stopped.
+  prepare: async (operator) => {
+    await operator.run('h2', 'stopped', '--network back --restart unless-stopped');
+    await operator.hosts.on('h2', 'docker stop stopped');
+  },
+  run: async (operator) => {
+    const { hosts } = operator;
+    const running = async (): Promise<string> =>
+      String(await hosts.onAll("docker ps --filter status=running --format '{{.Names}}' | sort"));
+    const before = await running();
+    await hosts.cutPower(...hostIds);
+    const docker = await within(
+      dockerWithinSeconds,
+      'without the cluster, Docker ran a container',
+      async () => {
+        await hosts.boot('h2');
+        await hosts.on('h2', 'systemctl start docker; docker run --rm shop true');
+      },
+    ).catch((thrown: unknown) => thrown as Error);
+    await Promise.all([hosts.boot('h1'), hosts.boot('h3')]);
+    // Only now, so that the next steps have their hosts.
+    if (docker instanceof Error) throw docker;
+    await soon(() => operator.skein('host list'));
+    const containers = await within(
+      containersWithinSeconds,
+      'with the cluster back, all containers ran',
+      () => soon(async () => demandEqual('the running containers', await running(), before)),
+    );
+    await hosts.on('h2', 'docker rm stopped');
+    return [docker, containers];
+  },
+};
+
+/** Prints everything of Skein's on a host. */
+const leftovers = `
+  find / /run -xdev -name '*skein*' ! -path /root/skein.deb ! -path '/var/log/*' ! -path '/var/lib/docker/*' ! -path '/run/systemd/*'
+  systemctl list-units --plain --no-legend 'skein*'
+  pgrep -af '/usr/lib/skei[n]' || true
+  docker network ls --filter driver=skein --format 'Docker network {{.Name}}'
+  nft list tables | grep skein || true
+  ip -o address | grep 169.254.83.107 || true
+  ip -o link | grep -E '^[0-9]+: s[0-9a-f]{12}' || true`;
+
+/** A manager's agent has no list of installed files until this has run. */
+const installAgent = `cd /root/authority; . /etc/skein/common.env
+  skein agent install --replace --host-id h1 --vtep ${addressOf('h1')} --nats $SKEIN_NATS_URL --creds join.creds --ca ca.pem --settings agent.env`;
+
+export const uninstall: Step = {
+  name: 'uninstall',
+  title: 'uninstall: under a running container, before a reboot, and without containers',
+  interrupts: true,
+  prepare: async ({ hosts }) => void (await hosts.on('h1', installAgent)),
+  run: async ({ hosts, client }) => {
+    const demandClean = async (host: HostId): Promise<void> =>
+      demandEqual(`left on ${host}`, await hosts.on(host, leftovers), '');
+    const from = client.sent;
+    await hosts.on('h1', 'skein agent uninstall; apt-get -qq purge skein');
+    await client.untilServed();
+    const { failed } = await client.since(from);
+    demandEqual('failed requests while nginx ran', JSON.stringify(failed), '{}');
+    const removal = await within(commandWithinSeconds, 'docker rm ended', () =>
+      hosts.on('h1', 'docker rm -f shop_nginx_1'),
+    );
+    await soon(() => demandClean('h1'));
+    await hosts.on('h3', 'apt-get -qq purge skein');
+    await hosts.cutPower('h3');
+    const reboot = await within(
+      dockerWithinSeconds,
+      'after a reboot, Docker answered',
+      async () => {
+        await hosts.boot('h3');
+        await hosts.on('h3', 'systemctl start docker; docker ps');
+      },
+    );
+    await soon(() => demandClean('h3'));
+    await hosts.on('h2', 'docker rm -f shop_web_1 shop_web_2; apt-get -qq purge skein');
+    await demandClean('h2');
+    return [
+      'no request failed while nginx ran',
+      removal,
+      reboot,
+      'nothing of Skein was left on any host',
+    ];
+  },
+};

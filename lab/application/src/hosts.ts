@@ -1,0 +1,102 @@
+// Three booted hosts and their internet, in namespaces that end with this process. hosts.sh does the work.
+
+import { spawn, type ChildProcess, type ChildProcessByStdio } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import type { Readable } from 'node:stream';
+import { execute, succeeded, type Outcome } from './execute';
+
+export const hostIds = ['h1', 'h2', 'h3'] as const;
+export type HostId = (typeof hostIds)[number];
+export const addressOf = (host: HostId): string => `192.0.2.${host.slice(1)}`;
+/** The hosts' router and name server. Their internet is the namespace with the bridge between them. */
+export const internetAddress = '192.0.2.254';
+
+export interface HostsOptions {
+  readonly home: string;
+  readonly folder: string;
+  /** Root file system of the hosts. */
+  readonly system: string;
+  readonly signal: AbortSignal;
+}
+
+export class Hosts {
+  readonly #options: HostsOptions;
+  readonly #script: string;
+  #env: NodeJS.ProcessEnv = process.env;
+  #world: ChildProcess | undefined;
+  /** Runs a command in the world. */
+  #enter: readonly string[] = [];
+
+  constructor(options: HostsOptions) {
+    this.#options = options;
+    this.#script = join(options.home, 'lab/application/hosts.sh');
+  }
+
+  async start(): Promise<void> {
+    const { folder, signal } = this.#options;
+    const output = async (...command: string[]): Promise<string> =>
+      succeeded(await execute(command, { signal })).split('\n')[0] ?? '';
+    const cgroups = await output('findmnt', '-no', 'TARGET', '-t', 'cgroup2');
+    const name = `skein-application-${process.pid}`;
+    this.#env = { ...process.env, world: join(folder, name), groups: join(cgroups, name) };
+    // The world's first process ends when its input is closed, also if this process is killed.
+    const world = spawn(this.#script, ['in_world', 'bash', '-c', 'echo ready; cat; exit'], {
+      ...{ env: this.#env, detached: true },
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
+    this.#world = world;
+    await Promise.race([once(world.stdout, 'data'), once(world, 'exit')]);
+    const first = await output('pgrep', '-P', await output('pgrep', '-P', String(world.pid)));
+    this.#enter = ['nsenter', '-t', first, '--net', '--mount', '--pid'];
+    await this.outside(`ip address add ${internetAddress}/24 dev br0`);
+  }
+
+  async stop(): Promise<void> {
+    const world = this.#world;
+    if (world === undefined || world.exitCode !== null) return;
+    world.stdin?.end();
+    await once(world, 'exit');
+  }
+
+  /** Resolves when systemd runs, not when its units do. */
+  async boot(host: HostId): Promise<void> {
+    const { system } = this.#options;
+    succeeded(
+      await this.#inWorld(this.#script, 'boot', host, system, addressOf(host), internetAddress),
+    );
+  }
+
+  async cutPower(...hosts: readonly HostId[]): Promise<void> {
+    succeeded(await this.#inWorld(this.#script, 'cut_power', ...hosts));
+  }
+
+  /** Runs a shell script as root. */
+  try(host: HostId, script: string): Promise<Outcome> {
+    return this.#inWorld(this.#script, 'on', host, 'sh', '-ec', script);
+  }
+
+  /** Returns the output. Throws if the script fails. */
+  async on(host: HostId, script: string): Promise<string> {
+    return succeeded(await this.try(host, script));
+  }
+
+  onAll(script: string): Promise<string[]> {
+    return Promise.all(hostIds.map((host) => this.on(host, script)));
+  }
+
+  /** Runs a shell script in the internet, which sees this machine's files, and those of a host in `$world/HOST/root`. */
+  async outside(script: string, ...args: readonly string[]): Promise<string> {
+    return succeeded(await this.#inWorld('sh', '-ec', script, 'sh', ...args));
+  }
+
+  /** Starts a program in the internet. It ends with the hosts. */
+  startOutside(command: readonly string[]): ChildProcessByStdio<null, Readable, null> {
+    const [program = '', ...args] = [...this.#enter, ...command];
+    return spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  }
+
+  #inWorld(...command: readonly string[]): Promise<Outcome> {
+    return execute([...this.#enter, ...command], { signal: this.#options.signal, env: this.#env });
+  }
+}

@@ -1,0 +1,136 @@
+// Installs the application, runs the steps one after the other, and counts the failed requests of each.
+
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { SkeinError } from '@skein/contracts';
+import { firstPing, fullDisk, restartAgents, restartAll, stopAgent, upgrade } from './agent-steps';
+import { Client, type Requests } from './client';
+import { execute, succeeded } from './execute';
+import { powerCut, uninstall } from './host-steps';
+import { hostIds, Hosts } from './hosts';
+import { install } from './install';
+import { restore } from './restore-step';
+import { Operator, type Step } from './step';
+import { system } from './systems';
+
+/** The last one leaves no cluster. */
+const steps = [
+  restartAgents,
+  restartAll,
+  upgrade,
+  stopAgent,
+  firstPing,
+  restore,
+  fullDisk,
+  powerCut,
+  uninstall,
+];
+export const stepNames: readonly string[] = steps.map(({ name }) => name);
+
+export interface ApplicationOptions {
+  readonly home: string;
+  /** Names of steps. Default: all. */
+  readonly only?: readonly string[] | undefined;
+  /** Default: a package of this clone. */
+  readonly debianPackage?: string | undefined;
+  readonly signal: AbortSignal;
+  readonly step: (text: string) => void;
+  readonly detail: (text: string) => void;
+}
+
+export interface StepReport extends Requests {
+  readonly name: string;
+  readonly title: string;
+  readonly passed: boolean;
+  readonly seen: readonly string[];
+  readonly problems: readonly string[];
+}
+
+export interface ApplicationReport {
+  readonly passed: boolean;
+  readonly steps: readonly StepReport[];
+}
+
+const logLines = 10;
+
+export async function runApplication(options: ApplicationOptions): Promise<ApplicationReport> {
+  const { home, only, signal, step: say, detail } = options;
+  const folder = join(home, '.skein', 'application');
+  await demandMachine(signal);
+  mkdirSync(folder, { recursive: true });
+  const onSlow = (): void =>
+    say('make a Debian system with debootstrap; this takes some minutes, once');
+  const hostSystem = await system('host', { folder, signal, onSlow });
+  const image = await system('image', { folder, signal, onSlow });
+  const work = mkdtempSync(join(folder, 'package-'));
+  const hosts = new Hosts({ home, folder, system: hostSystem, signal });
+  try {
+    say('boot three hosts, install Skein and start the application');
+    const build = [process.execPath, join(home, 'tools/debian-package.mjs'), '--quick', work];
+    const debianPackage = options.debianPackage ?? succeeded(await execute(build, { signal }));
+    await hosts.start();
+    const operator = new Operator(hosts, new Client(hosts, home));
+    const example = join(home, 'examples/shop');
+    await install(operator, { debianPackage, image, example }).catch(async (thrown: unknown) => {
+      for (const line of await logsOf(hosts)) detail(line);
+      throw thrown;
+    });
+    const reports: StepReport[] = [];
+    for (const step of steps.filter(({ name }) => only?.includes(name) ?? true)) {
+      say(step.title);
+      const report = await runStep(step, operator);
+      signal.throwIfAborted();
+      for (const line of report.passed ? [] : [...report.problems, ...(await logsOf(hosts))])
+        detail(line);
+      reports.push(report);
+    }
+    return { passed: reports.every(({ passed }) => passed), steps: reports };
+  } finally {
+    await hosts.stop();
+    rmSync(work, { recursive: true, force: true });
+  }
+}
+
+async function runStep(step: Step, operator: Operator): Promise<StepReport> {
+  const { name, title, interrupts, prepare, run } = step;
+  const { client } = operator;
+  const problems: string[] = [];
+  let seen: readonly string[] = [];
+  let from = client.sent;
+  try {
+    await prepare?.(operator);
+    from = client.sent;
+    seen = await run(operator);
+    if (step !== uninstall) {
+      await operator.untilHealthy();
+      await client.untilServed();
+    }
+  } catch (thrown) {
+    problems.push(thrown instanceof Error ? thrown.message : String(thrown));
+  }
+  const requests = await client.since(from);
+  if (interrupts !== true) {
+    for (const [reason, count] of Object.entries(requests.failed))
+      problems.push(`${count} requests failed: ${reason}`);
+  }
+  return { name, title, passed: problems.length === 0, ...requests, seen, problems };
+}
+
+async function logsOf(hosts: Hosts): Promise<string[]> {
+  const warnings = `grep -E '"level":"(warn|error|fatal)"|level=error|Failed' | grep -v registry.heartbeat`;
+  const script = `journalctl --no-pager -q -u 'skein*' -u docker --since -3min | ${warnings} | tail -n ${logLines} | cut -c -400`;
+  const logs = await Promise.all(hostIds.map((host) => hosts.try(host, script)));
+  return logs.flatMap(({ stdout }) => stdout.split('\n'));
+}
+
+async function demandMachine(signal: AbortSignal): Promise<void> {
+  const has = async (...command: string[]): Promise<boolean> =>
+    (await execute(command, { signal })).code === 0;
+  const lacking = [
+    ...(process.getuid?.() === 0 ? [] : ['root']),
+    ...((await has('debootstrap', '--version')) ? [] : ['debootstrap (apt install debootstrap)']),
+    ...((await has('findmnt', '-t', 'cgroup2')) ? [] : ['a mounted cgroup2 file system']),
+  ];
+  if (lacking.length > 0)
+    throw new SkeinError('unavailable', `verify application needs ${lacking.join(' and ')}`);
+}
