@@ -57,7 +57,7 @@ describe('filter of sources', () => {
   it('is incomplete if any rule is missing', () => {
     const lines = printed(sharedFilter(1450)).split('\n');
     const rules = lines.flatMap((line, at) => (/mtu 1450|hook ingress/.test(line) ? [at] : []));
-    expect(rules).toHaveLength(9);
+    expect(rules).toHaveLength(10);
     for (const gone of rules) {
       const rest = lines.filter((_, at) => at !== gone).join('\n');
       expect([gone, parseFilter(rest)?.mtu]).toEqual([gone, null]);

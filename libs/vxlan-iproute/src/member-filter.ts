@@ -207,8 +207,7 @@ function networkRules(vni: number): string[] {
   const accept = `meta priority set ${tags.accepted} accept`;
   return [
     ...families.map(
-      ({ name, header }) =>
-        `meta priority ${tags.direct} counter name ${header} saddr map @${name}-${vni} ${accept}`,
+      ({ name, header }) => `counter name ${header} saddr map @${name}-${vni} ${accept}`,
     ),
     dropStranger,
   ];

@@ -42,7 +42,14 @@ function sharedRules(mtu: number): readonly (readonly [chain: string, rules: rea
       ],
     ],
     // Frames that passed the host's filter as those of another VNI. Without that filter, no frame has a tag.
-    [vxlanName, [`meta priority ${tags.direct} drop`, `meta priority ${tags.indirect} drop`]],
+    [
+      vxlanName,
+      [
+        `meta priority ${tags.accepted} accept`,
+        `meta priority ${tags.direct} drop`,
+        `meta priority ${tags.indirect} drop`,
+      ],
+    ],
   ];
 }
 

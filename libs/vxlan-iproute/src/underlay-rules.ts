@@ -22,7 +22,7 @@ export const tags = {
 /** Priorities by hook. -300 is before connection tracking, 300 after NAT. */
 export const hooks = { prerouting: -300, output: -300, input: -10, forward: 0, postrouting: 300 };
 
-/** The chains without a hook. The rules of `vxlan` and `vnis` depend on the host's networks. */
+/** The chains without a hook. `vxlan` checks the frames of the host's networks against their members, and `vnis` drops them. */
 export const chains = ['arriving', 'leaving', 'impostor', 'vxlan', 'vnis'] as const;
 
 /** `peers` is the set of the host's own VTEP and of those that are or were members of its networks. */
@@ -37,32 +37,32 @@ export function familyOf(address: string): (typeof families)[number] {
 
 export const dropStranger = 'counter name strangers drop';
 
-/** Each rule with its chain, in the order of `hooks` and `chains`. */
+/** Each rule with its chain, in the order of `hooks` and `chains`. In each hook, the rules for real frames come first. */
 export function underlayRules(local: string, vxlanPort: number): string[] {
   const { header, peers } = familyOf(local);
   const isVxlan = `udp dport ${vxlanPort}`;
-  const isUntagged = `meta priority != ${tags.direct} meta priority != ${tags.accepted}`;
   // Only on the kinds of links that containers are behind: other links may have asymmetric routes.
-  const isFromWrongLink = 'meta iifkind { "bridge", "veth" } fib saddr . iif oif missing';
+  const isFromWrongLink = 'fib saddr . iif oif missing meta iifkind { "bridge", "veth" }';
+  // A VXLAN device wraps an Ethernet frame, whose header stays readable; a socket's packet has none yet. Asking only for
+  // a socket would also drop what this host's programs send through the VXLAN devices of other products.
+  const isFromDevice = `meta priority != ${tags.forwarded} @ll,0,8 >= 0`;
   return [
     `prerouting ${isVxlan} goto arriving`,
     `output ${isVxlan} notrack`,
-    // The filter of another cluster on the same port may have accepted the frame already.
-    `input ${isVxlan} ${isUntagged} meta priority set ${tags.indirect}`,
     // Not earlier: there, a first fragment may be too short to contain its VNI.
-    `input ${isVxlan} goto vxlan`,
+    `input ${isVxlan} meta priority ${tags.direct} goto vxlan`,
+    // The filter of another cluster on the same port may have accepted the frame already.
+    `input ${isVxlan} meta priority != ${tags.accepted} meta priority set ${tags.indirect} goto vnis`,
     // Before Linux 5.5, postrouting can't tell whether a packet was forwarded.
     `forward ${isVxlan} meta priority set ${tags.forwarded}`,
+    `postrouting ${isVxlan} ${isFromDevice} accept`,
     `postrouting ${isVxlan} goto leaving`,
 
-    `arriving ${header} saddr @${peers} ${isFromWrongLink} ${dropStranger}`,
-    `arriving ${header} daddr ${local} notrack meta priority set ${tags.direct}`,
+    `arriving ${isFromWrongLink} ${header} saddr @${peers} ${dropStranger}`,
+    `arriving ${header} daddr ${local} notrack meta priority set ${tags.direct} accept`,
 
     `leaving meta priority ${tags.forwarded} ${header} saddr ${local} goto impostor`,
-    // A VXLAN device wraps an Ethernet frame, whose header stays readable; a socket's packet has none yet. The next rule
-    // alone would also drop what this host's programs send through the VXLAN devices of other products.
-    'leaving @ll,0,8 >= 0 accept',
-    'leaving meta skuid >= 0 goto impostor',
+    `leaving meta priority != ${tags.forwarded} meta skuid >= 0 goto impostor`,
 
     `impostor ${header} daddr @${peers} ${dropStranger}`,
     // For a new member that this host has not heard of.
