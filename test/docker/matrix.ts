@@ -11,6 +11,7 @@ import { imageName, lackingForEngines } from '@skein/docker-engines';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
 import { endpointDifferences, hundredRuns, unreachable } from './hundred-runs';
+import { whyKept } from './kept-network';
 import { chosenEngine, type TestedEngine } from './tested-engine';
 import { capture } from './wire';
 
@@ -438,11 +439,8 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
         });
         return (await Promise.all(hosts)).flat();
       });
-      // After a failure, this shows whether the engine refuses the removal.
-      const removals = kept.map((host) =>
-        docker.engines[host as HostId].try('network', 'rm', 'web'),
-      );
-      expect([...kept, ...(await Promise.all(removals))]).toEqual([]);
+      const reasons = await Promise.all(kept.map((host) => whyKept(docker, host as HostId, 'web')));
+      expect(reasons).toEqual([]);
     },
     3 * timeoutMs,
   );
