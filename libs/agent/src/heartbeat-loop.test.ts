@@ -83,6 +83,15 @@ describe('heartbeat loop', () => {
     expect(leases).toEqual([[sentAt, sentAt + 1_000_000, 5_000]]);
   });
 
+  it('announces its stop with a last heartbeat, also to a registry that refuses the field', async () => {
+    answers = [welcome, new SkeinError('invalid_request', 'unknown field')];
+    await next();
+    await heartbeats.announceStop();
+    expect(asked).toEqual(['register-host', 'heartbeat']);
+    expect(requests.at(-1)).toMatchObject({ isStopping: true });
+    expect(timers).toEqual([]);
+  });
+
   it('ignores an answer without a lease, or one that asks it to register again', async () => {
     answers = [welcome, {}, { revision: 1, registerAgain: true, leaseMs: 5_000 }, welcome];
     for (let step = 0; step < 4; step += 1) await next();

@@ -2,8 +2,9 @@
 // host. So rules in the container's namespace send those queries to sockets of this process, and it passes on to Docker's resolver what
 // Skein does not know: names of other Docker networks, and outside names.
 
-import { closeSync, existsSync, openSync, realpathSync, statfsSync } from 'node:fs';
+import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
 import { inNamespace, type Libc } from '../libc';
+import { isNamespace } from '../runtimes/sandbox';
 import { clientSocket, peerProcess } from './bind-sockets';
 import { Forwarder, type Via } from './forwarder';
 import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';
@@ -27,8 +28,6 @@ const lookEveryMs = 2;
 const joinLimitMs = 30_000;
 /** Docker's resolver waits 4 s for each of up to three servers. */
 const engineTimeoutMs = 12_500;
-/** statfs type of a mounted namespace. */
-const namespaceFileSystem = 0x6e736673;
 
 export class SandboxResolver {
   readonly #options: SandboxResolverOptions;
@@ -115,8 +114,4 @@ export class SandboxResolver {
     const path = `/proc/${pid}/root${realpathSync(key)}`;
     return isNamespace(path) ? path : null;
   }
-}
-
-function isNamespace(path: string): boolean {
-  return existsSync(path) && statfsSync(path).type === namespaceFileSystem;
 }
