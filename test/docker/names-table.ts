@@ -359,12 +359,13 @@ export function testNamesTable(stack: () => DockerStack, path: string): void {
     'the last known names and outside names resolve while the agent is away, and while it starts',
     async () => {
       const { control } = docker.stack.cluster;
+      const { h2 } = docker.engines;
       await control.call('stop', { process: 'agent-h2' });
       expect(await wrongAnswers(askersOnH2(), wwwOnly)).toEqual([]);
       let isBack = false;
       const back = control
         .call('start', { process: 'agent-h2' })
-        .then(() => docker.run('h2', 'late', '--network', 'front'))
+        .then(() => soon(() => h2.run('run', '--rm', '--network', 'front', imageName, 'true')))
         .finally(() => (isBack = true));
       const wrong: string[] = [];
       while (!isBack) wrong.push(...(await wrongAnswers(askersOnH2(), wwwOnly, 20)));

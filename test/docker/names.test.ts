@@ -7,10 +7,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
 import { imageName, lackingForCni, lackingForEngines } from '@skein/docker-engines';
+import { agentNetnsPrefix } from '@skein/local-cluster';
+import { resolverSocket } from '@skein/names';
+import { checkNames } from '../../apps/cli/src/commands/name-checks';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
 import { lackingCompilers } from './lookup/lookup-programs';
 import { testNamesTable } from './names-table';
+import { soon } from './runtime-steps';
 import { chosenEngine } from './tested-engine';
 
 const timeoutMs = 120_000;
@@ -115,6 +119,26 @@ describeWherePossible(lacking, 'names of containers', () => {
         return stdout.startsWith(address) ? [] : [`${stdout}${stderr}`];
       });
       expect(problems).toEqual([]);
+    },
+    timeoutMs,
+  );
+
+  it(
+    'are checked by doctor, which names a container that Skein cannot answer',
+    async () => {
+      const { h1 } = docker.engines;
+      const { supervisor } = docker.stack.cluster.record;
+      const socket = `/proc/${supervisor.pid}/root${resolverSocket(undefined, agentNetnsPrefix('h1'))}`;
+      expect(await checkNames(socket, h1.socket)).toMatchObject([{ state: 'ok' }]);
+      await h1.run('run', '-d', '--name', 'deaf', imageName, 'httpd', '-f', '-p', '61053');
+      await soon(async () =>
+        expect(await h1.run('exec', 'deaf', 'netstat', '-ltn')).toContain(':61053'),
+      );
+      await h1.run('network', 'connect', 'first', 'deaf');
+      expect(await checkNames(socket, h1.socket)).toMatchObject([
+        { state: 'broken', detail: expect.stringMatching(/container deaf .*EADDRINUSE/) },
+      ]);
+      await h1.run('rm', '-f', 'deaf');
     },
     timeoutMs,
   );

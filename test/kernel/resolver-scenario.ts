@@ -108,7 +108,7 @@ function shareOf(count: number): Share {
     return {
       id: `e${at}`,
       networkId: 'n',
-      host: 'h2',
+      host: at === 1 ? 'h1' : 'h2',
       name: `c${at}`,
       aliases: [],
       addresses,
@@ -117,7 +117,11 @@ function shareOf(count: number): Share {
   });
   const subnets = [{ cidr: '10.1.0.0/16', gateway: '10.1.0.1', reserved: {} }];
   return {
-    hosts: [{ id: 'h2', vtep: '192.0.2.2', live: true }],
+    // This host still counts as down, as after a long stop of its agent.
+    hosts: [
+      { id: 'h1', vtep: '192.0.2.1', live: false },
+      { id: 'h2', vtep: '192.0.2.2', live: true },
+    ],
     networks: [{ id: 'n', name: 'web', vni: 100, mtu: 1_450, internal: false, subnets }],
     endpoints,
   };

@@ -208,11 +208,9 @@ export class NameFeed implements Names {
   }
 }
 
-/** This host counts as live, unless the share says otherwise. */
+/** Always with this host. After a long stop of the agent it may still count as down, but its containers reach each other. */
 function liveHosts({ hosts }: Share, self: string): ReadonlySet<string> {
-  const live = new Set(hosts.filter((host) => host.live).map(({ id }) => id));
-  if (!hosts.some(({ id }) => id === self)) live.add(self);
-  return live;
+  return new Set([self, ...hosts.filter((host) => host.live).map(({ id }) => id)]);
 }
 
 function wholeNames(netns: string, endpoints: ReadonlyMap<string, ShareEndpoint>): ResolverChange {
