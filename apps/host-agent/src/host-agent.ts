@@ -29,6 +29,7 @@ import { stopServing, type Logger, type Messenger, type Serving } from '@skein/m
 import { resolverPrefix } from '@skein/names';
 import { systemTime } from '@skein/time';
 import { memberParts, type Repair } from '@skein/vxlan';
+import { isNamespace } from '@skein/vxlan-iproute';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
 import { LedgerFile } from './ledger-file';
@@ -37,7 +38,6 @@ import type { NameFeed } from './names/name-feed';
 import { NetlinkWatch } from './netlink-watch';
 import { hasIpv6, probeSockets } from './overlay-probes';
 import { isOfRuntime, type Runtimes } from './runtimes/runtimes';
-import { isNamespace } from './runtimes/sandbox';
 import { serveStatus } from './status-socket';
 import { tunnelCheck, Underlay } from './underlay';
 import type { UnsavedFiles } from './unsaved-files';

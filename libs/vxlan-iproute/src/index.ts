@@ -4,3 +4,4 @@ export { linkMtuOf } from './host-addresses';
 export { IprouteKernel, type ApplyOptions, type KernelSettings } from './kernel';
 export { readSandbox } from './kernel-reader';
 export { hostRoutes, maxHostRoutes, routesOf } from './routes';
+export { isNamespace } from './namespaces';

@@ -62,7 +62,8 @@ export class Namespaces {
   }
 }
 
-function isNamespace(path: string): boolean {
+/** False also for the empty file that stays when a namespace is unmounted. */
+export function isNamespace(path: string): boolean {
   try {
     return statfsSync(path).type === namespaceFileSystem;
   } catch {

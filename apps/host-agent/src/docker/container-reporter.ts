@@ -4,10 +4,10 @@
 import { asksForRetry, SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/time';
+import { isNamespace } from '@skein/vxlan-iproute';
 import { containerReadiness } from '../runtimes/container-readiness';
 import { describeEndpoint, isCommitted, type Description } from '../runtimes/describe-endpoint';
 import { portLabels } from '../runtimes/published-ports';
-import { isNamespace } from '../runtimes/sandbox';
 import type { Container, ContainerSummary, EngineApi, EngineEvent } from './engine-api';
 import { endpointNames, type Hold, type PluginState } from './plugin-core';
 import { StopSignals } from './stop-signals';

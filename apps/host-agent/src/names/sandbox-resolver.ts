@@ -3,8 +3,8 @@
 // Skein does not know: names of other Docker networks, and outside names.
 
 import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
+import { isNamespace } from '@skein/vxlan-iproute';
 import { inNamespace, type Libc } from '../libc';
-import { isNamespace } from '../runtimes/sandbox';
 import { clientSocket, peerProcess } from './bind-sockets';
 import { Forwarder, type Via } from './forwarder';
 import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';
