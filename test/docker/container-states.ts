@@ -1,6 +1,7 @@
 // What names say while containers change: each case asks the resolvers of all three hosts, which must agree.
 
 import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { enginePaths, imageName, type Podman } from '@skein/docker-engines';
@@ -235,12 +236,12 @@ export async function goWithoutIpv6(docker: DockerStack, podman: Podman): Promis
   expect(audit.body).toMatchObject({ ok: true, findings: [] });
 }
 
-/** Together, the labels are larger than a message. */
+/** Together, the labels are larger than a message, also when it is compressed. */
 export async function enrolDespiteLabels(docker: DockerStack): Promise<void> {
   const labels = Object.fromEntries(
-    Array.from({ length: 400 }, (_, at) => [`key-${at}`, 'x'.repeat(1_000)]),
+    Array.from({ length: 400 }, (_, at) => [`key-${at}`, randomBytes(750).toString('base64')]),
   );
-  const names = ['big0', 'big1', 'big2', 'big3'];
+  const names = Array.from({ length: 4 }, (_, at) => `big${at}`);
   for (const name of names) {
     expect((await docker.stack.call('POST', '/v1/networks', { name, labels })).status).toBe(201);
   }

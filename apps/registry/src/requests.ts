@@ -165,8 +165,8 @@ function serveHosts({ messenger, domain, replica }: RequestHandlers): Serving[] 
       const host = await registry.drain(request, context);
       return { host: queries.host(host), remaining: await removal.preview(host.id, context) };
     }),
-    messenger.serve(reachabilityContract, (part) => matrix.pairs(part)),
-    messenger.serve(trafficContract, (part, context) => traffic.traffic(context, part)),
+    messenger.serve(reachabilityContract, () => matrix.pairs()),
+    messenger.serve(trafficContract, (_, context) => traffic.traffic(context)),
     messenger.serve(hostNetworksContract, async ({ host }, { deadline }) =>
       queries.hostNetworks(await view.findHost(host, deadline)),
     ),

@@ -3,7 +3,6 @@
 
 import * as z from 'zod';
 import { defineContract } from './contract';
-import { longListReply, longListRequest } from './long-list';
 import { idSchema, nameSchema, revisionSchema } from './names';
 
 /**
@@ -46,7 +45,7 @@ export const reachabilityContract = defineContract({
   service: 'registry',
   verb: 'reachability',
   description: 'Shows which hosts reach each other over the overlay, as measured by their agents.',
-  request: z.strictObject(longListRequest),
+  request: z.strictObject({}),
   reply: z.object({
     revision: revisionSchema,
     hosts: z.array(z.object({ id: idSchema, name: nameSchema, state: z.enum(['up', 'down']) })),
@@ -58,7 +57,6 @@ export const reachabilityContract = defineContract({
         network: nameSchema,
       }),
     ),
-    ...longListReply,
   }),
   idempotent: true,
 });

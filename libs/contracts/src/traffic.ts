@@ -2,7 +2,6 @@
 
 import * as z from 'zod';
 import { defineContract } from './contract';
-import { longListReply, longListRequest } from './long-list';
 import { idSchema, revisionSchema } from './names';
 
 const countersSchema = z.object({
@@ -30,7 +29,7 @@ export const trafficContract = defineContract({
   service: 'registry',
   verb: 'traffic',
   description: 'Counts the overlay traffic between hosts, as measured by the receiving host.',
-  request: z.strictObject(longListRequest),
+  request: z.strictObject({}),
   reply: z.object({
     revision: revisionSchema,
     /** Hosts that are up but did not answer in time, so the traffic that they received is not known. */
@@ -44,7 +43,6 @@ export const trafficContract = defineContract({
         at: z.number(),
       }),
     ),
-    ...longListReply,
   }),
   idempotent: true,
   timeoutMs: 4_000,

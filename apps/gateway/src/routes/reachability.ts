@@ -1,6 +1,6 @@
 // Routes for the reachability and the traffic between hosts in the overlay.
 
-import { reachabilityContract, readLongList, trafficContract } from '@skein/contracts';
+import { reachabilityContract, trafficContract } from '@skein/contracts';
 import { defineRoute, type Route } from '../http/router';
 import { noParams, noQuery } from '../http/shapes';
 
@@ -17,7 +17,7 @@ const getReachability = defineRoute({
     status: 200,
     description:
       'Each pair of hosts that share a network, with the worst result of their networks.',
-    schema: reachabilityContract.reply.omit({ cursor: true }),
+    schema: reachabilityContract.reply,
     example: {
       revision: 21,
       hosts: [
@@ -31,9 +31,7 @@ const getReachability = defineRoute({
     },
   },
   errors: [],
-  handle: async (_request, { ask }) => ({
-    body: await readLongList('pairs', (part) => ask(reachabilityContract, part)),
-  }),
+  handle: async (_request, { ask }) => ({ body: await ask(reachabilityContract, {}) }),
 });
 
 const getTraffic = defineRoute({
@@ -49,7 +47,7 @@ const getTraffic = defineRoute({
   success: {
     status: 200,
     description: 'One counter for each network and direction. To get a rate, compare two answers.',
-    schema: trafficContract.reply.omit({ cursor: true }),
+    schema: trafficContract.reply,
     example: {
       revision: 21,
       silent: [],
@@ -57,9 +55,7 @@ const getTraffic = defineRoute({
     },
   },
   errors: [],
-  handle: async (_request, { ask }) => ({
-    body: await readLongList('ways', (part) => ask(trafficContract, part)),
-  }),
+  handle: async (_request, { ask }) => ({ body: await ask(trafficContract, {}) }),
 });
 
 export const reachabilityRoutes: readonly Route[] = [getReachability, getTraffic];

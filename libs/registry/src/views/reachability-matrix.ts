@@ -1,11 +1,6 @@
 // Results of the path tests between hosts that are up.
 
-import {
-  partOfList,
-  type LongListPart,
-  type reachabilityContract,
-  type ReplyOf,
-} from '@skein/contracts';
+import type { ReplyOf, reachabilityContract } from '@skein/contracts';
 import type { Roster } from '../hosts/roster';
 import type { FreshView } from '../state/fresh-view';
 
@@ -19,7 +14,7 @@ export class ReachabilityMatrix {
   }
 
   /** Contains only pairs of hosts that are both up, on existing networks. */
-  pairs(part: LongListPart): ReplyOf<typeof reachabilityContract> {
+  pairs(): ReplyOf<typeof reachabilityContract> {
     const { state, revision } = this.#view;
     const hosts = [...state.hosts()]
       .map(({ id, name, state: hostState }) => ({ id, name, state: hostState }))
@@ -31,7 +26,6 @@ export class ReachabilityMatrix {
         return name === undefined || !up.has(to) ? [] : [{ from, to, network: name, ...found }];
       }),
     );
-    const { items, ...more } = partOfList(pairs, ({ from, to }) => `${from} ${to}`, part);
-    return { revision, hosts, pairs: items, ...more };
+    return { revision, hosts, pairs };
   }
 }

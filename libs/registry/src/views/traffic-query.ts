@@ -1,11 +1,6 @@
 // Traffic between hosts, requested from the agents of all hosts that are up.
 
-import {
-  agentTrafficContract,
-  partOfList,
-  type LongListPart,
-  type Traffic,
-} from '@skein/contracts';
+import { agentTrafficContract, type Traffic } from '@skein/contracts';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import type { Time } from '@skein/time';
 import type { FreshView } from '../state/fresh-view';
@@ -26,7 +21,7 @@ export class TrafficQuery {
     this.#options = options;
   }
 
-  async traffic({ requestId }: RequestContext, part: LongListPart): Promise<Traffic> {
+  async traffic({ requestId }: RequestContext): Promise<Traffic> {
     const { state, revision } = this.#options.view;
     const asked = [...state.hosts()].filter(
       (host) => host.state === 'up' && state.networksOf(host.id).size > 0,
@@ -39,12 +34,7 @@ export class TrafficQuery {
         return found ?? [];
       }),
     );
-    const { items, ...more } = partOfList(
-      ways.flat(),
-      ({ to, from, networkId }) => `${to} ${from} ${networkId}`,
-      part,
-    );
-    return { revision, silent: silent.sort(), ways: items, ...more };
+    return { revision, silent: silent.sort(), ways: ways.flat() };
   }
 
   async #ask(to: string, requestId: string): Promise<Traffic['ways']> {
