@@ -57,6 +57,8 @@ class ResolverProcess {
     const status: ResolverStatus = { pid: process.pid, version, ...this.names.status() };
     client.write(`${JSON.stringify(status)}\n`);
     this.#clients.add(client);
+    // `readline` stops listening for errors when the client ends, but an answer may still fail.
+    client.on('error', () => client.destroy());
     client.on('close', () => {
       this.#clients.delete(client);
       this.#check();
