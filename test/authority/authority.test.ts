@@ -215,7 +215,8 @@ describe('a removed host', () => {
       .endpoints) {
       if (host === 'h3') await stack.call('DELETE', `/v1/networks/tenant/endpoints/${id}`);
     }
-    await control.call('stop', { process: 'agent-h3' });
+    // An agent that announces its stop keeps the host up for longer than the credential lasts.
+    await control.call('kill', { process: 'agent-h3' });
     await until('h3 to be down', async () => (await stateOf('h3')) === 'down');
     expect((await stack.call('DELETE', '/v1/hosts/h3')).status).toBe(200);
     const publicKey = publicKeyOf('h3');

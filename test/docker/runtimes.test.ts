@@ -11,7 +11,7 @@ import { DockerStack, type EndpointAnswer } from './docker-stack';
 import { InterruptedCalls, type Calls } from './interrupted-calls';
 import { killDuringAttach, killDuringJoinAndLeave, killUnreported } from './leftovers';
 import { killDuringCheckAndGc, killDuringNetworkCreation } from './network-calls';
-import { restoreBackup, takeBackup } from './restore';
+import { restoreBackup, takeBackup, untilMerged } from './restore';
 import { forEach, soon, unawaited } from './runtime-steps';
 import {
   engineRuntimes,
@@ -318,6 +318,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
         Promise.all(runtimeNames.map((each) => runtimes[each].exec(`later-${each}`, 'ip', 'link')));
       const before = { held: await held(), links: await links() };
       await restoreBackup(docker.stack, backup);
+      await untilMerged(docker.stack);
       await soon(async () => expect(await held()).toEqual(before.held));
       await expectAttached('later');
       expect(await links()).toEqual(before.links);

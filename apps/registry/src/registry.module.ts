@@ -68,8 +68,8 @@ export class RegistryModule implements OnApplicationBootstrap, OnApplicationShut
       logger,
       reached: (...given) => replica.view.reached(...given),
       startReading: () => startReading(service),
-      startService: async (fence, isActive) => {
-        const { close } = startService(service, fence, isActive);
+      startService: async (fence, isActive, onReplaced) => {
+        const { close } = startService({ ...service, onReplaced }, fence, isActive);
         isServing = true;
         return {
           close: () => {

@@ -15,7 +15,11 @@ export interface ActiveReplicaOptions {
   /** Whether this replica's view of the store reaches the revision in time. */
   readonly reached: (revision: number, timeoutMs: number) => Promise<boolean>;
   /** Starts the service and returns an object that stops it. `isActive` is false as soon as another replica may be active. */
-  readonly startService: (fence: () => Compare, isActive: () => boolean) => Promise<Service>;
+  readonly startService: (
+    fence: () => Compare,
+    isActive: () => boolean,
+    onReplaced: (reason: string) => void,
+  ) => Promise<Service>;
   /** Starts to answer reads, while no replica can become active. */
   readonly startReading?: () => Service;
 }
@@ -111,6 +115,7 @@ export class ActiveReplica {
     const service = await this.#options.startService(
       () => activation.fence(),
       () => activation.isActive,
+      onLost,
     );
     while (!lost && !this.#stopped) await this.#pause(undefined);
     await service.close();

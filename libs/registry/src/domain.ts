@@ -48,6 +48,8 @@ export interface DomainParts {
   readonly demandDeclares?: EnrolmentsOptions['demandDeclares'];
   /** Whether this process is certainly the active registry now. Default: always. */
   readonly isActive?: (() => boolean) | undefined;
+  /** Ends the activation, whose key is gone. */
+  readonly onReplaced?: ((reason: string) => void) | undefined;
 }
 
 export type Domain = ReturnType<typeof domainOf>;
@@ -87,7 +89,16 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const silentInMs = (host: HostEntry): number | null => fencing.silentInMs(host);
   const lastHolder = new LastHolder({ view, feeds, silentInMs });
   const addressRelease = new AddressRelease({ view, send, lastHolder, time, logger });
-  const restore = new RestoreMerge({ store, view, messenger, send, fence, time, logger });
+  const restore = new RestoreMerge({
+    onReplaced: parts.onReplaced,
+    store,
+    view,
+    messenger,
+    send,
+    fence,
+    time,
+    logger,
+  });
   const attachments = new Attachments({ store, view, feeds, send, time, ids, restore });
   const enrolments = new Enrolments({
     view,

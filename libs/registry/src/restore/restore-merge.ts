@@ -31,6 +31,8 @@ export interface RestoreMergeOptions {
   readonly messenger: Pick<Messenger, 'request'>;
   readonly send: SendCommand;
   readonly fence: Fence;
+  /** Ends the activation. */
+  readonly onReplaced: ((reason: string) => void) | undefined;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -107,7 +109,11 @@ export class RestoreMerge {
 
   /** Changes nothing while a report is missing. */
   async #tryMerge(): Promise<void> {
-    const { store, view, fence, logger } = this.#options;
+    const { store, view, fence, onReplaced, logger } = this.#options;
+    // After a quick restore, the lease of the activation still exists, so nothing else shows that its key is gone.
+    if (!(await store.txn({ compare: [fence()] })).succeeded) {
+      return onReplaced?.('the store was restored');
+    }
     await Promise.allSettled(
       this.#awaited().map(async ({ id }) => this.#reports.set(id, await this.#ask(id))),
     );
