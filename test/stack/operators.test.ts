@@ -348,6 +348,16 @@ describe('an operator', () => {
     );
     expect(await done('kv get before')).toBe('loss\n');
     await done('kv put after recovery');
+    // The registry deletes the mark of a recovery when it has the endpoints of all hosts.
+    const untilMerged = (after: number): Promise<number> =>
+      until('the hosts have reported', async () => {
+        const { revisions } = await json('kv history /skein/restored');
+        const isDeleted = revisions.at(-1).events[0].type === 'delete';
+        return revisions.length > after && isDeleted ? revisions.length : undefined;
+      });
+    const changes = await untilMerged(0);
+    await done(`cluster recover ${survivor} --yes --force`);
+    await untilMerged(changes);
     // A manager of the old epoch that returns must be ignored.
     await stack.cluster.control.call('start', { process: `consensus-${lost[0]}` });
     await done('kv put after again');

@@ -2,10 +2,18 @@
 // a new epoch. Messages from replicas of the old epoch are then ignored.
 
 import { createHash, randomInt } from 'node:crypto';
-import { restoredMark, SkeinError, type recoverContract, type ReplyOf } from '@skein/contracts';
+import {
+  asksForRetry,
+  restoredMark,
+  SkeinError,
+  withRetry,
+  type recoverContract,
+  type ReplyOf,
+} from '@skein/contracts';
 import { epochRandomLimit, nextEpoch } from '@skein/replica';
 import type { ServiceLogger } from '@skein/service-boot';
 import { answerOf } from '@skein/store-server';
+import { elapsed, systemTime } from '@skein/time';
 import type { ConsensusConfiguration } from './consensus.config';
 import type { Replica } from './replica';
 import { configurationOf } from './replica-status';
@@ -17,6 +25,8 @@ interface RecoverOrder {
   readonly token?: string | undefined;
   readonly force?: boolean | undefined;
 }
+
+const leaderWithinMs = 3_000;
 
 export class Recovery {
   /** Random part of the next epoch. Kept until it is used, so that the confirmation creates the epoch of the preview. */
@@ -72,10 +82,17 @@ export class Recovery {
     return { ...this.preview(), nextEpoch: epoch, confirmed: true };
   }
 
-  /** Writes may have been lost, so the registry must ask the hosts for their endpoints. Proposed before any request of a client. */
+  /** Writes may have been lost, so the registry must ask the hosts for their endpoints. */
   private async markRestored(): Promise<void> {
     const { core } = this.replica;
-    await answerOf((answer) => core.submit(restoredMark, answer)).catch((thrown: unknown) => {
+    const endMs = systemTime.monotonicMs() + leaderWithinMs;
+    // The replica becomes the leader when its vote is on disk.
+    await withRetry(() => answerOf((answer) => core.submit(restoredMark, answer)), {
+      mayRepeat: asksForRetry,
+      pauses: { from: 1, to: 1 },
+      pause: (ms) => elapsed(systemTime, ms),
+      remainingMs: () => endMs - systemTime.monotonicMs(),
+    }).catch((thrown: unknown) => {
       const facts = { error: String(thrown) };
       this.logger.error(facts, 'failed to mark the store as restored: hosts may lose endpoints');
     });

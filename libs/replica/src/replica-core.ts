@@ -335,11 +335,13 @@ export class ReplicaCore {
     if (trace.kind === 'recoveryEnded') this.listener?.said({ kind: 'recovered' });
     if (trace.kind !== 'roleChanged') return;
     const wasLeader = this.isLeader;
+    // In a forced recovery, a leader goes from one term to the next without another role.
+    const isNewTerm = trace.term !== this.term;
     this.isLeader = trace.role === 'leader';
     this.term = trace.term;
     this.parts.contacts.leaderIs(trace.leader);
     this.listener?.roleChanged(this.raft.status());
-    if (wasLeader && !this.isLeader) this.leadershipLost();
+    if (wasLeader && (!this.isLeader || isNewTerm)) this.leadershipLost();
   }
 
   private apply(entries: readonly LogEntry[]): void {

@@ -81,7 +81,7 @@ export class RegistryReplica {
       replicaId,
       ttlMs,
       reached: (...given) => view.reached(...given),
-      startService: (...given) => this.startService(...given),
+      startService: (fence, isActive) => this.startService(fence, isActive),
     });
   }
 
