@@ -4,6 +4,7 @@ import inputOutput from './tools/lint/input-output.mjs';
 
 // A pure core takes time, chance and the outside world from its input, never by itself.
 const cores = [
+  'basics',
   'ip',
   'raft',
   'store',
@@ -21,6 +22,18 @@ const domains = ['registry', 'store-server', 'address-service', 'agent'];
 
 // A domain inside an app, with the same rules.
 const domainsInApps = ['apps/host-agent/src/docker/plugin-core/**/*.ts'];
+
+// The groups of `libs`, and the groups that each may import besides itself.
+const groups = {
+  platform: [],
+  messages: ['platform'],
+  store: ['platform', 'messages'],
+  host: ['platform', 'messages'],
+  consensus: ['platform', 'messages', 'store'],
+  service: ['platform', 'messages', 'store'],
+  addresses: ['platform', 'messages', 'store', 'host'],
+  registry: ['platform', 'messages', 'store', 'host', 'addresses'],
+};
 
 // Browsers offer these only to pages served over HTTPS or from the browser's own machine.
 const secureContextOnly = [
@@ -69,6 +82,10 @@ export default tseslint.config(
         {
           allow: [],
           depConstraints: [
+            ...Object.entries(groups).map(([group, imported]) => ({
+              sourceTag: `group:${group}`,
+              onlyDependOnLibsWithTags: [group, ...imported].map((name) => `group:${name}`),
+            })),
             { sourceTag: 'type:core', onlyDependOnLibsWithTags: ['type:core'] },
             {
               sourceTag: 'type:contract',
@@ -140,19 +157,22 @@ export default tseslint.config(
     },
   },
   {
-    files: ['{apps,libs}/*/src/**/*.ts'],
+    files: ['{apps,libs}/**/src/**/*.ts'],
     ignores: ['**/*.test.ts', '**/testing/**', 'apps/dashboard/**'],
     plugins: { skein: inputOutput },
     rules: { 'skein/one-reader': 'error', 'skein/one-writer': 'error' },
   },
   {
     // The reader itself, and libraries that read only binary files of their own.
-    files: ['libs/{files,code-cache,raft-sqlite}/src/**/*.ts'],
+    files: [
+      'libs/platform/machine/src/files/*.ts',
+      'libs/{code-cache,consensus/raft-sqlite}/src/**/*.ts',
+    ],
     rules: { 'skein/one-reader': 'off' },
   },
   {
     // The writer itself, which also asks questions.
-    files: ['libs/terminal/src/writer.ts', 'apps/cli/src/output/colors.ts'],
+    files: ['libs/platform/machine/src/terminal/writer.ts', 'apps/cli/src/output/colors.ts'],
     rules: { 'skein/one-reader': 'off', 'skein/one-writer': 'off' },
   },
   {
@@ -161,7 +181,7 @@ export default tseslint.config(
     rules: { '@nx/enforce-module-boundaries': 'off' },
   },
   {
-    files: ['apps/cli/src/**/*.ts', 'libs/gateway-client/src/**/*.ts'],
+    files: ['apps/cli/src/**/*.ts', 'libs/messages/gateway-client/src/**/*.ts'],
     ignores: [
       '**/*.test.ts',
       '**/backup-*.ts',
@@ -197,7 +217,7 @@ export default tseslint.config(
     },
   },
   {
-    files: [`libs/{${[...cores, ...domains].join(',')}}/src/**/*.ts`, ...domainsInApps],
+    files: [`libs/**/{${[...cores, ...domains].join(',')}}/src/**/*.ts`, ...domainsInApps],
     ignores: ['**/*.test.ts', '**/testing/**'],
     rules: {
       'no-restricted-globals': [

@@ -1,4 +1,9 @@
-// Two rings: `fast` (tables, scenarios, simulation) beside the code, `system` (processes, kernel) in test/.
+// Two kinds of tests: `fast` (tables, scenarios, simulation) beside the code, `system` (processes, kernel) in test/.
+import { readFileSync } from 'node:fs';
+
+const tsconfig = JSON.parse(readFileSync(new URL('tsconfig.json', import.meta.url), 'utf8'));
+const libraries = tsconfig.compilerOptions.paths['@skein/*'];
+
 const base = {
   rootDir: import.meta.dirname,
   testEnvironment: 'node',
@@ -18,7 +23,7 @@ const base = {
     ],
   },
   moduleNameMapper: {
-    '^@skein/([a-z-]+)$': ['<rootDir>/libs/$1/src/index.ts', '<rootDir>/lab/$1/src/index.ts'],
+    '^@skein/([a-z-]+)$': libraries.map((path) => `<rootDir>/${path.replace('*', '$1')}`),
   },
   modulePathIgnorePatterns: ['<rootDir>/dist', '<rootDir>/.skein', '<rootDir>/.nx'],
 };

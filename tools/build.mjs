@@ -13,7 +13,7 @@ for (const app of readdirSync(`${root}apps`)) {
 }
 // The worker thread of the Raft log; the supervisor of a local cluster and the relay for its traces; the relay that holds Docker's
 // plugin calls while the agent restarts; the DNS resolver, which outlives the agent too.
-entryPoints['raft-log-worker'] = `${root}libs/raft-sqlite/src/log-worker.ts`;
+entryPoints['raft-log-worker'] = `${root}libs/consensus/raft-sqlite/src/log-worker.ts`;
 entryPoints['local-supervisor'] = `${root}libs/local-cluster/src/supervisor-main.ts`;
 entryPoints['plugin-relay'] = `${root}apps/host-agent/src/docker/plugin-relay-main.ts`;
 entryPoints['resolver'] = `${root}apps/host-agent/src/names/resolver-main.ts`;

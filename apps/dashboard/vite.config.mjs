@@ -7,7 +7,7 @@ const root = new URL('../..', import.meta.url).pathname;
 export default defineConfig({
   root: `${root}apps/dashboard`,
   plugins: [react()],
-  resolve: { alias: [{ find: /^@skein\/([a-z-]+)$/, replacement: `${root}libs/$1/src/index.ts` }] },
+  resolve: { tsconfigPaths: true },
   server: { port: 8_481, proxy: { '/v1': 'http://127.0.0.1:8480' } },
   build: {
     target: 'es2022',

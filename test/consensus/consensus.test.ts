@@ -2,7 +2,7 @@
 // requests must be executed once, and watches must continue across leaders.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { openDatabase } from '@skein/sqlite';
+import { openDatabase } from '@skein/machine';
 import { statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { leaderChangedEvent, putContract, transferLeadershipContract } from '@skein/contracts';

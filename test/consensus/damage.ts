@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openDatabase } from '@skein/sqlite';
+import { openDatabase } from '@skein/machine';
 import { logFileName } from '@skein/raft-sqlite';
 
 /** Size of the header of an SQLite write-ahead log, and below, of a database page. */

@@ -37,7 +37,7 @@ beforeAll(async () => {
     absWorkingDir: root,
     entryPoints: {
       writer: 'test/disk/log-writer.ts',
-      worker: 'libs/raft-sqlite/src/log-worker.ts',
+      worker: 'libs/consensus/raft-sqlite/src/log-worker.ts',
     },
     outdir: programs,
     bundle: true,

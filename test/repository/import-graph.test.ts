@@ -57,13 +57,21 @@ describe('the real import graph', () => {
 });
 
 describe('a planted violation', () => {
-  const raft = { root: 'libs/raft', tag: 'core' } as const;
+  const raft = { root: 'libs/consensus/raft', tag: 'core' } as const;
   const plant = (specifier: string) =>
-    violations(raft, [{ file: 'libs/raft/src/planted.ts', specifier }], projects);
+    violations(raft, [{ file: 'libs/consensus/raft/src/planted.ts', specifier }], projects);
 
   it.each([
-    ['an adapter', '@skein/messaging', 'core libs/raft imports adapter libs/messaging'],
-    ['an app by path', '../../../apps/ipam/src/main', 'core libs/raft imports app apps/ipam'],
+    [
+      'an adapter',
+      '@skein/messaging',
+      'core libs/consensus/raft imports adapter libs/messages/messaging',
+    ],
+    [
+      'an app by path',
+      '../../../../apps/ipam/src/main',
+      'core libs/consensus/raft imports app apps/ipam',
+    ],
     ['a node builtin', 'node:fs', 'a pure core imports node:fs'],
     ['the inside of a library', '@skein/ip/src/cidr', 'deep import'],
     ['what does not exist', '@skein/helpers', 'is no project'],

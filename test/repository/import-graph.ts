@@ -22,7 +22,7 @@ const allowed: Readonly<Record<Tag, readonly Tag[]>> = {
 };
 
 export interface Project {
-  /** `libs/raft`, `apps/ipam`. */
+  /** `libs/consensus/raft`, `apps/ipam`. */
   readonly root: string;
   readonly tag: Tag;
 }
@@ -33,16 +33,18 @@ export interface Import {
 }
 
 export function readProjects(repository: string): Project[] {
-  return ['libs', 'apps', 'lab'].flatMap((folder) =>
-    readdirSync(join(repository, folder)).flatMap((name) => {
-      const path = join(repository, folder, name, 'project.json');
-      if (!existsSync(path)) return [];
-      const { tags } = JSON.parse(readFileSync(path, 'utf8')) as { tags: string[] };
-      const tag = tags.find((one) => one.startsWith('type:'))?.slice(5) as Tag;
-      if (!(tag in allowed)) throw new Error(`${path} has no type: tag`);
-      return { root: `${folder}/${name}`, tag };
-    }),
-  );
+  const below = (root: string): Project[] => {
+    const path = join(repository, root, 'project.json');
+    if (!existsSync(path)) {
+      const entries = readdirSync(join(repository, root), { withFileTypes: true });
+      return entries.flatMap((one) => (one.isDirectory() ? below(`${root}/${one.name}`) : []));
+    }
+    const { tags } = JSON.parse(readFileSync(path, 'utf8')) as { tags: string[] };
+    const tag = tags.find((one) => one.startsWith('type:'))?.slice(5) as Tag;
+    if (!(tag in allowed)) throw new Error(`${path} has no type: tag`);
+    return [{ root, tag }];
+  };
+  return ['libs', 'apps', 'lab'].flatMap(below);
 }
 
 /** Of the project's files, without its tests unless `withTests` says so. */

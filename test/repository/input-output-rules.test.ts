@@ -28,11 +28,11 @@ const planted: [string, string, string | null][] = [
   [command, "writeFileSync('/dev/stdout', name);", writer],
   [command, "import pc from 'picocolors';", writer],
   ['apps/host-agent/src/planted.ts', "import { readFileSync } from 'node:fs';", reader],
-  ['libs/store-etcd/src/planted.ts', "import { readFileSync } from 'node:fs';", reader],
-  ['libs/files/src/planted.ts', 'console.error(name);', writer],
+  ['libs/store/store-etcd/src/planted.ts', "import { readFileSync } from 'node:fs';", reader],
+  ['libs/platform/machine/src/files/planted.ts', 'console.error(name);', writer],
   [command, "import { existsSync, writeFileSync } from 'node:fs';", null],
   [command, 'writeSync(file, text); child.stdout.pipe(log); process.stdin.isTTY;', null],
-  ['libs/files/src/planted.ts', "import { readFileSync } from 'node:fs';", null],
+  ['libs/platform/machine/src/files/planted.ts', "import { readFileSync } from 'node:fs';", null],
 ];
 
 // In its own process, because Jest can't load the configuration. Without types, which these rules don't need.

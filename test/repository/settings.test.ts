@@ -11,7 +11,7 @@ import { hostAgentConfigSchema } from '../../apps/host-agent/src/host-agent.conf
 import { ipamConfigSchema } from '../../apps/ipam/src/ipam.config';
 import { registryConfigSchema } from '../../apps/registry/src/registry.config';
 import { singleConfigSchema } from '../../apps/single/src/single.config';
-import { commonSchema, environmentName } from '../../libs/service-boot/src/configuration';
+import { commonSchema, environmentName } from '../../libs/service/service-boot/src/configuration';
 
 const root = new URL('../..', import.meta.url).pathname;
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');

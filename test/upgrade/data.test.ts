@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { dataFormat } from '@skein/installation';
+import { dataFormat } from '@skein/machine';
 import { RunningBuild, type Json } from '../compatibility/running-build';
 import { eventually } from '../support/eventually';
 import { askAll, explainPath, type Answers } from './answers';

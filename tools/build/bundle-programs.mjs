@@ -7,7 +7,7 @@ import { buildInfo } from '../setup/build-info.mjs';
 const root = new URL('../..', import.meta.url).pathname;
 const manifest = JSON.parse(readFileSync(`${root}package.json`, 'utf8'));
 /** Each program loads this first, so that errors while it is loading are reported too. */
-const crashReport = `${root}libs/telemetry/src/crash-report/install.ts`;
+const crashReport = `${root}libs/service/telemetry/src/crash-report/install.ts`;
 
 function introOf({ isEntry, name }) {
   if (!isEntry) return '';

@@ -1,4 +1,4 @@
-// Two ESLint rules: files are read through `@skein/files`, and text is printed through `@skein/terminal`.
+// Two ESLint rules: files are read through `@skein/machine`, and text is printed through `@skein/machine`.
 
 const modulePattern = (names) => `/^(node:)?(${names.replaceAll('/', '\\u002f')})$/`;
 const fs = modulePattern('fs|fs/promises');
@@ -48,7 +48,7 @@ export default {
           (selector) => `${selector}:not([parent.property.name="isTTY"])`,
         ),
       ],
-      'Read files with @skein/files, which takes them as editors leave them and names the cause of an error.',
+      'Read files with @skein/machine, which takes them as editors leave them and names the cause of an error.',
     ),
     'one-writer': forbid(
       [
@@ -60,7 +60,7 @@ export default {
         'Literal[value=/^\\u002fdev\\u002f(stdout|stderr|tty)$/]',
         `${from(modulePattern('console|tty|picocolors'))}`,
       ],
-      'Print with @skein/terminal, which shows escape sequences in names as text. Colors are in output/colors.ts.',
+      'Print with @skein/machine, which shows escape sequences in names as text. Colors are in output/colors.ts.',
     ),
   },
 };

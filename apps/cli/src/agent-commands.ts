@@ -1,6 +1,6 @@
 // Commands that install and uninstall the agent on this machine. They do not use the gateway.
 
-import { homeFolder } from '@skein/installation';
+import { homeFolder } from '@skein/machine';
 import type { Command } from 'commander';
 import { count, label } from './command-options';
 import type { InstallOptions, UninstallOptions } from './commands/agent';

@@ -1,6 +1,6 @@
 // The command that lets container runtimes on this machine use Skein's networks through CNI. It asks no gateway.
 
-import { homeFolder } from '@skein/installation';
+import { homeFolder } from '@skein/machine';
 import type { Command } from 'commander';
 import type { CniOptions } from './commands/cni';
 

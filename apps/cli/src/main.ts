@@ -1,7 +1,7 @@
 // The `skein` command. Parses the command line, runs the command, and converts errors to messages and exit codes.
 
 import { runMain } from '@skein/telemetry';
-import { stdout } from '@skein/terminal';
+import { stdout } from '@skein/machine';
 import { CommanderError } from 'commander';
 import { isUsageFault, refuseByThrowing } from './output/usage';
 import { makeProgram } from './program';

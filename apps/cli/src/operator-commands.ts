@@ -1,6 +1,6 @@
 // Commands for operators: managers, the store and leases.
 
-import { commandName, homeFolder } from '@skein/installation';
+import { commandName, homeFolder } from '@skein/machine';
 import { Argument, Option, type Command } from 'commander';
 import type { RestoreOptions } from './commands/restore';
 import {

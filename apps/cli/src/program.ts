@@ -1,6 +1,6 @@
 // Defines all commands with their arguments and help. The implementation of a command is loaded when it runs, so that help is fast.
 
-import { stdout } from '@skein/terminal';
+import { stdout } from '@skein/machine';
 import { Argument, Command } from 'commander';
 import {
   count,

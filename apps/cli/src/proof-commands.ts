@@ -1,6 +1,6 @@
 // Commands that verify a clone: its promises on real processes, and whether its tests detect broken rules.
 
-import { homeFolder } from '@skein/installation';
+import { homeFolder } from '@skein/machine';
 import { Argument, Option, type Command } from 'commander';
 import type { Verifiable, VerifyOptions } from './lab/verify';
 import { commas, count, repeat } from './command-options';

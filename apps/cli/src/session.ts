@@ -1,7 +1,7 @@
 // The gateway's client and the output for a command.
 
 import { SkeinError } from '@skein/errors';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { Api } from './client/api';
 import { findGateway } from './client/address';
 import { Output } from './output/output';

@@ -1,7 +1,7 @@
 // Node replaces invalid bytes in arguments, such as those of a Latin-1 terminal. Names and values would be stored that way.
 
 import { isUtf8 } from 'node:buffer';
-import { readBytes } from '@skein/files';
+import { readBytes } from '@skein/machine';
 import { RefusedOption } from './output/usage';
 
 export function demandUtf8Arguments(): void {

@@ -1,7 +1,7 @@
 // `skein --version`: the version for bug reports, and the data format, which determines whether releases can read each other's data. The
 // first word is only the version, for scripts.
 
-import { buildInfo, dataFormat } from '@skein/installation';
+import { buildInfo, dataFormat } from '@skein/machine';
 import { Output } from './output/output';
 
 export function printVersion(json: boolean): void {

@@ -10,7 +10,7 @@ import {
   type Role,
 } from '@skein/contracts';
 import type { EtcdApi, MemberAddress, MemberState } from '@skein/etcd-api';
-import { readCertificates, readKeyPair } from '@skein/files';
+import { readCertificates, readKeyPair } from '@skein/machine';
 import type { Messenger } from '@skein/messaging';
 import type { ServiceLogger } from '@skein/service-boot';
 import { readAt } from '@skein/store-server';

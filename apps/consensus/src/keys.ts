@@ -14,7 +14,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { readKey } from '@skein/files';
+import { readKey } from '@skein/machine';
 
 export const keyFileName = 'raft-log.key';
 const keyBytes = 32;

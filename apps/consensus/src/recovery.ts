@@ -13,7 +13,8 @@ import {
 import { epochRandomLimit, nextEpoch } from '@skein/replica';
 import type { ServiceLogger } from '@skein/service-boot';
 import { answerOf } from '@skein/store-server';
-import { elapsed, systemTime } from '@skein/time';
+import { elapsed } from '@skein/basics';
+import { systemTime } from '@skein/machine';
 import type { ConsensusConfiguration } from './consensus.config';
 import type { Replica } from './replica';
 import { configurationOf } from './replica-status';

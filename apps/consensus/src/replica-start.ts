@@ -1,7 +1,7 @@
 // Initial state of a replica: its settings, the first members, the store from its disk, and the state that it starts with if its data
 // is lost.
 
-import { buildInfo } from '@skein/installation';
+import { buildInfo } from '@skein/machine';
 import type { Configuration, HardState, RestoredState } from '@skein/raft';
 import type { RaftLog, RepairReport } from '@skein/raft-sqlite';
 import type { ReplicaSettings } from '@skein/replica';

@@ -1,7 +1,7 @@
 // Builds the status that a replica reports about itself and, if it is the leader, about the other members.
 
 import type { ClusterConfiguration, ClusterStatus, MemberStatus } from '@skein/contracts';
-import { buildInfo } from '@skein/installation';
+import { buildInfo } from '@skein/machine';
 import type { PeerStatus, RaftStatus } from '@skein/raft';
 import type { MemberStanding } from '@skein/replica';
 import type { ConsensusConfiguration } from './consensus.config';

@@ -1,5 +1,5 @@
 // Requests that a replica answers about itself, and as leader about the cluster. Requests about keys, leases and watches are in
-// libs/store-server.
+// libs/consensus/store-server.
 
 import {
   backupContract,

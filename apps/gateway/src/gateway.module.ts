@@ -18,11 +18,10 @@ import {
   parseErrorHelp,
   subjectPrefix,
 } from '@skein/contracts';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile, systemTime } from '@skein/machine';
 import { RequestBatcher, type Messenger } from '@skein/messaging';
 import type { PrometheusMeter } from '@skein/telemetry';
 import type { OpenedStore, ServiceLogger } from '@skein/service-boot';
-import { systemTime } from '@skein/time';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { measureEtcd } from './etcd-metrics';
 import type { GatewayConfig } from './gateway.config';

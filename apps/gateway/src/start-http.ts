@@ -7,7 +7,7 @@ import type { ListenOptions } from 'node:net';
 import type { DynamicModule } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
-import { readKeyPair } from '@skein/files';
+import { readKeyPair } from '@skein/machine';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { nestLogger, type ServiceLogger } from '@skein/service-boot';
 import type { GatewayConfig } from './gateway.config';

@@ -1,7 +1,7 @@
 // Settings of the agent, read from environment variables: `hostId` is SKEIN_HOST_ID.
 
 import { idSchema, nameSchema } from '@skein/contracts';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import { parseAddress } from '@skein/ip';
 import { commaList, oneOf, wholeNumber } from '@skein/service-boot';
 import * as z from 'zod';

@@ -27,7 +27,7 @@ import {
 } from '@skein/contracts';
 import { stopServing, type Logger, type Messenger, type Serving } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { memberParts, type Repair } from '@skein/vxlan';
 import { isNamespace } from '@skein/vxlan-iproute';
 import { AnnouncingKernel } from './announcements/announcing-kernel';

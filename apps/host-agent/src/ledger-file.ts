@@ -4,7 +4,7 @@
 import { appendFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ledgerEntrySchema, type LedgerEntry, type LedgerStorage } from '@skein/agent';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import type { UnsavedFiles } from './unsaved-files';
 

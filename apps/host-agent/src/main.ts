@@ -1,7 +1,7 @@
 // Runs on every host, in its network namespace: programs the kernel with the state that the registry sends, and reports the result.
 
 import { service, tellSystemd } from '@skein/service-boot';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { hostAgentConfigSchema } from './host-agent.config';
 import { HostAgentModule } from './host-agent.module';
 import { identify } from './identity/identify';

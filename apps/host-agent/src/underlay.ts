@@ -5,7 +5,8 @@ import type { AgentFault } from '@skein/contracts';
 import { address, formatAddress } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { overheadBytes } from '@skein/share';
-import { every, systemTime, type Time } from '@skein/time';
+import { every, type Time } from '@skein/basics';
+import { systemTime } from '@skein/machine';
 import { hostRoutes, linkMtuOf } from '@skein/vxlan-iproute';
 
 export interface UnderlayOptions {

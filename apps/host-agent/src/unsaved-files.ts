@@ -2,7 +2,7 @@
 
 import { noNetwork, type AgentFault } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 
 const retryMs = 5_000;
 

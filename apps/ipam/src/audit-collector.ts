@@ -15,7 +15,7 @@ import {
 import { Auditor, type KernelBelief } from '@skein/audit';
 import type { Logger, Messenger, RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import type { NetworkCatalog } from './network-catalog';
 
 export interface AuditCollectorOptions {

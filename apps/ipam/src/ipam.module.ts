@@ -12,7 +12,7 @@ import { probePrefix } from '@skein/vxlan';
 import { stopServing, type Messenger, type Serving } from '@skein/messaging';
 import type { ServiceLogger } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { AddressRouter } from '@skein/address-service';
 import { AuditCollector } from './audit-collector';
 import type { IpamConfig } from './ipam.config';

@@ -10,7 +10,7 @@ import {
 import { defaultPools, type SubnetPools } from '@skein/ipam';
 import { Deadline, silentLogger, type RequestContext } from '@skein/messaging';
 import { createMemoryStore, type MemoryStore, type Store } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { AddressRouter } from '@skein/address-service';
 import { NetworkCatalog } from './network-catalog';
 import { UsageReport } from './usage-report';

@@ -13,7 +13,7 @@ import { agentPrograms, networkCommands, ActiveReplica, type IdGenerator } from 
 import { silentMeter, type Meter } from '@skein/telemetry';
 import type { ServiceLogger } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { startReading } from './read-only-service';
 import { startService } from './registry-service';
 import { hostSignerOf } from './joining/host-signer';

@@ -12,7 +12,7 @@ import { EventPublisher } from './history/event-publisher';
 import { HistoryStore } from './history/history-store';
 import { HistoryTrimmer, type HistoryLimits } from './history/history-trimmer';
 import { HistoryWriter } from './history/history-writer';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 
 export interface ReplicaOptions {
   readonly store: Store;

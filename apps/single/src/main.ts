@@ -11,7 +11,7 @@ import {
   type StartedService,
   type StartService,
 } from '@skein/service-boot';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { partNames, singleConfigSchema, type PartName } from './single.config';
 
 const { common, parts } = readConfigurationOrExit();

@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
-import { copyProgram } from '@skein/installation';
+import { copyProgram } from '@skein/machine';
 import type { DockerClient } from './docker-client';
 
 export const imageName = 'skein-box';

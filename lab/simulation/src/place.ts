@@ -1,7 +1,7 @@
 // A place where a simulated program runs: up, paused or down, with its own clocks. A life is the time between a start and a crash:
 // timers and messages of one life never run in another. Those that are due during a pause run after it.
 
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { EventQueue } from './event-queue';
 import type { Random } from './random';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
 import { engineAnswers } from '@skein/docker-engines';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import { fileMode } from './private-files';
 import type { ProcessSpec } from './service-list';
 

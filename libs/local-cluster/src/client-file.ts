@@ -3,8 +3,7 @@
 
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { isMissingFile, readJson } from '@skein/files';
-import { stateFolder } from '@skein/installation';
+import { isMissingFile, readJson, stateFolder } from '@skein/machine';
 import { readLayout } from './layout';
 import { isAlive, listRuns, runsDir, type RunRecord } from './run-record';
 

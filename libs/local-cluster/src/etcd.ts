@@ -4,7 +4,7 @@
 
 import { isIPv4, isIPv6 } from 'node:net';
 import { join } from 'node:path';
-import { parseEtcdAddress } from '@skein/text';
+import { parseEtcdAddress } from '@skein/basics';
 import { etcdProcess, ownEtcd, placesOf, underlayAddress, type LocalLayout } from './layout';
 
 type StoreLayout = Pick<

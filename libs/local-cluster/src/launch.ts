@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
 import { cgroupJanitor } from '@skein/docker-engines';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import { outsideMembers } from './etcd';
 import { Watchdog } from './watchdog';
 import { ownEtcd, type LocalLayout } from './layout';

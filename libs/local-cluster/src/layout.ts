@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAuthorityKeys, type AuthorityKeys } from '@skein/authority';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 
 export interface LocalHost {
   readonly id: string;

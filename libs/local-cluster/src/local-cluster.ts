@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
 import { enginesFolder } from '@skein/docker-engines';
-import { commandName, stateFolder } from '@skein/installation';
+import { commandName, stateFolder } from '@skein/machine';
 import { demoPrefix, isDemoDir, updateClientFile } from './client-file';
 import { ControlClient } from './control-client';
 import { hostsUp } from './hosts-up';

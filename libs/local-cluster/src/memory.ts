@@ -1,6 +1,6 @@
 // Memory of a process as reported by the kernel.
 
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 
 export interface Memory {
   readonly residentKib: number;

@@ -1,5 +1,5 @@
 // Writes the configuration of the cluster's NATS server and a credentials file per user, signed with the layout's
-// keys. libs/authority defines the permissions.
+// keys. libs/messages/authority defines the permissions.
 
 import { join } from 'node:path';
 import {

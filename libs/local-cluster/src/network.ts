@@ -15,7 +15,7 @@ import { createConnection } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import { resolverSocket } from '@skein/names';
 import { type LocalLayout, placesOf, underlayAddress, underlayPrefixLength } from './layout';
 import { agentNetnsPrefix, netnsOfHost } from './service-list';

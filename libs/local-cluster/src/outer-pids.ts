@@ -1,7 +1,7 @@
 // A local cluster has its own pid namespace. Outside of it, the same number is another process.
 
 import { readdirSync } from 'node:fs';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 
 /** The pids of the supervisor's children as this process sees them, by their pids in the cluster. */
 export function outerPids(supervisor: number): Map<number, number> {

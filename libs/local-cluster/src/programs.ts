@@ -4,7 +4,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { remedyFor } from '@skein/installation';
+import { remedyFor } from '@skein/machine';
 
 /** Folders in .skein/tools that contain programs of unpacked packages. */
 const unpacked = [

@@ -3,8 +3,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { readOwnFile } from '@skein/files';
-import { stateFolder } from '@skein/installation';
+import { readOwnFile, stateFolder } from '@skein/machine';
 import { ensurePrivateFolder, writePrivateFile } from './private-files';
 
 export interface RunRecord {

@@ -3,7 +3,7 @@
 
 import { rmSync } from 'node:fs';
 import { SkeinError } from '@skein/errors';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import { Supervisor, type SupervisorConfig } from './supervisor';
 
 interface MainConfig extends SupervisorConfig {

@@ -4,7 +4,7 @@
 import { keys, SkeinError, type Compare } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { Activation, replicaOf, type Store } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 
 export interface ActiveReplicaOptions {
   readonly store: Store;

@@ -5,7 +5,7 @@
 import { leavesOpen, SkeinError, type KeyValue } from '@skein/contracts';
 import type { Logger, RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import { replaced, unknownOutcome, type SendCommand } from './network-commands';
 import type { Fence } from './ports';
 

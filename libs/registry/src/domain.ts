@@ -3,7 +3,7 @@
 
 import type { Logger, Messenger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import { CommandFence } from './command-fence';
 import { AddressRelease } from './endpoints/address-release';
 import { Attachments } from './endpoints/attachments';

@@ -8,7 +8,7 @@ import {
   type ReplyOf,
 } from '@skein/contracts';
 import { RequestBatcher, type Messenger, type RequestContext } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 
 export interface CommandContext extends RequestContext {
   /** Called before the command is sent again although an earlier attempt may still take effect. */

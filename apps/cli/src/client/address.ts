@@ -3,9 +3,8 @@
 
 import { dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { fileError, isMissingFile, readJson } from '@skein/files';
-import { plainValue } from '@skein/text';
-import { stateFolder } from '@skein/installation';
+import { fileError, isMissingFile, readJson, stateFolder } from '@skein/machine';
+import { plainValue } from '@skein/basics';
 
 export interface GatewayAddress {
   readonly url: string;

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import type { LocalStatus } from '@skein/contracts';
-import { statusSocketName } from '@skein/installation';
+import { statusSocketName } from '@skein/machine';
 import * as z from 'zod';
 
 export const agentUnit = 'skein-agent.service';

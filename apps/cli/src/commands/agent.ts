@@ -18,9 +18,9 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { idSchema, joinTokenPattern } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { readCertificates, readOwnFile, readSettings } from '@skein/files';
+import { readCertificates, readOwnFile, readSettings } from '@skein/machine';
 import { readCredentialsText } from '@skein/messaging';
-import { plainValue } from '@skein/text';
+import { plainValue } from '@skein/basics';
 import { parseAddress } from '@skein/ip';
 import { agentUnit, loggedError } from '../client/local-agent';
 import { Output } from '../output/output';

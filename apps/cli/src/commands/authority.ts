@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isSeed } from '@skein/authority';
 import { SkeinError } from '@skein/errors';
-import { fileError, readJson } from '@skein/files';
+import { fileError, readJson } from '@skein/machine';
 import { parseAddress } from '@skein/ip';
 import { Output } from '../output/output';
 import { counted } from '../output/units';

@@ -3,7 +3,7 @@
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { SkeinError } from '@skein/errors';
 import type { HttpReply } from '@skein/gateway-client';
-import { stdout } from '@skein/terminal';
+import { stdout } from '@skein/machine';
 import { BackupReader, type Backup } from '../client/backup-reader';
 import { formatBytes } from '../output/units';
 import type { Session } from '../session';

@@ -3,8 +3,8 @@
 import { chmodSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { readOwnFile } from '@skein/files';
-import { plainValue } from '@skein/text';
+import { readOwnFile } from '@skein/machine';
+import { plainValue } from '@skein/basics';
 import { Output } from '../output/output';
 
 export interface CniOptions {

@@ -57,9 +57,12 @@ describe('sabotage', () => {
   });
 
   it('reports the failed test', () => {
-    const output = 'FAIL fast libs/raft/x.test.ts\n  ● follower › votes once\n\n    expect(…)';
+    const output =
+      'FAIL fast libs/consensus/raft/x.test.ts\n  ● follower › votes once\n\n    expect(…)';
     expect(failedTest(output)).toBe('follower › votes once');
-    expect(failedTest('FAIL fast libs/raft/x.test.ts')).toBe('FAIL fast libs/raft/x.test.ts');
+    expect(failedTest('FAIL fast libs/consensus/raft/x.test.ts')).toBe(
+      'FAIL fast libs/consensus/raft/x.test.ts',
+    );
   });
 });
 

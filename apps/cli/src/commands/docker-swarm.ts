@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { swarmDriver, swarmNetwork, swarmPlugin } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { copyProgram } from '@skein/installation';
+import { copyProgram } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine, refusalOf, type EngineAnswer } from '../client/engine';
 import { Output } from '../output/output';

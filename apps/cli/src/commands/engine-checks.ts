@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { swarmDriver } from '@skein/contracts';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { dockerSocket, pluginSocket, stateDir } from './agent-files';

@@ -2,7 +2,7 @@
 
 import type { eventsContract, ReplyOf } from '@skein/contracts';
 import type { StreamedEvent } from '@skein/gateway-client';
-import { printableLine, stdout } from '@skein/terminal';
+import { printableLine, stdout } from '@skein/machine';
 import { followEvents } from '../client/event-stream';
 import { colors } from '../output/colors';
 import { time } from '../output/table';

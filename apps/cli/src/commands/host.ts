@@ -1,7 +1,7 @@
 // skein host …
 
 import type { HostFault, HostHoldings, HostView } from '@skein/contracts';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { colors } from '../output/colors';
 import { fields, time } from '../output/table';
 import { counted, formatDuration } from '../output/units';

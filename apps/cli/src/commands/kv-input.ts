@@ -1,8 +1,8 @@
 // Input of skein kv from files and standard input: text, or a transaction as JSON.
 
 import { SkeinError } from '@skein/errors';
-import { readBytes } from '@skein/files';
-import { decodeText, plainValue } from '@skein/text';
+import { readBytes } from '@skein/machine';
+import { decodeText, plainValue } from '@skein/basics';
 
 /** Reads standard input if the file is undefined or `-`. */
 export function readInput(file: string | undefined): string {

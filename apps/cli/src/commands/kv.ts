@@ -2,7 +2,7 @@
 
 import type { KeyValue, OperationResult, ReplyOf, transactionContract } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { readBytes } from '@skein/files';
+import { readBytes } from '@skein/machine';
 import { counted, parseDuration } from '../output/units';
 import { demandConsent, type Session } from '../session';
 import { hintOnShape, parseTransaction, readInput } from './kv-input';

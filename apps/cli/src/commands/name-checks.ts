@@ -3,7 +3,7 @@
 
 import { createConnection } from 'node:net';
 import { createInterface } from 'node:readline';
-import { readText } from '@skein/files';
+import { readText } from '@skein/machine';
 import { resolverSocket, type ResolverStatus } from '@skein/names';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';

@@ -1,6 +1,6 @@
 // skein names-for: prints names of the cluster for shell completion. Never prints errors, and has a short timeout.
 
-import { stdout } from '@skein/terminal';
+import { stdout } from '@skein/machine';
 import type { Argument, Command } from 'commander';
 import { Api } from '../client/api';
 import { findGateway } from '../client/address';

@@ -8,8 +8,8 @@ import type {
   unlockContract,
 } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { readText } from '@skein/files';
-import { plainValue } from '@skein/text';
+import { readText } from '@skein/machine';
+import { plainValue } from '@skein/basics';
 import { localManagers } from '../local/managers';
 import { fields } from '../output/table';
 import { counted } from '../output/units';

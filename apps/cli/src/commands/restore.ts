@@ -4,8 +4,7 @@
 import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { readOwnFile } from '@skein/files';
-import { commandName } from '@skein/installation';
+import { commandName, readOwnFile } from '@skein/machine';
 import { isAlive, listRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
 import { localName } from '../local/cluster';
 import {

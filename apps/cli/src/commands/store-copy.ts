@@ -1,7 +1,7 @@
 // skein store copy: moves a cluster between its own managers and an etcd.
 
 import { SkeinError } from '@skein/errors';
-import { parseEtcdAddress } from '@skein/text';
+import { parseEtcdAddress } from '@skein/basics';
 import { ownEtcd } from '@skein/local-cluster';
 import type { Session } from '../session';
 import type { CopyOptions } from '../store-copy/texts';

@@ -3,7 +3,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
-import { stdout } from '@skein/terminal';
+import { stdout } from '@skein/machine';
 import type { Api } from '../client/api';
 import type { StreamedEvent } from '@skein/gateway-client';
 import { followEvents, type FollowOptions } from '../client/event-stream';

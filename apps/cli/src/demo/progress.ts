@@ -1,6 +1,6 @@
 // Progress on standard error: a spinner with details on a terminal, otherwise one line for each step.
 
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { createColors } from '../output/colors';
 
 export interface Task {

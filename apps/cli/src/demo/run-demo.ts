@@ -4,7 +4,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { commandName } from '@skein/installation';
+import { commandName, stdout } from '@skein/machine';
 import {
   demoPrefix,
   findProgram,
@@ -13,7 +13,6 @@ import {
   ownEtcd,
   runsDir,
 } from '@skein/local-cluster';
-import { stdout } from '@skein/terminal';
 import { pageLink } from '../local/page-link';
 import { portNotes } from '../local/port-notes';
 import { targetNote } from '../local/target-note';

@@ -1,7 +1,7 @@
 // `skein help`: a topic, a command, or the list of both.
 
 import type { Command } from 'commander';
-import { commandName } from '@skein/installation';
+import { commandName } from '@skein/machine';
 import { helpTopics, type HelpTopic } from './topics';
 
 const textWidth = 80;

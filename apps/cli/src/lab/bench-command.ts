@@ -1,6 +1,6 @@
 // skein bench: selects the benchmark by name, and the Docker release for it.
 
-import { homeFolder } from '@skein/installation';
+import { homeFolder } from '@skein/machine';
 import { SkeinError } from '@skein/errors';
 import { pathWithRelease, type EngineRelease } from '@skein/docker-engines';
 import type { Options } from '../command-options';

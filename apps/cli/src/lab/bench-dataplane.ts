@@ -3,7 +3,7 @@
 
 import { resolve } from 'node:path';
 import { benchDataplane, dataplaneGroups, type DataplaneReport, tcpPairs } from '@skein/bench';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { Output } from '../output/output';
 import { machineLine, number, spread, type BenchOptions } from './bench';
 import { demandSwarm, limitTable } from './bench-docker';

@@ -2,7 +2,7 @@
 
 import { benchDocker, dockerGroups, type DockerReport, type LimitRow } from '@skein/bench';
 import { SkeinError } from '@skein/errors';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { Output } from '../output/output';
 import { cells, machineLine, ratioText, spread, type BenchOptions } from './bench';
 

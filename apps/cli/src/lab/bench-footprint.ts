@@ -1,7 +1,7 @@
 // skein bench footprint: what a local cluster costs without load, in total and by process.
 
 import { benchFootprint, type FootprintReport } from '@skein/bench';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { Output } from '../output/output';
 import { machineLine, number, spread, type BenchOptions } from './bench';
 

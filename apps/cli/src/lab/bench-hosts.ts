@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { hostCountsOf, runInWorld, type HostsReport } from '@skein/bench';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { Output } from '../output/output';
 import { machineLine, number, type BenchOptions } from './bench';
 

@@ -1,7 +1,7 @@
 // skein bench kills: attaches while services are killed. Fails if an attach failed or was slow.
 
 import { benchKills, killTargets, type KillRow, type KillsReport } from '@skein/bench';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { Output } from '../output/output';
 import { machineLine, number, type BenchOptions } from './bench';
 

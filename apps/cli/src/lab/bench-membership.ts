@@ -1,7 +1,7 @@
 // skein bench membership: how fast a killed agent is marked as down, and whether a paused one stays up, optionally compared with serf.
 
 import { benchMembership, type MembershipReport } from '@skein/bench';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { Output } from '../output/output';
 import { cells, machineLine } from './bench';
 import { provided } from './provided';

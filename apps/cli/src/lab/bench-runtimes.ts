@@ -1,7 +1,7 @@
 // skein bench runtimes: how long containers of each runtime take to start, compared with the runtime's own bridge.
 
 import { benchRuntimes, type RuntimesReport } from '@skein/bench';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { Output } from '../output/output';
 import { cells, machineLine, type BenchOptions } from './bench';
 

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { benchScale, sizesOf, type ScaleReport } from '@skein/bench';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { Output } from '../output/output';
 import { machineLine, number } from './bench';
 

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { addressGroups, benchAddresses, benchResync, type StackReport } from '@skein/bench';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { Output } from '../output/output';
 import { counted } from '../output/units';
 import { cells, machineLine, type BenchOptions } from './bench';

@@ -10,7 +10,7 @@ import {
   runInWorld,
 } from '@skein/bench';
 import { SkeinError } from '@skein/errors';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { colors } from '../output/colors';
 import { Output } from '../output/output';
 import type { Cell } from '../output/table';

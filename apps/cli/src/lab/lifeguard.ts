@@ -18,7 +18,7 @@ import {
   type LifeguardScale,
   type Percentiles,
 } from '@skein/simulation';
-import { stdout } from '@skein/terminal';
+import { stdout } from '@skein/machine';
 import { colors } from '../output/colors';
 import { Output } from '../output/output';
 import type { Cell } from '../output/table';

@@ -7,7 +7,7 @@ import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { readJson, readOwnFile } from '@skein/files';
+import { readJson, readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { colors } from '../output/colors';
 import { Output } from '../output/output';

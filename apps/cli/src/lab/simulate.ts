@@ -6,7 +6,7 @@ import { availableParallelism } from 'node:os';
 import { createInterface } from 'node:readline';
 import { SkeinError } from '@skein/errors';
 import { simulators, type SeedResult, type Simulator } from '@skein/simulation';
-import { stderr, stdout } from '@skein/terminal';
+import { stderr, stdout } from '@skein/machine';
 import { colors } from '../output/colors';
 import { Output } from '../output/output';
 import { fields } from '../output/table';

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { searchPath } from '@skein/local-cluster';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { colors } from '../output/colors';
 import { Output } from '../output/output';
 

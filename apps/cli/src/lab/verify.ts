@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { stripVTControlCharacters } from 'node:util';
 import { SkeinError } from '@skein/errors';
-import { stderr } from '@skein/terminal';
+import { stderr } from '@skein/machine';
 import { colors } from '../output/colors';
 import { Output } from '../output/output';
 import { provided } from './provided';

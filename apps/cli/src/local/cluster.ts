@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { commandName } from '@skein/installation';
+import { commandName, stdout } from '@skein/machine';
 import {
   fixedStore,
   isAlive,
@@ -17,8 +17,7 @@ import {
   tracingIn,
   type TracingSettings,
 } from '@skein/local-cluster';
-import { stdout } from '@skein/terminal';
-import { plainValue } from '@skein/text';
+import { plainValue } from '@skein/basics';
 import { createProgress, type Progress } from '../demo/progress';
 import { table } from '../output/table';
 import { counted } from '../output/units';

@@ -2,8 +2,8 @@
 
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { commandName, homeFolder, stateFolder } from '@skein/installation';
-import { parseEtcdAddress } from '@skein/text';
+import { commandName, homeFolder, stateFolder } from '@skein/machine';
+import { parseEtcdAddress } from '@skein/basics';
 import type { Command } from 'commander';
 import { RefusedOption } from '../output/usage';
 
@@ -43,7 +43,10 @@ export function registerLocalCommands(program: Command): void {
     .allowUnknownOption()
     .allowExcessArguments()
     .option('--retry', 'repeat failed system tests once, up to three files')
-    .addHelpText('after', '\nFurther arguments are passed to Jest: ./skein test libs/raft')
+    .addHelpText(
+      'after',
+      '\nFurther arguments are passed to Jest: ./skein test libs/consensus/raft',
+    )
     .action(async ({ retry }: { retry?: boolean }, command: Command) => {
       process.exitCode = await runProgram(process.execPath, [
         join(homeFolder(), 'tools', 'test.mjs'),

@@ -8,9 +8,8 @@ import {
   LocalCluster,
   netnsOfContainer,
 } from '@skein/local-cluster';
-import { commandName } from '@skein/installation';
+import { commandName, stdout } from '@skein/machine';
 import { resolverOf } from '@skein/names';
-import { stdout } from '@skein/terminal';
 import { Api } from '../client/api';
 import { Output } from '../output/output';
 

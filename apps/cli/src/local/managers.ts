@@ -1,6 +1,6 @@
 // The managers of a local cluster: finds them through the gateway's address, and starts or stops one.
 
-import { homeFolder } from '@skein/installation';
+import { homeFolder } from '@skein/machine';
 import { isAlive, listRuns, LocalCluster } from '@skein/local-cluster';
 
 const prefix = 'consensus-';

@@ -1,6 +1,6 @@
 // The commands that `skein up` suggests. They work in this order without changes.
 
-import { commandName } from '@skein/installation';
+import { commandName } from '@skein/machine';
 import { Api } from '../client/api';
 
 const network = 'web';

@@ -5,7 +5,7 @@ import { existsSync, lchownSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { restoredMark, type BackupHeader } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { readKey, readPieces } from '@skein/files';
+import { readKey, readPieces } from '@skein/machine';
 import {
   createReplicaDirectory,
   logFileName,

@@ -1,6 +1,6 @@
 // The colors of commands. Only these pass the writer: it shows any other escape sequence as text.
 
-import { forTerminal, trusted } from '@skein/terminal';
+import { forTerminal, trusted } from '@skein/machine';
 import pc from 'picocolors';
 
 type Style = (text: string) => string;

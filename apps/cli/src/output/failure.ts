@@ -2,9 +2,8 @@
 
 import { inspect } from 'node:util';
 import { errorCodes, parseErrorHelp, SkeinError } from '@skein/errors';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile, stderr } from '@skein/machine';
 import { withSources } from '@skein/telemetry';
-import { stderr } from '@skein/terminal';
 import { colors } from './colors';
 import { time } from './table';
 

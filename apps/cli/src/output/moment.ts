@@ -2,7 +2,7 @@
 // recent one. Dates without an offset are in this machine's time zone.
 
 import { SkeinError } from '@skein/errors';
-import { plainValue } from '@skein/text';
+import { plainValue } from '@skein/basics';
 import { parseDuration } from './units';
 
 const dayMs = 86_400_000;

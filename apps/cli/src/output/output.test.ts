@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { SkeinError } from '@skein/errors';
-import { trusted } from '@skein/terminal';
+import { trusted } from '@skein/machine';
 import { failureText } from './failure';
 import { fields, fitWidths, table } from './table';
 

@@ -1,7 +1,7 @@
 // Output of commands: JSON or text on standard output. On terminals, also a spinner on standard error for requests that take longer than a
 // second.
 
-import { stderr, stdout, trusted } from '@skein/terminal';
+import { stderr, stdout, trusted } from '@skein/machine';
 import { colors } from './colors';
 import { table, type Cell } from './table';
 

@@ -1,6 +1,6 @@
 // Tables without borders, not wider than the terminal. Columns that are too wide are truncated with `…`.
 
-import { printableLine } from '@skein/terminal';
+import { printableLine } from '@skein/machine';
 import { colors } from './colors';
 import { truncate, widthOf } from './text-width';
 

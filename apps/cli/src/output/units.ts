@@ -1,7 +1,7 @@
 // Formats and parses sizes in powers of 1024, and durations with their unit.
 
 import { SkeinError } from '@skein/errors';
-import { plainValue } from '@skein/text';
+import { plainValue } from '@skein/basics';
 
 const sizeUnits = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
 const sizes: Readonly<Record<string, number>> = { k: 1, m: 2, g: 3, t: 4 };

@@ -1,6 +1,6 @@
 // Usage errors of the command-line parser: its own text by default, a normal error with `--json`.
 
-import { stderr, stdout } from '@skein/terminal';
+import { stderr, stdout } from '@skein/machine';
 import { CommanderError, type Command } from 'commander';
 
 /** Makes the parser throw instead of exiting. `isQuiet` also suppresses its own message. */

@@ -1,7 +1,7 @@
 // The etcd of a copy: one that an operator names, or the members of a local cluster, which also changes to the new store by itself.
 
 import { SkeinError } from '@skein/errors';
-import { homeFolder } from '@skein/installation';
+import { homeFolder } from '@skein/machine';
 import { findProgram, isStoreClient, type LocalCluster, ownEtcd } from '@skein/local-cluster';
 import { EtcdCopy, etcdAccess } from '@skein/store-etcd';
 import { localCluster } from '../local/managers';

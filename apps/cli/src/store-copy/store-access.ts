@@ -1,7 +1,7 @@
 // The settings for an external etcd, read from the environment of a command.
 
 import type { EtcdAccess } from '@skein/store-etcd';
-import { plainValue } from '@skein/text';
+import { plainValue } from '@skein/basics';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -3,7 +3,7 @@
 
 /* eslint-disable skein/one-reader -- Standard input is the keyboard here. */
 
-import { stdout, trusted } from '@skein/terminal';
+import { stdout, trusted } from '@skein/machine';
 
 const enter = trusted('\x1b[?1049h\x1b[?25l\x1b[H\x1b[2J');
 const leave = trusted('\x1b[?25h\x1b[?1049l');

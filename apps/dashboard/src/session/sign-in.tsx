@@ -1,7 +1,7 @@
 // Asks for the token, once for each browser tab.
 
 import { useState, type FormEvent } from 'react';
-import { plainValue } from '@skein/text';
+import { plainValue } from '@skein/basics';
 import { Mark } from '../parts/icons';
 
 export function SignIn(props: {

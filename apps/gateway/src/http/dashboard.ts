@@ -6,7 +6,7 @@ import { createReadStream, existsSync, readdirSync } from 'node:fs';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { SkeinError } from '@skein/contracts';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import type { FastifyInstance } from 'fastify';
 import { preferred } from './preference';
 

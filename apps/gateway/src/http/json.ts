@@ -1,7 +1,7 @@
 // Parses JSON request bodies. An empty body counts as absent.
 
 import { SkeinError } from '@skein/contracts';
-import { decodeText } from '@skein/text';
+import { decodeText } from '@skein/basics';
 
 /** Far more than any request needs, and far less than the stack of a schema holds. */
 const maxDepth = 64;

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { silentLogger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { CallFolder, type Answered, type FolderCall } from './call-folder';
 
 const script = join(import.meta.dirname, '../../../../deploy/cni/skein');

@@ -16,9 +16,9 @@ import {
   type FSWatcher,
 } from 'node:fs';
 import { join } from 'node:path';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
-import { elapsed, every, type Time } from '@skein/time';
+import { elapsed, every, type Time } from '@skein/basics';
 
 const suffix = '.call';
 /** Finds calls even if the folder cannot be watched, for example because the kernel's limit of watches is reached. */

@@ -3,7 +3,7 @@
 
 import { asksForRetry, SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { readSandbox } from '@skein/vxlan-iproute';
 import type { HostAgentConfig } from '../host-agent.config';
 import { NameserversFile } from '../names/nameservers-file';

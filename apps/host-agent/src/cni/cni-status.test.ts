@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { SkeinError, type ErrorCode } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { HostEndpoints } from '../runtimes/host-endpoints';
 import type { ClusterSide } from '../runtimes/runtime-plugin';
 import { readCall, type CniError } from './cni-call';

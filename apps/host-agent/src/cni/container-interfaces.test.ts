@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { attachOwnContract, describeOwnContract, SkeinError, type Share } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { HostEndpoints } from '../runtimes/host-endpoints';
 import type { ClusterSide } from '../runtimes/runtime-plugin';
 import { ContainerInterfaces, type InterfaceSpec } from './container-interfaces';

@@ -12,7 +12,7 @@ import {
 import { address, cidr, contains } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import {
   noLimit,
   type AttachRequest,

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { silentLogger } from '@skein/messaging';
-import { systemTime, type Time } from '@skein/time';
+import { systemTime } from '@skein/machine';
+import type { Time } from '@skein/basics';
 import { HostEndpoints } from '../runtimes/host-endpoints';
 import type { ClusterSide } from '../runtimes/runtime-plugin';
 import { LeftoverSweep } from './leftover-sweep';

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import type { Logger } from '@skein/messaging';
-import { every, type Time } from '@skein/time';
+import { every, type Time } from '@skein/basics';
 import type { HostEndpoints } from '../runtimes/host-endpoints';
 import type { ClusterSide } from '../runtimes/runtime-plugin';
 import { idStart } from './container-interfaces';

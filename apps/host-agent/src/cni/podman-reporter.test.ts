@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, it } from '@jest/globals';
 import type { ShareEndpoint } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { idPrefixes } from './container-interfaces';
 import { PodmanReporter } from './podman-reporter';
 

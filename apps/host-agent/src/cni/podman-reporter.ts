@@ -4,7 +4,8 @@
 import { existsSync } from 'node:fs';
 import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { systemTime, type Time } from '@skein/time';
+import { systemTime } from '@skein/machine';
+import type { Time } from '@skein/basics';
 import { Client } from 'undici';
 import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { attachOwnContract, detachOwnContract, SkeinError, type Share } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { HostEndpoints } from '../runtimes/host-endpoints';
 import type { ClusterSide } from '../runtimes/runtime-plugin';
 import { DockerPlugin } from './docker-plugin';

@@ -5,7 +5,8 @@
 import { randomBytes } from 'node:crypto';
 import { declareNetworkContract, SkeinError } from '@skein/contracts';
 import type { Deadline, Logger } from '@skein/messaging';
-import { atMost, systemTime } from '@skein/time';
+import { atMost } from '@skein/basics';
+import { systemTime } from '@skein/machine';
 import type { Sandbox } from '../names/resolver-protocol';
 import type { HostEndpoints } from '../runtimes/host-endpoints';
 import type { ClusterSide, RuntimePlugin } from '../runtimes/runtime-plugin';

@@ -3,7 +3,7 @@
 
 import { swarmDriver, type Share, type ShareEndpoint } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { ContainerReporter } from './container-reporter';
 import {
   EngineApi,

@@ -3,7 +3,7 @@
 
 import { errorCodes } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { elapsed, type Time } from '@skein/time';
+import { elapsed, type Time } from '@skein/basics';
 import { EngineApi, type LastStart } from './engine-api';
 
 export interface FailedStartsOptions {

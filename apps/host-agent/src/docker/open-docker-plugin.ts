@@ -2,7 +2,8 @@
 
 import { join } from 'node:path';
 import type { Logger } from '@skein/messaging';
-import { atMost, systemTime } from '@skein/time';
+import { atMost } from '@skein/basics';
+import { systemTime } from '@skein/machine';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { NameFeed } from '../names/name-feed';
 import type { HostEndpoints } from '../runtimes/host-endpoints';

@@ -3,7 +3,7 @@
 
 import { closeSync, mkdirSync, openSync, renameSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { PluginState, PluginStateJournal, readPluginState } from './plugin-core';
 

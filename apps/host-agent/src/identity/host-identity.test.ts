@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { SkeinError, type ErrorCode } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { HostIdentity, type Credential } from './host-identity';
 
 const hourMs = 3_600_000;

@@ -3,7 +3,7 @@
 
 import { SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { elapsed, type Time } from '@skein/time';
+import { elapsed, type Time } from '@skein/basics';
 
 export interface Credential {
   readonly jwt: string;

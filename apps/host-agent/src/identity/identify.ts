@@ -4,7 +4,7 @@
 import { hostInboxPrefix } from '@skein/authority';
 import type { Logger } from '@skein/messaging';
 import { credentialsOf, type CommonConfiguration, type Identity } from '@skein/service-boot';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { UnsavedFiles } from '../unsaved-files';
 import { HostIdentity } from './host-identity';

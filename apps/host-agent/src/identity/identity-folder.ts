@@ -4,7 +4,7 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createHostKey, isSeed, publicKeyOf } from '@skein/authority';
-import { fileError, readValue } from '@skein/files';
+import { fileError, readValue } from '@skein/machine';
 import type { UnsavedFiles } from '../unsaved-files';
 
 export class IdentityFolder {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { GossipKeyFile, gossipKeysOf } from './gossip-keys';
 
 const one = Buffer.alloc(32, 1).toString('base64');

@@ -1,10 +1,9 @@
 // Reads the gossip keys from a file, and again whenever it changes, so that keys can be rotated while the agent runs.
 // An unreadable or invalid file changes nothing.
 
-import { fileError, readText } from '@skein/files';
+import { fileError, readText } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
-import { plainValue } from '@skein/text';
-import { every, type Time } from '@skein/time';
+import { every, plainValue, type Time } from '@skein/basics';
 
 /** Base64 of 16, 24 or 32 bytes: AES-128, 192 or 256. */
 export function isGossipKey(text: string): boolean {

@@ -4,7 +4,7 @@
 import type { agentStatusContract, Opinion, ReplyOf } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { isLive, swimConfig, type SwimPreset } from '@skein/swim';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import { GossipKeyFile } from './gossip-keys';
 import { formatAddress, parseAddress } from './swim-udp/socket-address';
 import { SwimUdp, type Peer } from './swim-udp/swim-udp';

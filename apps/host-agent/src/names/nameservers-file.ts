@@ -1,7 +1,7 @@
 // The name servers and search domains in the host's resolv.conf. The file is checked every few seconds and read again if it has changed.
 
 import { statSync } from 'node:fs';
-import { readText } from '@skein/files';
+import { readText } from '@skein/machine';
 import { nameserversOf, resolverAddress, searchDomainsOf } from '@skein/names';
 
 const checkEveryMs = 5_000;

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import type { ResolverStatus } from '@skein/names';
 import { connected } from '../docker/local-socket';

@@ -3,7 +3,7 @@
 
 import { describeOwnContract, type AgentFault } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { every, type Time } from '@skein/time';
+import { every, type Time } from '@skein/basics';
 import type { ClusterSide, RuntimePlugin } from './runtime-plugin';
 
 export interface DisabledIpv6Options {

@@ -2,7 +2,7 @@
 
 import { expect, it } from '@jest/globals';
 import { silentLogger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { HostEndpoints, noLimit, type AttachRequest } from './host-endpoints';
 import type { ClusterSide } from './runtime-plugin';
 

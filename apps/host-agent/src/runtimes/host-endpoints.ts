@@ -17,7 +17,7 @@ import {
   type ShareNetwork,
 } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { elapsed, type Time } from '@skein/time';
+import { elapsed, type Time } from '@skein/basics';
 import type { ClusterSide } from './runtime-plugin';
 
 export type AttachRequest = Omit<RequestOf<typeof attachOwnContract>, 'host'>;

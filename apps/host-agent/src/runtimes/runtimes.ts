@@ -2,7 +2,7 @@
 
 import type { ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { openCniPlugin } from '../cni/cni-plugin';
 import { idStart } from '../cni/container-interfaces';
 import { openPodmanReporter } from '../cni/podman-reporter';

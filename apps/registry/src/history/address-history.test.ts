@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { Deadline, silentLogger, type RequestContext } from '@skein/messaging';
 import { FreshView } from '@skein/registry';
 import { createMemoryStore } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { AddressHistory } from './address-history';
 import { HistoryStore } from './history-store';
 

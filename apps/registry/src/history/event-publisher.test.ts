@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
 import { createMemoryStore } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { hostRecord, settled } from '../../../../libs/registry/src/testing/records';
 import { Replica } from '../replica';
 

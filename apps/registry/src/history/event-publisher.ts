@@ -3,7 +3,7 @@
 
 import type { RevisionEvents } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import { factsOf, type Fact } from './facts';
 
 /** Age of the events that a new active replica publishes again. */

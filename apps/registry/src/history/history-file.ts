@@ -1,7 +1,7 @@
 // Opens the history's database. A damaged file is replaced by an empty one: the store is the authority, and the history says what it lacks.
 
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
-import { openDatabase, type Connection } from '@skein/sqlite';
+import { openDatabase, type Connection } from '@skein/machine';
 import { migrate } from './migrations';
 
 /** SQLite's default. */

@@ -1,7 +1,7 @@
 // The history in SQLite: the holders of each address, and events. Each batch is written in one transaction.
 
 import { SkeinError, type HistoryEvent, type HistoryGap, type Holding } from '@skein/contracts';
-import { isDamage, type Connection } from '@skein/sqlite';
+import { isDamage, type Connection } from '@skein/machine';
 import type { Closed, HoldingKey, Moment, OpenHolding, Opened } from './address-ledger';
 import { endsInsidePage, openHistoryFile, setAside } from './history-file';
 

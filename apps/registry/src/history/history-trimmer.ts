@@ -1,7 +1,7 @@
 // Keeps the history within its limits of age and size by removing its oldest part. Current holders always stay.
 
 import type { Logger } from '@skein/messaging';
-import { elapsed, every, type Time } from '@skein/time';
+import { elapsed, every, type Time } from '@skein/basics';
 import type { HistoryStore } from './history-store';
 
 export interface HistoryLimits {

@@ -1,7 +1,7 @@
 // The history's migrations on a database in memory.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { openDatabase, type Connection } from '@skein/sqlite';
+import { openDatabase, type Connection } from '@skein/machine';
 import { migrate, migrations } from './migrations';
 
 let database: Connection;

@@ -3,7 +3,7 @@
 // never edited. To change the tables, add a migration.
 
 import { createHash, randomUUID } from 'node:crypto';
-import type { Connection } from '@skein/sqlite';
+import type { Connection } from '@skein/machine';
 
 export interface Migration {
   readonly name: string;

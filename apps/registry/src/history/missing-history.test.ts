@@ -16,7 +16,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, SkeinError } from '@skein/contracts';
 import { Deadline, silentLogger, type Messenger, type RequestContext } from '@skein/messaging';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { endpointRecord } from '../../../../libs/registry/src/testing/records';
 import { Replica } from '../replica';
 import { AddressHistory } from './address-history';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from '@jest/globals';
 import { createAuthorityKeys } from '@skein/authority';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import type { RegistryConfig } from '../registry.config';
 import { hostSignerOf } from './host-signer';
 

@@ -2,9 +2,9 @@
 
 import { createHash, randomBytes } from 'node:crypto';
 import { isSeed, signHost } from '@skein/authority';
-import { fileError, readValue } from '@skein/files';
+import { fileError, readValue } from '@skein/machine';
 import type { HostSigner } from '@skein/registry';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { RegistryConfig } from '../registry.config';
 
 const secretBytes = 32;

@@ -1,7 +1,7 @@
 // `bench all`: runs the parts of the other benchmarks that have a goal, one after the other, and collects them in one table.
 
 import { SkeinError } from '@skein/contracts';
-import { buildInfo, type BuildInfo } from '@skein/installation';
+import { buildInfo, type BuildInfo } from '@skein/machine';
 import { findProgram } from '@skein/local-cluster';
 import { benchDataplane } from '../dataplane/bench-dataplane';
 import { benchDocker } from '../docker/bench-docker';

@@ -13,7 +13,7 @@ import {
 import { managerProcess } from '@skein/local-cluster';
 import { Messenger } from '@skein/messaging';
 import { StoreClient } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { spreadOf } from '../spread';
 import { upkeepEvery, type ControlPlane } from './control-plane';
 import { hostIdOf, SimulatedHost } from './simulated-host';

@@ -12,7 +12,7 @@ import {
 } from '@skein/agent';
 import { programContract } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 
 /** One in this many hosts keeps its share and checks the digests. The shares of all hosts would not fit into one process. */
 const checkingEvery = 20;

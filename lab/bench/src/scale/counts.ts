@@ -1,7 +1,7 @@
 // Counts the endpoints of a network in each part of a cluster. All counts must be equal.
 
 import { join } from 'node:path';
-import { openDatabase } from '@skein/sqlite';
+import { openDatabase } from '@skein/machine';
 import { keys, SkeinError } from '@skein/contracts';
 import type { BenchStack } from '../stack/bench-stack';
 

@@ -4,7 +4,7 @@ import type { LogWrite, NodeId, RaftInput, SnapshotHeader } from '@skein/raft';
 import type { ReplicaCore } from '@skein/replica';
 import type { SnapshotSource } from '@skein/store';
 import { Store } from '@skein/store';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import { crc32 } from './checksum';
 import type { SimulatedDisk } from '../disk';
 import type { Random } from '../random';

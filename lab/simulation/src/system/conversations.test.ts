@@ -3,7 +3,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { defineContract, SkeinError } from '@skein/contracts';
 import type { Conversations } from '@skein/messaging';
-import { elapsed } from '@skein/time';
+import { elapsed } from '@skein/basics';
 import * as z from 'zod';
 import { calmNetwork } from '../network';
 import { Place } from '../place';

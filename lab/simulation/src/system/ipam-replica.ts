@@ -4,7 +4,7 @@ import { AddressRouter } from '@skein/address-service';
 import { commandContract, commandEachContract, keys, type Compare } from '@skein/contracts';
 import { answerEach, silentLogger, type Conversations } from '@skein/messaging';
 import type { Store, TransactionRequest } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { FencedCommit } from './checkers/activations';
 import { withTransactions } from './store-wrap';
 

@@ -14,7 +14,7 @@ import {
   type ObservedRow,
   type ObservedSandbox,
 } from '@skein/vxlan';
-import { elapsed, type Time } from '@skein/time';
+import { elapsed, type Time } from '@skein/basics';
 import type { Random } from '../random';
 import type { KernelNetwork } from './kernel-network';
 import { manualChanges, changeByHand } from './manual-changes';

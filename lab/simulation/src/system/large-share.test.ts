@@ -7,7 +7,7 @@ import { jsonBytes, SkeinError, type Share } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { agentPrograms } from '@skein/registry';
 import { digestOf } from '@skein/share';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { Random } from '../random';
 
 const maxBytes = 1_048_576;

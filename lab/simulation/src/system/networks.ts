@@ -10,7 +10,7 @@ import {
   type SubnetSpec,
 } from '@skein/ipam';
 import type { Store } from '@skein/store-client';
-import { elapsed, type Time } from '@skein/time';
+import { elapsed, type Time } from '@skein/basics';
 
 interface NetworkPlan {
   readonly id: string;

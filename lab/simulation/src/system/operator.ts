@@ -8,7 +8,7 @@ import {
   SkeinError,
 } from '@skein/contracts';
 import type { Conversations } from '@skein/messaging';
-import { elapsed } from '@skein/time';
+import { elapsed } from '@skein/basics';
 import type { Host } from './host';
 import type { Place } from '../place';
 

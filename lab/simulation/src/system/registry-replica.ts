@@ -27,7 +27,7 @@ import {
   type Program,
 } from '@skein/registry';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { Random } from '../random';
 import type { FencedCommit } from './checkers/activations';
 import type { AttachAnswer } from './checkers/reachability';

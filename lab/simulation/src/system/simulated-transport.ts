@@ -9,7 +9,7 @@ import {
   type Message,
   type Transport,
 } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { Receiver } from '../place';
 import type { Outcome, SimulatedNats } from './simulated-nats';
 

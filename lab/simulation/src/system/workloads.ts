@@ -10,7 +10,7 @@ import {
   withRetry,
 } from '@skein/contracts';
 import type { Conversations } from '@skein/messaging';
-import { elapsed } from '@skein/time';
+import { elapsed } from '@skein/basics';
 import type { Random } from '../random';
 import type { Host } from './host';
 import type { Place } from '../place';

@@ -34,7 +34,7 @@ import type {
   Serving,
 } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import { elapsed, type Time } from '@skein/time';
+import { elapsed, type Time } from '@skein/basics';
 import { NetworkActor, type NetworkAnswer, type NetworkMessage } from './network-actor';
 
 export interface ActorService {

@@ -1,4 +1,4 @@
-// The actor of one network: drives the allocator of libs/ipam and executes its effects one at a time (activation, reads, commits). The
+// The actor of one network: drives the allocator of libs/addresses/ipam and executes its effects one at a time (activation, reads, commits). The
 // allocator makes all decisions, and only the committed state in the store is authoritative.
 
 import { asksForRetry, keys, leavesOpen, SkeinError } from '@skein/contracts';
@@ -18,7 +18,7 @@ import {
 } from '@skein/ipam';
 import { onBehalfOf } from '@skein/messaging';
 import { Activation, parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 
 export type NetworkAnswer =
   | { readonly outcome: Outcome<CommandReply>; readonly revision: number }

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { AddressRouter, type ActorService } from '@skein/address-service';
 import { actorBeliefContract, keys, SkeinError, type ReplyOf } from '@skein/contracts';
 import { Deadline, silentLogger, type RequestContext } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { Auditor } from './auditor';
 import {
   at,

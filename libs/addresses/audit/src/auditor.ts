@@ -17,7 +17,7 @@ import { address, sortableAddress } from '@skein/ip';
 import { beliefDigests, entriesOfBucket, type BeliefEntry } from '@skein/ipam';
 import type { Logger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import { elapsed, type Time } from '@skein/time';
+import { elapsed, type Time } from '@skein/basics';
 import { auditStateOf, type AuditedNetwork, type AuditState } from './audit-state';
 import {
   actorFindings,

@@ -2,7 +2,7 @@
 // to be incomplete.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { openDatabase } from '@skein/sqlite';
+import { openDatabase } from '@skein/machine';
 import {
   existsSync,
   mkdtempSync,

@@ -2,7 +2,7 @@
 // key.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { openDatabase } from '@skein/sqlite';
+import { openDatabase } from '@skein/machine';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 // Errors of the log. Their messages say what to do. All except refusals are fatal for the replica: continuing could
 // lose a vote or an acknowledged entry.
 
-import { isDamage } from '@skein/sqlite';
+import { isDamage } from '@skein/machine';
 
 export type RaftLogErrorCode =
   /** SQLite found damage while the log was in use. The next start repairs it. */

@@ -2,7 +2,7 @@
 // damage, directories of other replicas, two writers, missing durability.
 
 import { afterAll, beforeAll, beforeEach, afterEach, describe, expect, it } from '@jest/globals';
-import { openDatabase } from '@skein/sqlite';
+import { openDatabase } from '@skein/machine';
 import { build } from 'esbuild';
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ import { isAtLeast, logFileName } from './schema';
 import { snapshotContract } from './snapshot-contract';
 import { configuration, entry, logWrite, owner, sqliteLog, WrittenLog } from './written-log';
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../../../..');
 
 const inThread = sqliteLog();
 
@@ -28,7 +28,7 @@ beforeAll(async () => {
   symlinkSync(join(root, 'node_modules'), join(buildDirectory, 'node_modules'));
   await build({
     absWorkingDir: root,
-    entryPoints: { 'raft-log-worker': 'libs/raft-sqlite/src/log-worker.ts' },
+    entryPoints: { 'raft-log-worker': 'libs/consensus/raft-sqlite/src/log-worker.ts' },
     outdir: buildDirectory,
     bundle: true,
     format: 'esm',

@@ -1,6 +1,6 @@
 // The database file of the log: how it is opened, its durability settings and its tables.
 
-import { openDatabase, type Connection } from '@skein/sqlite';
+import { openDatabase, type Connection } from '@skein/machine';
 import { RaftLogError } from './raft-log-error';
 
 export type { Connection };

@@ -12,7 +12,7 @@ import {
   type RequestOf,
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
-import { elapsed, type Time } from '@skein/time';
+import { elapsed, type Time } from '@skein/basics';
 import type { Moment } from './lease';
 
 export interface HeartbeatLoopOptions {

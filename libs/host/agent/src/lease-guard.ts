@@ -3,7 +3,7 @@
 
 import type { Share } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import { guardedNetworks, type GuardedNetwork } from '@skein/vxlan';
 import { HostLease, type Moment } from './lease';
 import type { Guard } from './ports';

@@ -3,7 +3,7 @@
 
 import type { Reachability, Share, TriedWay } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import { probeOf } from '@skein/vxlan';
 import { decodeProbe, encodeProbe, headersBytes, smallestFrameBytes } from './probe-frame';
 import { PathMtu } from './path-mtu';

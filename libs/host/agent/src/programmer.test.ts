@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { Share } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import { Programmer } from './programmer';
 import type { Reconciler } from './reconciler';
 

@@ -12,7 +12,7 @@ import {
 } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
-import { atMost, type Time } from '@skein/time';
+import { atMost, type Time } from '@skein/basics';
 import type { Observed, Repair } from '@skein/vxlan';
 import { LookBudget } from './look-budget';
 import type { Dropped, Reconciler } from './reconciler';

@@ -22,7 +22,7 @@ import {
   type OverlaySettings,
   type Repair,
 } from '@skein/vxlan';
-import { atMost, type Time } from '@skein/time';
+import { atMost, type Time } from '@skein/basics';
 import { agentFaults } from './faults';
 import { LookRounds, networksPerLook, type LookPart } from './look-rounds';
 import type { ChangeWatch, Kernel, Names } from './ports';

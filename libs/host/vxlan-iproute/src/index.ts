@@ -1,4 +1,4 @@
-// Executes the plans of libs/vxlan and reads the kernel's state, using iproute2 and nftables.
+// Executes the plans of libs/host/vxlan and reads the kernel's state, using iproute2 and nftables.
 
 export { linkMtuOf } from './host-addresses';
 export { IprouteKernel, type ApplyOptions, type KernelSettings } from './kernel';

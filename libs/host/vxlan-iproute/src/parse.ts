@@ -1,4 +1,4 @@
-// Converts the output of `ip -j -d` and `bridge -j` to the types of libs/vxlan. Ignores objects without an expected
+// Converts the output of `ip -j -d` and `bridge -j` to the types of libs/host/vxlan. Ignores objects without an expected
 // field, since namespaces also contain devices of other programs.
 
 import { address, formatAddress } from '@skein/ip';

@@ -1,5 +1,5 @@
 // Status of the consensus group, and changes of its members. Only the leader answers. Requests that every replica
-// answers are in replica.ts. Raft's own messages are binary and defined in libs/raft.
+// answers are in replica.ts. Raft's own messages are binary and defined in libs/consensus/raft.
 
 import * as z from 'zod';
 import { defineContract } from './contract';

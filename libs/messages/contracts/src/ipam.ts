@@ -352,7 +352,7 @@ export const actorReloadContract = defineContract({
 });
 
 export const auditFindingSchema = z.object({
-  /** `address_without_endpoint`, `actor_differs`, …: all kinds are in libs/audit. */
+  /** `address_without_endpoint`, `actor_differs`, …: all kinds are in libs/addresses/audit. */
   kind: z.string(),
   /** The key, address, endpoint or name concerned. */
   subject: z.string(),

@@ -57,7 +57,7 @@ export const newEndpointNameSchema = anyCaseNameSchema.superRefine((name, contex
 /** A name or id that refers to something existing. */
 export const referenceSchema = z.string().min(1).max(longestEndpointName);
 
-/** An IPv4 or IPv6 address as text. libs/ip parses it where it is used. */
+/** An IPv4 or IPv6 address as text. libs/platform/ip parses it where it is used. */
 export const addressSchema = z.string().min(2).max(45);
 export const cidrSchema = z.string().min(3).max(49);
 export const macSchema = z

@@ -1,5 +1,5 @@
 // A host's share of the committed state: the networks on which it has endpoints, all endpoints of those networks, and
-// their hosts. The registry sends it and the agent programs it. libs/share derives and compares shares.
+// their hosts. The registry sends it and the agent programs it. libs/messages/share derives and compares shares.
 
 import * as z from 'zod';
 import {

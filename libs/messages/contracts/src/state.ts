@@ -46,7 +46,7 @@ export const keys = {
     `${stateRoot}detachment/${networkId}/${endpointId}`,
   detachments: (networkId: string) => `${stateRoot}detachment/${networkId}/`,
   allDetachments: `${stateRoot}detachment/`,
-  /** `sortable` is the fixed-width hexadecimal form of libs/ip, so a range of keys is a range of addresses. */
+  /** `sortable` is the fixed-width hexadecimal form of libs/platform/ip, so a range of keys is a range of addresses. */
   address: (networkId: string, sortable: string) => `${stateRoot}address/${networkId}/${sortable}`,
   addresses: (networkId: string) => `${stateRoot}address/${networkId}/`,
   allAddresses: `${stateRoot}address/`,

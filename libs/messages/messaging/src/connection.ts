@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { connect, errors, type NatsConnection, type TlsOptions } from '@nats-io/transport-node';
 import { SkeinError, withRetry } from '@skein/contracts';
-import { readCertificates } from '@skein/files';
+import { readCertificates } from '@skein/machine';
 import { Deadline } from './deadline';
 import type { Logger } from './logger';
 import { signIn } from './sign-in';

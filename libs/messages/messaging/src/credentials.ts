@@ -3,7 +3,7 @@
 
 import { nkeys } from '@nats-io/transport-node';
 import { SkeinError } from '@skein/contracts';
-import { fileError, readText } from '@skein/files';
+import { fileError, readText } from '@skein/machine';
 
 export interface NatsCredentials {
   /** Called for each connection, so that renewed credentials are used from the next one on. */

@@ -1,7 +1,7 @@
 // The transport over a real NATS connection, with the system clock.
 
 import { nuid, type NatsConnection } from '@nats-io/transport-node';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import type { Transport } from './transport';
 import { maxBodyBytes } from './wire';
 

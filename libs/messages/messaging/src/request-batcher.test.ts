@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { defineContract, eachOf, SkeinError } from '@skein/contracts';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import * as z from 'zod';
 import { Deadline } from './deadline';
 import { answerEach, RequestBatcher } from './request-batcher';

@@ -8,7 +8,7 @@ import {
   type ReplyOf,
   type RequestOf,
 } from '@skein/contracts';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { Messenger } from './messenger';
 import { onBehalfOf, type RequestContext } from './request-context';
 

@@ -3,7 +3,7 @@
 import { expect, it } from '@jest/globals';
 import { headers } from '@nats-io/transport-node';
 import { defineContract, SkeinError } from '@skein/contracts';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import * as z from 'zod';
 import { awaitsHeader } from './lost-requests';
 import { Requester } from './requester';

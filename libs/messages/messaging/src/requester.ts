@@ -11,7 +11,7 @@ import {
   type ReplyOf,
   type RequestOf,
 } from '@skein/contracts';
-import { elapsed } from '@skein/time';
+import { elapsed } from '@skein/basics';
 import { Deadline } from './deadline';
 import { onceLost } from './lost-requests';
 import type { RequestContext } from './request-context';

@@ -2,7 +2,7 @@
 // loses messages and simulates time.
 
 import type { MsgHdrs } from '@nats-io/transport-node';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 
 /** A received message. Messages of the NATS client have this type. */
 export interface Message {

@@ -1,4 +1,5 @@
-// Reads what users write in files, settings and options.
+// Small pure helpers that every layer needs: text as users write it, and the clock as a port.
 
 export * from './store-address';
 export * from './text';
+export * from './time';

@@ -11,17 +11,6 @@ export interface Time {
   soon(action: () => void): void;
 }
 
-/** Its timers don't keep the process alive. */
-export const systemTime: Time = {
-  wallMs: () => Date.now(),
-  monotonicMs: () => performance.now(),
-  after: (ms, action) => {
-    const timeout = setTimeout(action, ms).unref();
-    return () => clearTimeout(timeout);
-  },
-  soon: (action) => void setImmediate(action),
-};
-
 /** Resolves after `ms`. */
 export function elapsed(time: Pick<Time, 'after'>, ms: number): Promise<void> {
   return new Promise((resolve) => void time.after(ms, resolve));

@@ -3,7 +3,7 @@
 
 import { maxBatch, type DetachmentRecord } from '@skein/contracts';
 import type { Logger, RequestContext } from '@skein/messaging';
-import { every, type Time } from '@skein/time';
+import { every, type Time } from '@skein/basics';
 import type { SendCommand } from '../network-commands';
 import type { FreshView, DetachmentEntry } from '../state/fresh-view';
 import type { LastHolder } from './last-holder';

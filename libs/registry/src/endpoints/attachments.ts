@@ -17,7 +17,7 @@ import {
 } from '@skein/contracts';
 import { within, type RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { Feeds, Programmed } from '../feeds/feeds';
 import { unknownOutcome, type CommandContext, type SendCommand } from '../network-commands';
 import type { IdGenerator } from '../ports';

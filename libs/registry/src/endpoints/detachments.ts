@@ -11,7 +11,7 @@ import {
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { within, type RequestContext } from '@skein/messaging';
-import { atMost, type Time } from '@skein/time';
+import { atMost, type Time } from '@skein/basics';
 import type { CommandFence } from '../command-fence';
 import type { Feeds, Programmed } from '../feeds/feeds';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';

@@ -4,7 +4,7 @@
 import { describeOwnContract } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
 import { sharedNamesOf } from '@skein/share';
-import { every, type Time } from '@skein/time';
+import { every, type Time } from '@skein/basics';
 import type { FreshView } from '../state/fresh-view';
 import type { OwnEndpoints } from './own-endpoints';
 

@@ -12,7 +12,7 @@ import {
 } from '@skein/contracts';
 import { within, type RequestContext } from '@skein/messaging';
 import { canonicalJson } from '@skein/share';
-import { atMost, type Time } from '@skein/time';
+import { atMost, type Time } from '@skein/basics';
 import type { Enrolments } from '../hosts/enrolments';
 import type { Programmed } from '../feeds/feeds';
 import { unknownOutcome, type SendCommand } from '../network-commands';

@@ -1,5 +1,5 @@
 // Sends changes to the agents of hosts. Repeats a request that was lost, and splits one that is too large for a message. The agent joins
-// the parts (libs/agent/src/share-intake.ts).
+// the parts (libs/host/agent/src/share-intake.ts).
 
 import {
   jsonBytes,
@@ -12,7 +12,7 @@ import {
 } from '@skein/contracts';
 import type { Messenger, OnBehalfOf } from '@skein/messaging';
 import { emptyDelta } from '@skein/share';
-import { elapsed, type Time } from '@skein/time';
+import { elapsed, type Time } from '@skein/basics';
 import type { Fence } from '../ports';
 
 type Part = Extract<RequestOf<typeof programContract>, { kind: 'part' }>;

@@ -4,7 +4,7 @@ import { expect, it } from '@jest/globals';
 import { keys, type KeyValue } from '@skein/contracts';
 import { silentLogger as logger } from '@skein/messaging';
 import { createMemoryStore } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { FreshView } from '../state/fresh-view';
 import { endpointRecord, hostRecord, networkRecord, settled } from '../testing/records';
 import type { Program } from './agent-programs';

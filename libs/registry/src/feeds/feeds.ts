@@ -3,7 +3,7 @@
 
 import type { AgentFault, EndpointFault, NetworkFault } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { FreshView, ViewChange } from '../state/fresh-view';
 import type { NetworkEntry } from '../state/entries';
 import type { Program } from './agent-programs';

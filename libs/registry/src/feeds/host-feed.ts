@@ -4,7 +4,7 @@
 import { maxListedFaults, SkeinError, type AgentFault } from '@skein/contracts';
 import { onBehalfOf, type Logger, type OnBehalfOf } from '@skein/messaging';
 import { isUntouched, mergeTouched, nothingTouched, type Touched } from '@skein/share';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { FreshView } from '../state/fresh-view';
 import type { Program, ProgramReply, ProgramRequest } from './agent-programs';
 import type { PushPacer } from './push-pacer';

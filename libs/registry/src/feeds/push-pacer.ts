@@ -1,7 +1,7 @@
 // Spreads the requests of all feeds over several turns of the event loop. A batch of attaches in a network of a thousand hosts takes
 // seconds to send, and meanwhile the registry must answer heartbeats and renew its own lease.
 
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { ProgramRequest } from './agent-programs';
 
 /** Hosts, networks and endpoints that are sent before other work gets a turn: 10 to 20 ms. */

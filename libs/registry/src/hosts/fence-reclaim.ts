@@ -3,7 +3,7 @@
 
 import { SkeinError } from '@skein/contracts';
 import type { Deadline, Logger } from '@skein/messaging';
-import { elapsed, every, type Time } from '@skein/time';
+import { elapsed, every, type Time } from '@skein/basics';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { DownSightings } from './down-sightings';

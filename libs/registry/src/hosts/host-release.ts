@@ -3,7 +3,7 @@
 
 import { keys, maxBatch, SkeinError } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry, HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';

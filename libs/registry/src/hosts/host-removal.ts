@@ -12,7 +12,7 @@ import {
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';

@@ -2,7 +2,7 @@
 // because missing heartbeats mean nothing until they have had time to arrive.
 
 import type { Logger } from '@skein/messaging';
-import { every, type Time } from '@skein/time';
+import { every, type Time } from '@skein/basics';
 import type { FreshView } from '../state/fresh-view';
 import type { HostRegistry } from './host-registry';
 import { decideCut, type LivenessLimits } from './liveness-rule';

@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { context, World } from '../testing/world';
 import { JoinService } from './join-service';
 

@@ -7,7 +7,7 @@ import {
   type RequestOf,
 } from '@skein/contracts';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { context } from '../testing/world';
 import { JoinService, type JoinServiceOptions } from './join-service';
 

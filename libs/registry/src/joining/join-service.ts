@@ -22,7 +22,7 @@ import {
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import { readAll, type Store } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { IdGenerator, Fence } from '../ports';
 import { joinTokenText, joinTokenView, judgeJoin, parseJoinToken } from './join-rule';
 

@@ -13,7 +13,8 @@ import {
   type Share,
 } from '@skein/contracts';
 import { readAll } from '@skein/store-client';
-import { elapsed, systemTime } from '@skein/time';
+import { elapsed } from '@skein/basics';
+import { systemTime } from '@skein/machine';
 import { settled } from '../testing/records';
 import { context, World } from '../testing/world';
 

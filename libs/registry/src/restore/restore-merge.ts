@@ -16,7 +16,7 @@ import {
 import { Deadline, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
 import { withGivenNames } from '@skein/share';
 import type { Store } from '@skein/store-client';
-import { atMost, elapsed, type Time } from '@skein/time';
+import { atMost, elapsed, type Time } from '@skein/basics';
 import { isRefusal, waitOf } from '../endpoints/attachments';
 import { generatedName } from '../endpoints/described-record';
 import type { SendCommand } from '../network-commands';

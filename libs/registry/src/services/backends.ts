@@ -1,4 +1,4 @@
-// The backends of a network's services, and why one is left out. The resolvers follow the same rules (libs/names/src/zone.ts).
+// The backends of a network's services, and why one is left out. The resolvers follow the same rules (libs/host/names/src/zone.ts).
 
 import type { Backend } from '@skein/contracts';
 import { sharedNamesOf, usedAddressesOf } from '@skein/share';

@@ -4,7 +4,7 @@ import { describe, expect, it } from '@jest/globals';
 import { keys, type RevisionEvents } from '@skein/contracts';
 import { Deadline, silentLogger } from '@skein/messaging';
 import { createMemoryStore } from '@skein/store-client';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { FreshView } from './fresh-view';
 import { StoreFollower } from './store-follower';
 import { endpointRecord, hostRecord, networkRecord, settled } from '../testing/records';

@@ -13,7 +13,7 @@ import {
 import type { Deadline, Logger } from '@skein/messaging';
 import { CommittedState, type Touched } from '@skein/share';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import {
   changeOf,
   type EndpointEntry,

@@ -4,7 +4,7 @@
 import { keys, stateRoot, type KeyValue, type RevisionEvents } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { readAll, type Store, type Watch } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 
 export interface Following {
   /** Called with the records of networks, hosts, endpoints and detachments at `revision`. */

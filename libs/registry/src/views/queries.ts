@@ -12,7 +12,7 @@ import {
   type ReplyOf,
   type hostNetworksContract,
 } from '@skein/contracts';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { Feeds } from '../feeds/feeds';
 import type { HostRegistry } from '../hosts/host-registry';
 import type { Roster } from '../hosts/roster';

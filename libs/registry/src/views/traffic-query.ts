@@ -2,7 +2,7 @@
 
 import { agentTrafficContract, type Traffic } from '@skein/contracts';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { FreshView } from '../state/fresh-view';
 
 export interface TrafficQueryOptions {

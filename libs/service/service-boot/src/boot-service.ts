@@ -6,7 +6,7 @@ import { realpathSync, writeSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import type { DynamicModule } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { buildInfo } from '@skein/installation';
+import { buildInfo, stderr } from '@skein/machine';
 import { endOnCrash, runMain, withSources, type Meter } from '@skein/telemetry';
 import {
   Messenger,
@@ -14,7 +14,6 @@ import {
   type NatsCredentials,
   type ServiceListing,
 } from '@skein/messaging';
-import { stderr } from '@skein/terminal';
 import type { z } from 'zod';
 import {
   commonSchema,

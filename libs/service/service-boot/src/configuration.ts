@@ -2,7 +2,7 @@
 // `dataDir` is SKEIN_DATA_DIR; variables with a standard name keep it. Services read the environment only here.
 
 import { defaultConnectTimeoutMs } from '@skein/messaging';
-import { plainValue, parseEtcdAddress } from '@skein/text';
+import { parseEtcdAddress, plainValue } from '@skein/basics';
 import * as z from 'zod';
 
 export type Environment = Readonly<Record<string, string | undefined>>;

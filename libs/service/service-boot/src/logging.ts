@@ -2,7 +2,7 @@
 // logged one level lower.
 
 import type { LoggerService } from '@nestjs/common';
-import { forTerminal } from '@skein/terminal';
+import { forTerminal } from '@skein/machine';
 import { pino, type Logger } from 'pino';
 
 export type ServiceLogger = Logger;

@@ -2,7 +2,8 @@
 // created the key. Each transaction of the activation compares it, so a replaced replica commits nothing.
 
 import { keys, SkeinError, type Compare, type KeyValue } from '@skein/contracts';
-import { systemTime, type Time } from '@skein/time';
+import { systemTime } from '@skein/machine';
+import type { Time } from '@skein/basics';
 import type { Store } from './store';
 
 export interface ActivationOptions {

@@ -2,7 +2,7 @@
 
 import { describe, expect, it, jest } from '@jest/globals';
 import { Activation, type ActivationLoss } from './activation';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { createMemoryStore, type MemoryStore } from './memory-store';
 import type { RevisionEvents } from './store';
 

@@ -3,7 +3,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { SkeinError, type ErrorCode } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { callWithRetry, LeaderSignal, maxWritesInFlight, type Once, OnceNumbers } from './retry';
 
 const error = (code: ErrorCode, facts = {}) => new SkeinError(code, code, { facts });

@@ -10,7 +10,7 @@ import {
   type RequestOf,
 } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 
 /** Time limit of an attempt. Its server may have failed, so the call is then repeated. */
 export const attemptTimeoutMs = 1_500;

@@ -28,7 +28,8 @@ import {
   type RequestOptions,
   type Subscription,
 } from '@skein/messaging';
-import { systemTime, type Time } from '@skein/time';
+import { systemTime } from '@skein/machine';
+import type { Time } from '@skein/basics';
 import { Batcher, type BatcherPorts } from './batcher';
 import { callWithRetry, LeaderSignal, OnceNumbers, type Once } from './retry';
 import type {

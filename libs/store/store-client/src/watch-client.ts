@@ -10,7 +10,7 @@ import {
   type WatchMessage,
 } from '@skein/contracts';
 import type { Messenger, Subscription } from '@skein/messaging';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { LeaderSignal } from './retry';
 import type { Watch, WatchRequest } from './store';
 import { WatchReader } from './watch-reader';

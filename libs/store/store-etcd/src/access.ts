@@ -1,7 +1,7 @@
 // The address and settings of an external etcd, as users give them, as options of a connection.
 
-import { readCertificates, readKeyPair, readPassword } from '@skein/files';
-import { parseEtcdAddress } from '@skein/text';
+import { readCertificates, readKeyPair, readPassword } from '@skein/machine';
+import { parseEtcdAddress } from '@skein/basics';
 import type { EtcdConnectionOptions } from './connection';
 
 /** The settings `SKEIN_STORE_…`. Files are named by their path. */

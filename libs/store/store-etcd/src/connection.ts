@@ -11,7 +11,8 @@ import {
   type LeaseKeepAliveResponse,
   type ResponseHeader,
 } from '@skein/etcd-protocol';
-import { systemTime, type Time } from '@skein/time';
+import { systemTime } from '@skein/machine';
+import type { Time } from '@skein/basics';
 import {
   grpcChannels,
   type Channel,

@@ -16,7 +16,8 @@ import type {
   Watch,
   WatchRequest,
 } from '@skein/store-client';
-import { systemTime, type Time } from '@skein/time';
+import { systemTime } from '@skein/machine';
+import type { Time } from '@skein/basics';
 import { EtcdConnection, type EtcdConnectionOptions } from './connection';
 import { EtcdLeases } from './etcd-leases';
 import { EtcdWatch } from './etcd-watch';

@@ -9,7 +9,7 @@ import {
 } from '@skein/contracts';
 import { spanHolds, spanOf, type Span } from '@skein/store';
 import type { RangeReply, RangeRequest, Watch, WatchRequest } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import { anything, beforeRevision } from './event-stream';
 import type { Reader, SharedEvents } from './shared-events';
 

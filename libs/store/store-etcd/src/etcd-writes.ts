@@ -10,7 +10,7 @@ import {
   type Store,
   type TransactionReply,
 } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { EtcdConnection } from './connection';
 import { leaseNameOf } from './lease-ids';
 import { decodeMarker, encodeMarker, hasPuts, hasWrites } from './markers';

@@ -10,7 +10,7 @@ import {
 } from '@skein/etcd-protocol';
 import { pauseMs, servicePauses, stateRoot, type RevisionEvents } from '@skein/contracts';
 import type { RangeReply, RangeRequest } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 import type { EtcdConnection, MemberStream } from './connection';
 import { EventReader, type EventReaderOptions } from './event-reader';
 import type { Wire } from './wire';

@@ -3,7 +3,7 @@
 import { SkeinError } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
 import { callWithRetry, LeaderSignal, type CallOptions } from '@skein/store-client';
-import type { Time } from '@skein/time';
+import type { Time } from '@skein/basics';
 
 type Send<Reply> = (timeoutMs: number) => Promise<Reply>;
 

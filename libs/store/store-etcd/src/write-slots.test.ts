@@ -2,7 +2,7 @@
 
 import { expect, it } from '@jest/globals';
 import { Deadline } from '@skein/messaging';
-import { systemTime } from '@skein/time';
+import { systemTime } from '@skein/machine';
 import { EtcdConnection } from './connection';
 import { maxSlots, WriteSlots } from './write-slots';
 

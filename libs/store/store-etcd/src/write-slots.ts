@@ -5,7 +5,7 @@
 import { LeaseService, type LeaseTimeToLiveResponse } from '@skein/etcd-protocol';
 import { SkeinError } from '@skein/contracts';
 import type { Deadline } from '@skein/messaging';
-import { every, type Time } from '@skein/time';
+import { every, type Time } from '@skein/basics';
 import type { EtcdConnection } from './connection';
 import { ownLeaseIdOf } from './lease-ids';
 import { markerRoot } from './markers';

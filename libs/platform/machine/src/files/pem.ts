@@ -1,7 +1,7 @@
 // Certificates and keys in PEM files. Node ignores a CA file that it can't parse, and each connection then fails for another
 // reason. So each block is parsed here, and handed on in the form that OpenSSL writes.
 
-import { decodeText } from '@skein/text';
+import { decodeText } from '@skein/basics';
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { fileError, readBytes } from './user-file';
 

@@ -3,7 +3,7 @@
 
 import { createReadStream, readFileSync } from 'node:fs';
 import { SkeinError } from '@skein/errors';
-import { decodeText, plainValue } from '@skein/text';
+import { decodeText, plainValue } from '@skein/basics';
 
 /** The error for a file that can't be used. `reason` continues the sentence "File 'a' …". */
 export function fileError(

@@ -9,7 +9,7 @@ import { afterAll, expect, it } from '@jest/globals';
 const folder = mkdtempSync(join(tmpdir(), 'skein-crash-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const bundler = new URL('../../../../tools/build/bundle-programs.mjs', import.meta.url);
+const bundler = new URL('../../../../../tools/build/bundle-programs.mjs', import.meta.url);
 const bundle = `import { bundlePrograms } from '${bundler.href}';
   await bundlePrograms({ program: process.argv[1] }, process.argv[2]);`;
 

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { dirname, relative, resolve } from 'node:path';
-import { readOwnFile } from '@skein/files';
+import { readOwnFile } from '@skein/machine';
 
 type Kind = 'exception' | 'rejection';
 

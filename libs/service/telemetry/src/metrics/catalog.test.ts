@@ -8,7 +8,7 @@ import { listenForMetrics } from './listener';
 import { PrometheusMeter } from './prometheus-meter';
 import { measureAnswer, measureAsking } from './conversations';
 
-const root = new URL('../../../..', import.meta.url).pathname;
+const root = new URL('../../../../..', import.meta.url).pathname;
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const entries: readonly MetricEntry[] = Object.values(catalog);
 const services: readonly ServiceName[] = ['consensus', 'ipam', 'registry', 'gateway', 'host-agent'];

@@ -1,0 +1,7 @@
+// The machine that a program runs on: its files, terminal and clock, SQLite, and the installed copy of Skein.
+
+export * from './files';
+export * from './installation';
+export * from './sqlite';
+export * from './system-time';
+export * from './terminal';
