@@ -11,6 +11,7 @@ const cores = [
   'replica',
   'swim',
   'ipam',
+  'kernel',
   'vxlan',
   'names',
   'share',

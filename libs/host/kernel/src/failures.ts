@@ -1,0 +1,32 @@
+// Decides which changes of a list must be skipped because earlier ones have failed.
+
+import type { Change } from './kernel';
+import { keyOf, needsOf } from './keys';
+import { isFirewall } from './objects';
+
+/** In place of a device: all ports of the namespace. */
+const allPorts = '*';
+
+export class Failures {
+  readonly #keys = new Set<string>();
+  /** Ports whose firewall is incomplete. */
+  readonly #unfiltered = new Set<string>();
+
+  /** Call for each change that has failed or was skipped. */
+  add({ action, object }: Change): void {
+    if (action === 'remove') return;
+    this.#keys.add(`${object.netns} ${keyOf(object)}`);
+    if (!isFirewall(object)) return;
+    const device = object.kind === 'chain' ? object.hook?.device : undefined;
+    this.#unfiltered.add(`${object.netns} ${device ?? allPorts}`);
+  }
+
+  blocks({ action, object }: Change): boolean {
+    if (this.#keys.size === 0 || action === 'remove') return false;
+    const { netns } = object;
+    if (needsOf(object).some((key) => this.#keys.has(`${netns} ${key}`))) return true;
+    // Invariant: no port forwards frames without its filter, or without the guard of its network.
+    const devices = object.kind === 'port' ? [object.device, allPorts] : [];
+    return devices.some((device) => this.#unfiltered.has(`${netns} ${device}`));
+  }
+}

@@ -1,0 +1,6 @@
+// A kernel's network state as data, and the changes between two such states. Pure, and the same for all features.
+
+export { Failures } from './failures';
+export type * from './kernel';
+export { keyOf, namespaceKey, needsOf } from './keys';
+export * from './objects';

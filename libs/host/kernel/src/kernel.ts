@@ -1,0 +1,47 @@
+// The port to a kernel. libs/host/netlink implements it for Linux, and the simulation in memory. Neither knows what objects are for.
+
+import type { KernelObject } from './objects';
+
+/** Repeating a change does no harm, and neither does removing an object that is gone. */
+export interface Change {
+  readonly action: 'put' | 'remove';
+  readonly object: KernelObject;
+  /** For a put: the object with the same key that the kernel is believed to have. */
+  readonly found?: KernelObject;
+  /** For a put: `found` can't be changed into `object`, and is deleted first. */
+  readonly replaces?: true;
+  /** It is needed only because of another change, such as a row on a device that is created. */
+  readonly follows?: true;
+  /** "vni 100 wanted, 200 found". */
+  readonly reason: string;
+}
+
+export interface KernelFault {
+  /** Position in the list of changes. */
+  readonly at: number;
+  /** `skipped`: it was not tried, because a change that it needs has failed. */
+  readonly code: 'sandbox_not_found' | 'program_failed' | 'skipped';
+  /** The kernel's own text. */
+  readonly message: string;
+}
+
+export interface ReadRequest {
+  readonly netns: string;
+  /** Only tables whose names start with this are read. */
+  readonly tablePrefix: string;
+  readonly sysctls: readonly { readonly name: string; readonly value: string }[];
+  /** Where to look for the other ends of veths, by name of the veth. */
+  readonly sandboxes: ReadonlyMap<string, string>;
+}
+
+export interface Kernel {
+  /** The names of the networks' namespaces, including those of which only the file is left. */
+  namespaces(): Promise<string[]>;
+  /** The objects of one namespace; none if it does not exist. Of the host's own namespace, only the firewall. */
+  read(request: ReadRequest): Promise<KernelObject[]>;
+  /**
+   * Makes the changes in order, and returns those that were not made. The changes of a namespace stand together, and so do those of its
+   * firewall, which are one transaction.
+   */
+  apply(changes: readonly Change[]): Promise<KernelFault[]>;
+}

@@ -1,0 +1,72 @@
+// What identifies an object within its namespace, and which other objects it needs.
+
+import type { KernelObject } from './objects';
+
+export const namespaceKey = 'namespace';
+
+/** Two objects with the same key can't both exist in one namespace. */
+export function keyOf(object: KernelObject): string {
+  switch (object.kind) {
+    case 'namespace':
+      return namespaceKey;
+    case 'sysctl':
+    case 'link':
+      return `${object.kind} ${object.name}`;
+    case 'port':
+    case 'interface':
+      return `${object.kind} ${object.device}`;
+    case 'address':
+    case 'neighbor':
+      return `${object.kind} ${object.address} on ${object.device}`;
+    case 'route':
+      return `route ${object.prefix} on ${object.device}`;
+    case 'fdb':
+      return `fdb ${object.mac}`;
+    case 'flood':
+      return `flood ${object.destination}`;
+    case 'table':
+      return `table ${object.table}`;
+    case 'chain':
+    case 'set':
+    case 'counter':
+      return `${object.kind} ${object.table} ${object.name}`;
+    case 'element':
+      return `element ${object.table} ${object.set} ${object.key}`;
+  }
+}
+
+/** Keys of the objects without which it can't exist. The kernel may delete it when one of them is deleted or changed. */
+export function needsOf(object: KernelObject): string[] {
+  switch (object.kind) {
+    case 'namespace':
+      return [];
+    case 'sysctl':
+    case 'link':
+    case 'table':
+      return [namespaceKey];
+    case 'port':
+      return [`link ${object.device}`, `link ${object.bridge}`];
+    case 'interface':
+    case 'address':
+    case 'route':
+    case 'neighbor':
+    case 'flood':
+      return [`link ${object.device}`];
+    case 'fdb':
+      return object.port === null ? [`link ${object.tunnel?.device}`] : [`port ${object.port}`];
+    case 'chain': {
+      const device = object.hook?.device;
+      return [`table ${object.table}`, ...(device === undefined ? [] : [`link ${device}`])];
+    }
+    case 'set':
+    case 'counter':
+      return [`table ${object.table}`];
+    case 'element': {
+      const { table, set, counter } = object;
+      return [
+        `set ${table} ${set}`,
+        ...(counter === undefined ? [] : [`counter ${table} ${counter}`]),
+      ];
+    }
+  }
+}

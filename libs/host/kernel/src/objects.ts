@@ -1,0 +1,243 @@
+// Everything that Skein keeps in a kernel, as plain data. The same types describe what is wanted and what was found.
+// Addresses are in canonical text, MACs in lower case.
+
+/** The `netns` of objects in the host's own namespace. Other values: the name of a network's namespace, or the path of a sandbox. */
+export const hostNetns = 'host';
+/** Where the other end of a veth was found if the expected namespace exists but does not have it. */
+export const otherNetns = 'another namespace';
+
+interface Base {
+  readonly netns: string;
+  /** The name under which its repairs are counted. Default: its kind. */
+  readonly purpose?: string;
+  /** The endpoint that fails if this can't be programmed. */
+  readonly endpointId?: string;
+  /** It may be missing, because another program decides about it. It is created only together with an object that it needs. */
+  readonly isOptional?: true;
+}
+
+/** A namespace with `lo` up, mounted on a file as by `ip netns add`. Its links are deleted before it, so that their VNI is free at once. */
+export interface Namespace extends Base {
+  readonly kind: 'namespace';
+}
+
+/** A setting that the kernel lacks or does not let Skein change counts as set. */
+export interface Sysctl extends Base {
+  readonly kind: 'sysctl';
+  /** The path below /proc/sys. */
+  readonly name: string;
+  readonly value: string;
+}
+
+/** Links have no IPv6 link-local address. */
+interface LinkBase extends Base {
+  readonly kind: 'link';
+  readonly name: string;
+  readonly mtu: number;
+  /** The largest packet before segmentation and after reassembly, for IPv4 and IPv6 (BIG TCP). Absent: left as it is. */
+  readonly gsoMaxBytes?: number;
+}
+
+export interface Bridge extends LinkBase {
+  readonly type: 'bridge';
+  /** Setting it, even to the same value, deletes the neighbor entries. */
+  readonly mac: string;
+  readonly isUp: boolean;
+}
+
+/** Created from the host's namespace, whose underlay it then uses. It stays down until it is a port. */
+export interface Vxlan extends LinkBase {
+  readonly type: 'vxlan';
+  readonly vni: number;
+  readonly local: string;
+  readonly udpPort: number;
+  readonly isLearning: boolean;
+}
+
+/** It stays down until it is a port. */
+export interface Veth extends LinkBase {
+  readonly type: 'veth';
+  /** Absent in a found link if its other end was not looked for, or if the expected namespace does not exist. */
+  readonly peer?: VethPeer;
+}
+
+/** How the other end of a veth is created. */
+export interface VethPeer {
+  readonly netns: string;
+  /** `eth%d` takes the first free number. In the host's namespace, a link of this name is a leftover and is deleted first. */
+  readonly name: string;
+  readonly mac: string;
+  /** A container engine moves it between namespaces, so it may be anywhere. */
+  readonly isMovable?: true;
+}
+
+/** Only in found state: a link of a type that Skein does not create. */
+export interface OtherLink extends LinkBase {
+  readonly type: 'other';
+}
+
+export type Link = Bridge | Vxlan | Veth | OtherLink;
+
+/** A link as a port of a bridge. It is up only after the firewall of its namespace is written. */
+export interface Port extends Base {
+  readonly kind: 'port';
+  readonly device: string;
+  readonly bridge: string;
+  readonly isUp: boolean;
+  readonly isLearning: boolean;
+  readonly isFlooding: boolean;
+  readonly suppressesNeighbors: boolean;
+}
+
+/**
+ * The other end of a veth, whatever its name, with `lo` up beside it. Its sandbox belongs to a container runtime, so further addresses and
+ * routes stay, and nothing is ever removed.
+ */
+export interface PeerInterface extends Base {
+  readonly kind: 'interface';
+  /** The veth in `netns`. */
+  readonly device: string;
+  /** Where the interface is. Null while only its engine knows: then nothing is changed. */
+  readonly sandbox: string | null;
+  readonly mac: string;
+  readonly mtu: number;
+  readonly gsoMaxBytes?: number;
+  readonly isUp: boolean;
+  /** With prefix length. */
+  readonly addresses: readonly string[];
+  /** Found state lists all routes of the sandbox's main table, through any of its interfaces. */
+  readonly routes: readonly Destination[];
+}
+
+export interface Destination {
+  /** Always with prefix length. */
+  readonly prefix: string;
+  /** Used only to create the route. */
+  readonly metric?: number;
+}
+
+/** IPv6 addresses skip duplicate address detection: the store guarantees that they are unique. Link-scope addresses are not read. */
+export interface Address extends Base {
+  readonly kind: 'address';
+  readonly device: string;
+  /** With prefix length. */
+  readonly address: string;
+}
+
+/** A route of the main table without a gateway. It may exist already: the kernel adds one for the subnet of each address. */
+export interface Route extends Base, Destination {
+  readonly kind: 'route';
+  readonly device: string;
+}
+
+/** A permanent neighbor entry. Learned ones are not read. */
+export interface Neighbor extends Base {
+  readonly kind: 'neighbor';
+  readonly device: string;
+  readonly address: string;
+  readonly mac: string;
+}
+
+/** The static forwarding rows of one MAC: that of the namespace's bridge, and that of its VXLAN device. */
+export interface ForwardingRow extends Base {
+  readonly kind: 'fdb';
+  readonly mac: string;
+  /** The port in the bridge's row. Null in found state: the bridge has no row. */
+  readonly port: string | null;
+  /** The row of the VXLAN device. Absent: it has none. */
+  readonly tunnel?: TunnelRow;
+}
+
+export interface TunnelRow {
+  readonly device: string;
+  /** A VTEP. A row of another program may have more (`192.0.2.9 port 77`), several (`192.0.2.8, 192.0.2.9`) or something else (`nhid 7`). */
+  readonly destination: string;
+}
+
+/** One destination of the VXLAN device's row for the MAC 00:00:00:00:00:00: it gets a copy of each broadcast. */
+export interface FloodRow extends Base, TunnelRow {
+  readonly kind: 'flood';
+}
+
+interface InTable extends Base {
+  /** Family and name: `inet skein-members`. */
+  readonly table: string;
+}
+
+/** Removing it removes its content. */
+export interface Table extends InTable {
+  readonly kind: 'table';
+  /** Only in found state: its chains are turned off. */
+  readonly isDormant?: true;
+}
+
+export interface Chain extends InTable {
+  readonly kind: 'chain';
+  readonly name: string;
+  /** Absent: only other chains lead to it. */
+  readonly hook?: Hook;
+  /**
+   * In the syntax of nft. Its releases print rules differently, so found state has the rules as they were written if the chain has not
+   * changed since this process wrote it, and otherwise as nft prints them.
+   */
+  readonly rules: readonly string[];
+  /** Rules that start with this text are written at other times, and are not compared. */
+  readonly renewedRule?: string;
+}
+
+export interface Hook {
+  readonly type: string;
+  readonly name: string;
+  readonly priority: number;
+  readonly policy: string;
+  readonly device?: string;
+}
+
+/** A set or a map. */
+export interface NamedSet extends InTable {
+  readonly kind: 'set';
+  readonly name: string;
+  /** As nft prints it: `ipv4_addr`, or for a map `ipv4_addr : counter`. */
+  readonly type: string;
+  readonly hasTimeouts?: true;
+  /** Elements are never removed from it. */
+  readonly keepsElements?: true;
+  /** Putting the set replaces all its elements with these, in the syntax of nft. Never read or compared. */
+  readonly content?: readonly string[];
+}
+
+export interface SetElement extends InTable {
+  readonly kind: 'element';
+  readonly set: string;
+  /** Without quotes. */
+  readonly key: string;
+  /** In a map: the name of a counter. */
+  readonly counter?: string;
+}
+
+export interface Counter extends InTable {
+  readonly kind: 'counter';
+  readonly name: string;
+  /** Only in found state. */
+  readonly counted?: { readonly packets: number; readonly bytes: number };
+}
+
+export type FirewallObject = Table | Chain | NamedSet | SetElement | Counter;
+
+export type KernelObject =
+  | Namespace
+  | Sysctl
+  | Link
+  | Port
+  | PeerInterface
+  | Address
+  | Route
+  | Neighbor
+  | ForwardingRow
+  | FloodRow
+  | FirewallObject;
+
+export type Kind = KernelObject['kind'];
+export type ObjectOf<K extends Kind> = Extract<KernelObject, { kind: K }>;
+
+export const isFirewall = (object: KernelObject): object is FirewallObject => 'table' in object;
