@@ -2,6 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
+import { hostNetns } from '@skein/kernel';
 import { NetlinkWatch } from '../../apps/host-agent/src/netlink-watch';
 import { cases } from './netlink-watch-cases';
 
@@ -24,7 +25,7 @@ sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns
 
 const watch = new NetlinkWatch((netns) => `/run/netns/${netns}`);
 await watch.start();
-const hasChanged = (): boolean => watch.hasChanged(new Set(['network']));
+const hasChanged = (): boolean => watch.changed(new Set([hostNetns, 'network'])).length > 0;
 
 const noticed: Record<string, boolean> = {};
 for (const [command] of cases) {

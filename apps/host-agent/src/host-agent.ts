@@ -12,11 +12,13 @@ import {
   type Names,
   type ProgramReply,
   type ProgramRequest,
+  type Repair,
 } from '@skein/agent';
 import {
   agentStatusContract,
   agentTrafficContract,
   kernelRepairedEvent,
+  maxStatusRows,
   programContract,
   reportEndpointsContract,
   type ParsedRequestOf,
@@ -28,7 +30,8 @@ import {
 import { stopServing, type Logger, type Messenger, type Serving } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
 import { systemTime } from '@skein/machine';
-import { memberParts, type Repair } from '@skein/vxlan';
+import { hostNetns } from '@skein/kernel';
+import { receivedIn, spoofedIn, strangersIn } from '@skein/vxlan';
 import { isNamespace } from '@skein/vxlan-iproute';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
@@ -61,6 +64,7 @@ export class HostAgent {
   readonly #kernel: AnnouncingKernel;
   readonly #watch = new NetlinkWatch((netns) => this.#kernel.pathOf(netns));
   readonly #names: NameFeed;
+  readonly #reconciler: Reconciler;
   readonly #programmer: Programmer;
   readonly #ledger: EndpointLedger;
   readonly #gossip: Gossip;
@@ -106,25 +110,24 @@ export class HostAgent {
       onRestored: () => runtimes.sendAgain(),
     });
     const tunnelFaults = tunnelCheck(vtep);
+    this.#reconciler = new Reconciler({
+      settings: {
+        ...{ self: hostId, vtep, vxlanPort, netnsPrefix },
+        hasProbes: hasIpv6(),
+        anycast: [resolverPrefix],
+      },
+      kernel: this.#kernel,
+      watch: this.#watch,
+      names: this.#followers(),
+      time: systemTime,
+      logger,
+    });
     this.#programmer = new Programmer({
       hostId,
       bootId,
       reconcileMs: config.reconcileMs,
       time: systemTime,
-      reconciler: new Reconciler({
-        self: hostId,
-        settings: {
-          ...{ vtep, vxlanPort, netnsPrefix },
-          hasProbes: hasIpv6(),
-          anycast: [resolverPrefix],
-          filtersSources: true,
-        },
-        kernel: this.#kernel,
-        watch: this.#watch,
-        names: this.#followers(),
-        time: systemTime,
-        logger,
-      }),
+      reconciler: this.#reconciler,
       onRepair: (repair) => this.#reportRepair(repair),
       onTaken: () => this.#runtimes.shareChanged(),
       onProgrammed: () => this.#guard.refresh(),
@@ -134,10 +137,8 @@ export class HostAgent {
       logger,
     });
     this.#guard = new LeaseGuard({
-      self: hostId,
-      netnsPrefix,
-      share: () => this.#programmer.share,
-      guard: { renew: (renewal) => this.#kernel.renewGuard(renewal) },
+      guarded: () => this.#reconciler.guarded,
+      kernel: this.#kernel,
       time: systemTime,
       logger,
     });
@@ -181,7 +182,7 @@ export class HostAgent {
     this.#watch.stop();
     this.#prober.stop();
     this.#names.stop();
-    await this.#gossip.stop();
+    await Promise.all([this.#gossip.stop(), this.#kernel.close()]);
   }
 
   /** Serves requests on subjects with this host's id. */
@@ -262,8 +263,8 @@ export class HostAgent {
     const { share } = this.#programmer;
     const hosts = new Map(share.hosts.map(({ id, vtep }) => [vtep, id]));
     const networks = new Map(share.networks.map(({ id, vni }) => [vni, id]));
-    const from = [...(await this.#kernel.received())].flatMap(([member, received]) => {
-      const { vni, vtep } = memberParts(member);
+    const found = await this.#reconciler.read(hostNetns);
+    const from = receivedIn(found).flatMap(({ vni, vtep, ...received }) => {
       const [host, networkId] = [hosts.get(vtep), networks.get(vni)];
       if (host === undefined || networkId === undefined) return [];
       return [{ host, networkId, ...received }];
@@ -271,16 +272,21 @@ export class HostAgent {
     return { host: this.#config.hostId, from };
   }
 
-  async #kernelStatus(networks: Parameters<typeof statusRows>[1], keys?: readonly string[]) {
-    const observed = await this.#programmer.observe();
-    const dropped = networks.map(({ network: { name }, netns }): [string, number] => [
-      name,
-      observed.networks.get(netns)?.filter?.dropped ?? 0,
-    ]);
-    const strangers = observed.underlay?.dropped ?? 0;
+  async #kernelStatus(
+    networks: readonly { network: ShareNetwork; netns: string }[],
+    keys?: readonly string[],
+  ) {
+    const strangers = strangersIn(await this.#reconciler.read(hostNetns));
+    const rows = [];
+    const dropped: [string, number][] = [];
+    for (const { network, netns } of networks) {
+      const found = await this.#reconciler.read(netns);
+      rows.push(statusRows(network.id, found).filter(({ key }) => keys?.includes(key) ?? true));
+      dropped.push([network.name, spoofedIn(found)]);
+    }
     const asked = new Set(networks.map(({ network: { id } }) => id));
     return {
-      rows: statusRows(observed, networks, keys),
+      rows: rows.flat().slice(0, maxStatusRows),
       ways: this.#prober.ways().filter(({ networkId }) => asked.has(networkId)),
       dropped: { networks: Object.fromEntries(dropped), strangers },
     };
@@ -360,13 +366,7 @@ export class HostAgent {
       committed: (id) => this.#programmer.endpoint(id),
       faults: () => this.#programmer.faults,
       onDetach: (id) => this.#ledger.release(id),
-      onExpected: (networkId) => this.#expect(networkId),
     });
-  }
-
-  #expect(networkId: string): void {
-    const network = this.#programmer.share.networks.find(({ id }) => id === networkId);
-    this.#kernel.expect(network && `${this.#config.netnsPrefix}${network.vni}`);
   }
 
   #withdraw(refusal: SkeinError): void {

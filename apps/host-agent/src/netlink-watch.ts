@@ -1,9 +1,10 @@
-// Tells whether anything has changed in the namespaces of networks, or in the host's firewall. The kernel announces changes of links,
+// Tells in which namespaces of networks anything has changed, and whether the host's firewall has. The kernel announces changes of links,
 // addresses, routes, neighbors, forwarding entries and nftables on netlink sockets. What has changed does not matter.
 
 import { closeSync, statSync } from 'node:fs';
 import { constants, endianness } from 'node:os';
 import type { ChangeWatch } from '@skein/agent';
+import { hostNetns } from '@skein/kernel';
 import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from './libc';
 
 // From the Linux headers.
@@ -63,12 +64,13 @@ export class NetlinkWatch implements ChangeWatch {
     for (const path of this.#watched.keys()) this.#close(path);
   }
 
-  hasChanged(namespaces: ReadonlySet<string>): boolean {
+  changed(namespaces: ReadonlySet<string>): string[] {
     const libc = this.#libc;
-    if (libc === undefined) return true;
-    const paths = new Set([hostPath, ...[...namespaces].map((netns) => this.pathOf(netns))]);
+    if (libc === undefined) return [...namespaces];
+    const pathOf = (netns: string): string => (netns === hostNetns ? hostPath : this.pathOf(netns));
+    const paths = new Set([...namespaces].map(pathOf));
     for (const path of this.#watched.keys()) if (!paths.has(path)) this.#close(path);
-    return [...paths].map((path) => this.#takeChanges(libc, path)).includes(true);
+    return [...namespaces].filter((netns) => this.#takeChanges(libc, pathOf(netns)));
   }
 
   release(netns: string): void {

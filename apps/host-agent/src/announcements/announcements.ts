@@ -1,6 +1,7 @@
-// Finds the addresses that a plan makes reachable. Pure.
+// Finds the addresses that changes make reachable. Pure.
 
-import { bareAddress, type Change } from '@skein/vxlan';
+import type { Change } from '@skein/kernel';
+import { bareAddress, bridgeName } from '@skein/vxlan';
 
 export interface Announcement {
   readonly netns: string;
@@ -10,18 +11,23 @@ export interface Announcement {
 
 /** Leaves out networks without a bridge: no container is connected to them yet. */
 export function announcementsOf(changes: readonly Change[]): Announcement[] {
-  const withoutBridge = new Set(
-    changes.flatMap((change) => (change.kind === 'bridge' && change.isMissing ? change.netns : [])),
-  );
+  const withoutBridge = new Set(changes.filter(createsBridge).map(({ object }) => object.netns));
   return changes.flatMap(announcedBy).filter(({ netns }) => !withoutBridge.has(netns));
 }
 
-function announcedBy(change: Change): Announcement[] {
-  if (change.kind === 'neighbor' && change.action === 'put') {
-    const { netns, address, mac } = change;
-    return [{ netns, address, mac }];
-  }
-  if (change.kind !== 'veth' || change.action !== 'put') return [];
-  const { netns, addresses, mac } = change;
-  return addresses.map((text) => ({ netns, address: bareAddress(text), mac }));
+export function createsBridge({ object, found, replaces }: Change): boolean {
+  return (
+    object.kind === 'link' &&
+    object.name === bridgeName &&
+    (found === undefined || replaces === true)
+  );
+}
+
+function announcedBy({ action, object, follows }: Change): Announcement[] {
+  if (action !== 'put') return [];
+  const { netns } = object;
+  if (object.kind === 'neighbor') return [{ netns, address: object.address, mac: object.mac }];
+  // The interface of an endpoint whose veth is created.
+  if (object.kind !== 'interface' || object.endpointId === undefined || follows !== true) return [];
+  return object.addresses.map((text) => ({ netns, address: bareAddress(text), mac: object.mac }));
 }

@@ -5,11 +5,12 @@
 import { close } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Logger } from '@skein/messaging';
-import { bridgeName, type Change, type KernelFault } from '@skein/vxlan';
-import { IprouteKernel, type ApplyOptions, type KernelSettings } from '@skein/vxlan-iproute';
+import type { Change, KernelFault } from '@skein/kernel';
+import { NetlinkKernel } from '@skein/netlink';
+import { bridgeName } from '@skein/vxlan';
 import { check, inNamespace, loadLibc, openSocket, type Libc } from '../libc';
 import { announcementPacket, type Packet } from './announcement-packet';
-import { announcementsOf, type Announcement } from './announcements';
+import { announcementsOf, createsBridge, type Announcement } from './announcements';
 
 // From the Linux headers.
 const AF_PACKET = 17;
@@ -26,23 +27,24 @@ interface BridgeSocket {
   readonly timer: NodeJS.Timeout;
 }
 
-export class AnnouncingKernel extends IprouteKernel {
+export class AnnouncingKernel extends NetlinkKernel {
   readonly #sockets = new Map<string, BridgeSocket>();
 
   constructor(
-    settings: KernelSettings,
+    settings: ConstructorParameters<typeof NetlinkKernel>[0],
     private readonly logger: Logger,
   ) {
     super(settings);
   }
 
   /** Announces first: an agent that is killed in between does both again, and a new container does not hear of its own address. */
-  override async apply(changes: readonly Change[], options?: ApplyOptions): Promise<KernelFault[]> {
+  override async apply(changes: readonly Change[]): Promise<KernelFault[]> {
     await this.#announce(announcementsOf(changes));
     for (const change of changes) {
-      if (change.kind === 'namespace' || change.kind === 'bridge') await this.#close(change.netns);
+      const { kind, netns } = change.object;
+      if (kind === 'namespace' || createsBridge(change)) await this.#close(netns);
     }
-    return super.apply(changes, options);
+    return super.apply(changes);
   }
 
   /** Never rejects: without an announcement, containers only find the MAC later. */

@@ -51,7 +51,6 @@ beforeEach(async () => {
     isShareKnown: () => true,
     committed: () => undefined,
     faults: () => [],
-    onExpected: () => undefined,
   };
 });
 afterEach(async () => {

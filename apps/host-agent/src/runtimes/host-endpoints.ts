@@ -229,8 +229,7 @@ export class HostEndpoints {
     onUnknownOutcome?: () => void,
   ): Promise<AttachReply> {
     const body = { host: this.#options.hostId, ...request };
-    return this.ask(async ({ messenger, onExpected }, timeoutMs) => {
-      if (request.engine !== undefined) onExpected(request.network);
+    return this.ask(async ({ messenger }, timeoutMs) => {
       try {
         return await messenger.request(attachOwnContract, body, { timeoutMs });
       } catch (thrown) {

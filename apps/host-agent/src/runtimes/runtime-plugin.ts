@@ -31,6 +31,4 @@ export interface ClusterSide {
   readonly faults: () => readonly AgentFault[];
   /** Called before this host asks to detach the endpoint. */
   readonly onDetach?: (endpointId: string) => void;
-  /** Called with the id of a network that is about to get an endpoint of an engine on this host. */
-  readonly onExpected: (networkId: string) => void;
 }

@@ -8,6 +8,7 @@ import { calmNetwork, type SimulatedNetwork } from '../network';
 import type { Place } from '../place';
 import type { Random } from '../random';
 import type { Host } from './host';
+import { changeByHand } from './manual-changes';
 import { natsName, type SimulatedNats } from './simulated-nats';
 import type { Operator } from './operator';
 import { allFaultKinds, type SystemConditions, type SystemFaultKind } from './options';
@@ -254,7 +255,7 @@ export class SystemFaults extends Faults<SystemFaultKind> {
 
   private changeByHand(host: Host): void {
     const { random, harmed, trace } = this.world;
-    const done = host.kernel.changeByHand(random);
+    const done = changeByHand(host.kernel, random);
     if (done === null) return;
     trace(`${host.id}: ${done}`);
     harmed(host);

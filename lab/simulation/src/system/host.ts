@@ -13,7 +13,8 @@ import {
 import { programContract, type Opinion } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { createSwim, seededRandom, swimConfig } from '@skein/swim';
-import type { Change } from '@skein/vxlan';
+import type { Change } from '@skein/kernel';
+import type { OverlaySettings } from '@skein/vxlan';
 import type { EventQueue } from '../event-queue';
 import { GossipMember, type GossipPacket } from '../gossip-member';
 import type { SimulatedNetwork } from '../network';
@@ -96,8 +97,8 @@ export class Host implements KernelPlace {
     return `${this.id}-boot-${this.boots}`;
   }
 
-  get settings(): { vtep: string; vxlanPort: number; netnsPrefix: string } {
-    return { vtep: this.vtep, vxlanPort, netnsPrefix };
+  get settings(): OverlaySettings {
+    return { self: this.id, vtep: this.vtep, vxlanPort, netnsPrefix };
   }
 
   get gossipAddress(): string {
@@ -112,28 +113,22 @@ export class Host implements KernelPlace {
     const { nats, observer } = this.world;
     const messenger = simulatedConversations(nats, { receiver: this.place, time });
     const { id: hostId, bootId } = this;
-    const guard: LeaseGuard = new LeaseGuard({
-      self: hostId,
-      netnsPrefix,
-      share: () => programmer.share,
-      guard: this.kernel.guardFor(time),
-      time,
-      logger: silentLogger,
+    const kernel = this.kernel.portFor(time);
+    const common = { kernel, time, logger: silentLogger };
+    const { settings } = this;
+    const reconciler = new Reconciler({
+      ...common,
+      settings,
+      watch: this.kernel.watch(),
+      names: noNames,
     });
+    const guard = new LeaseGuard({ ...common, guarded: () => reconciler.guarded });
     const programmer: Programmer = new Programmer({
       hostId,
       bootId,
       reconcileMs,
       time,
-      reconciler: new Reconciler({
-        self: hostId,
-        settings: this.settings,
-        kernel: this.kernel.portFor(time),
-        watch: this.kernel.watch(),
-        names: noNames,
-        time,
-        logger: silentLogger,
-      }),
+      reconciler,
       onRepair: ({ kind, count }) => observer.repaired(this, kind, count),
       onProgrammed: () => guard.refresh(),
       onGuardMended: () => guard.reopen(),

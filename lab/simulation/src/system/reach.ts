@@ -1,9 +1,14 @@
 // Whether a packet gets from one container to another, according to the kernels alone: rows, devices, guards.
 
-import { vxlanName } from '@skein/vxlan';
+import {
+  bridgeName,
+  vxlanName,
+  type OverlayEndpoint,
+  type OverlaySettings,
+  type OverlayShare,
+} from '@skein/vxlan';
 import { bare } from './committed';
 import type { SimulatedKernel } from './kernel';
-import type { KernelNetwork } from './kernel-network';
 
 /** A container's interface and where it is plugged in. */
 export interface Plugged {
@@ -24,20 +29,57 @@ export interface KernelPlace {
 
 /** All interfaces on this host that are connected to a container. */
 export function pluggedOn({ id: host, kernel }: KernelPlace): Plugged[] {
-  const ends = new Map<number, { sandbox: string; mac: string; addresses: readonly string[] }>();
-  for (const [sandbox, { interfaces }] of kernel.sandboxes) {
-    for (const { index, mac, addresses, isUp } of interfaces.values()) {
-      if (isUp) ends.set(index, { sandbox, mac, addresses });
-    }
+  return kernel.networks.flatMap((netns) =>
+    kernel
+      .all(netns, 'interface')
+      .flatMap(({ device: veth, sandbox, mac, addresses, isUp }) =>
+        isUp && sandbox !== null ? { host, netns, veth, sandbox, mac, addresses } : [],
+      ),
+  );
+}
+
+/** False while the guard of its network drops the frames of the port. Evaluates the rules and elements that the agent has written. */
+export function isOpen(kernel: SimulatedKernel, netns: string, port: string): boolean {
+  const chain = kernel.get(netns, 'chain', 'bridge skein-guard forward');
+  if (chain === undefined) return true;
+  const endS = Number(/^meta time >= (\d+) drop$/.exec(chain.rules[0] ?? '')?.[1] ?? Infinity);
+  const set = kernel.get(netns, 'set', 'bridge skein-guard heard');
+  const element = set?.content?.find((text) => text.startsWith(`"${port}" `));
+  if (set === undefined || element === undefined) return false;
+  const timeoutMs = Number(/timeout (\d+)ms$/.exec(element)?.[1]);
+  return kernel.ageMs(set) < timeoutMs && kernel.clock.wallMs() < endS * 1_000;
+}
+
+/** The first row that the host's kernel lacks for those of the endpoints that are on other hosts of its share. Null: it has them all. */
+export function missingRow(
+  { id, kernel, settings }: KernelPlace & { readonly settings: OverlaySettings },
+  { hosts, networks }: OverlayShare,
+  endpoints: readonly OverlayEndpoint[],
+): string | null {
+  for (const { networkId, host, mac, addresses } of endpoints) {
+    const vni = networks.find((each) => each.id === networkId)?.vni;
+    const vtep = hosts.find((each) => each.id === host)?.vtep;
+    if (host === id || vni === undefined || vtep === undefined) continue;
+    const netns = `${settings.netnsPrefix}${vni}`;
+    const row = kernel.get(netns, 'fdb', mac);
+    if (row?.port !== vxlanName || row.tunnel?.destination !== vtep)
+      return `the row of ${mac} in ${netns}`;
+    const unknown = unknownAddress(kernel, { netns, mac, addresses });
+    if (unknown !== undefined) return `the neighbor ${unknown} in ${netns}`;
   }
-  const found: Plugged[] = [];
-  for (const [netns, network] of kernel.networks) {
-    for (const [veth, { peerIndex }] of network.veths) {
-      const end = ends.get(peerIndex);
-      if (end !== undefined) found.push({ host, netns, veth, ...end });
-    }
-  }
-  return found;
+  const absent = networks.find(
+    ({ vni }) => !kernel.networks.includes(`${settings.netnsPrefix}${vni}`),
+  );
+  return absent === undefined ? null : `the namespace of ${absent.id}`;
+}
+
+function unknownAddress(
+  kernel: SimulatedKernel,
+  { netns, mac, addresses }: Pick<Plugged, 'netns' | 'mac' | 'addresses'>,
+): string | undefined {
+  return addresses
+    .map(bare)
+    .find((each) => kernel.get(netns, 'neighbor', `${each} on ${bridgeName}`)?.mac !== mac);
 }
 
 /** Null if the packet arrives, otherwise where it is lost. */
@@ -46,50 +88,33 @@ export function lostBetween(
   from: Plugged,
   to: Plugged,
 ): string | null {
-  const source = hosts.get(from.host);
-  const network = source?.kernel.networks.get(from.netns);
-  if (source === undefined || network === undefined) return `${from.host} has no namespace`;
-  if (!source.kernel.isOpen(from.netns, from.veth))
-    return `${from.host} drops frames of the sender`;
-  const ground = groundFault(network, from.veth);
-  if (ground !== null) return `${from.host}: ${ground}`;
-  const row = network.fdb.get(to.mac);
-  if (row === undefined) return `${from.host} has no row for ${to.mac}`;
-  if (from.host === to.host) {
-    if (row.port !== to.veth) return `${from.host} sends ${to.mac} to ${row.port ?? 'nobody'}`;
-    if (!source.kernel.isOpen(to.netns, to.veth)) return `${to.host} drops frames to the receiver`;
-    return groundFault(network, to.veth);
-  }
-  if (!source.kernel.isOpen(from.netns, vxlanName))
-    return `${from.host} drops frames to its tunnel`;
-  const unknown = to.addresses.map(bare).find((each) => network.neighbors.get(each) !== to.mac);
+  const [source, target] = [hosts.get(from.host), hosts.get(to.host)];
+  if (source === undefined || target === undefined) return 'a host is gone';
+  const { netns } = from;
+  const arrival = (): string | null =>
+    target.kernel.get(to.netns, 'fdb', to.mac)?.port === to.veth
+      ? portFault(target, to.netns, to.veth)
+      : `${to.host} has no row for ${to.mac}`;
+  const departure = portFault(source, netns, from.veth);
+  if (departure !== null || source === target) return departure ?? arrival();
+  const unknown = unknownAddress(source.kernel, { ...to, netns });
   if (unknown !== undefined) return `${from.host} has no neighbor ${unknown}`;
-  const [vtep] = row.vteps;
-  if (row.port !== vxlanName || vtep === undefined) return `${from.host} keeps ${to.mac} local`;
-  const target = hosts.get(to.host);
-  if (vtep !== target?.vtep) return `${from.host} sends ${to.mac} to ${vtep}`;
-  return deliveryFault(network, target, to);
+  const row = source.kernel.get(netns, 'fdb', to.mac);
+  const vtep = row?.port === vxlanName ? row.tunnel?.destination : undefined;
+  if (vtep !== target.vtep) return `${from.host} sends ${to.mac} to ${vtep ?? 'no host'}`;
+  const [sent, expected] = [vniOf(source, netns), vniOf(target, to.netns)];
+  if (sent !== expected) return `${to.host} has no tunnel of this vni`;
+  return portFault(source, netns, vxlanName) ?? portFault(target, to.netns, vxlanName) ?? arrival();
 }
 
-function deliveryFault(source: KernelNetwork, target: KernelPlace, to: Plugged): string | null {
-  const network = target.kernel.networks.get(to.netns);
-  if (network === undefined) return `${to.host} has no namespace`;
-  if (source.vxlan === null || !source.vxlan.isUp) return 'the source has no tunnel';
-  if (network.vxlan === null || network.vxlan.vni !== source.vxlan.vni) {
-    return `${to.host} has no tunnel of this vni`;
-  }
-  for (const port of [vxlanName, to.veth]) {
-    if (!target.kernel.isOpen(to.netns, port)) return `${to.host} drops frames of ${port}`;
-  }
-  const row = network.fdb.get(to.mac);
-  if (row?.port !== to.veth) return `${to.host} has no row for ${to.mac}`;
-  const fault = groundFault(network, to.veth);
-  return fault === null ? null : `${to.host}: ${fault}`;
+function vniOf({ kernel }: KernelPlace, netns: string): number | undefined {
+  const link = kernel.get(netns, 'link', vxlanName);
+  return link?.type === 'vxlan' ? link.vni : undefined;
 }
 
-function groundFault(network: KernelNetwork, veth: string): string | null {
-  if (network.bridge === null || !network.bridge.isUp) return 'the bridge is down';
-  const port = network.veths.get(veth);
-  if (port === undefined) return `${veth} is gone`;
-  return port.isUp ? null : `${veth} is down`;
+function portFault({ id, kernel }: KernelPlace, netns: string, device: string): string | null {
+  const bridge = kernel.get(netns, 'link', bridgeName);
+  if (bridge?.type !== 'bridge' || !bridge.isUp) return `${id}: the bridge is down`;
+  if (kernel.get(netns, 'port', device)?.isUp !== true) return `${id}: ${device} is down`;
+  return isOpen(kernel, netns, device) ? null : `${id} drops frames of ${device}`;
 }

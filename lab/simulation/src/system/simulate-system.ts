@@ -263,7 +263,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       observer: {
         kernelChanged: (changed, change) => {
           if (change !== null) {
-            this.simulation.hash.addText(`${changed.id} ${change.kind} ${change.action}`);
+            this.simulation.hash.addText(`${changed.id} ${change.object.kind} ${change.action}`);
           }
           this.oneHolder.kernelChanged(changed, change);
           this.authority.kernelChanged(changed, change);

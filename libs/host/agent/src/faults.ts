@@ -1,14 +1,12 @@
-// Converts failed changes to the faults that are reported: one for each endpoint and network, with the kernel's first
-// error.
+// Converts failed changes to the faults that are reported: one for each endpoint and network, with the kernel's first error.
 
 import type { AgentFault } from '@skein/contracts';
-import {
-  memberParts,
-  type Change,
-  type Desired,
-  type DesiredEndpoint,
-  type KernelFault,
-} from '@skein/vxlan';
+import { hostNetns, type Change, type KernelFault } from '@skein/kernel';
+import type { OverlaySettings } from '@skein/vxlan';
+
+export interface FailedChange extends Omit<KernelFault, 'at'> {
+  readonly change: Change;
+}
 
 /** Longer messages are cut. */
 const maxMessageLength = 300;
@@ -16,66 +14,47 @@ const maxMessageLength = 300;
 const order = (fault: AgentFault): number =>
   fault.code === 'removal_failed' ? 0 : fault.endpointId === undefined ? 1 : 2;
 
-export interface Refused {
-  readonly desired: Desired;
-  readonly netnsPrefix: string;
-  readonly faults: readonly KernelFault[];
-  /** Endpoints whose sandbox does not exist. */
-  readonly waiting: readonly DesiredEndpoint[];
+/** False for a change that was only skipped, and for a missing sandbox of an engine, which deletes its sandboxes at any time. */
+export function isReported({ change: { object }, code }: FailedChange): boolean {
+  if (code !== 'sandbox_not_found') return code !== 'skipped';
+  const isMovable = object.kind === 'link' && object.type === 'veth' && object.peer?.isMovable;
+  return isMovable !== true && object.isOptional !== true;
 }
 
-export function agentFaults({ desired, netnsPrefix, faults, waiting }: Refused): AgentFault[] {
+export function agentFaults(
+  failed: readonly FailedChange[],
+  { netnsPrefix, vxlanPort }: OverlaySettings,
+): AgentFault[] {
   const found = new Map<string, AgentFault>();
-  for (const { id: endpointId, sandbox } of waiting) {
-    const message = `${sandbox} is no network namespace on this host`;
-    found.set(endpointId, { endpointId, code: 'sandbox_not_found', message });
-  }
-  for (const { change, code: reason, message: text } of faults) {
-    const message = (clashOf(change, text) + text).slice(0, maxMessageLength);
-    const endpointId = endpointOf(desired, change);
+  for (const { change, code: reason, message: text } of failed.filter(isReported)) {
+    const { netns } = change.object;
+    const message = (clashOf(change, text, vxlanPort) + text).slice(0, maxMessageLength);
+    const endpointId = change.action === 'put' ? change.object.endpointId : undefined;
     const code = isRemoval(change) ? 'removal_failed' : reason;
-    const vni = vniOf(change, netnsPrefix);
-    const key = endpointId ?? `${vni ?? 'host'} ${code}`;
+    const key = endpointId ?? `${netns} ${code}`;
     if (found.has(key)) continue;
-    if (endpointId !== null) found.set(key, { endpointId, code, message });
-    else found.set(key, { ...(vni === undefined ? {} : { vni }), code, message });
+    if (endpointId !== undefined) found.set(key, { endpointId, code, message });
+    else if (netns === hostNetns) found.set(key, { code, message });
+    else found.set(key, { vni: Number(netns.slice(netnsPrefix.length)), code, message });
   }
   return [...found.values()].sort((one, other) => order(one) - order(other));
 }
 
 /** What to do if another product's VXLAN device or socket is in the way. Empty for other failures. */
-function clashOf(change: Change, reason: string): string {
-  if (change.kind !== 'vxlan') return '';
-  if (/VNI already exists|File exists/.test(reason)) {
-    return `VNI ${change.vni} is in use on this host, for example by Docker Swarm; create the network again with another --vni: `;
+function clashOf({ object }: Change, reason: string, vxlanPort: number): string {
+  if (
+    object.kind === 'link' &&
+    object.type === 'vxlan' &&
+    /VNI already exists|File exists/i.test(reason)
+  ) {
+    return `VNI ${object.vni} is in use on this host, for example by Docker Swarm; create the network again with another --vni: `;
   }
-  if (!/Address already in use/.test(reason)) return '';
-  return `UDP port ${change.vxlanPort} is in use on this host; free it, or set another SKEIN_VXLAN_PORT on all hosts: `;
+  // The device opens its socket when it is set up.
+  if (object.purpose !== 'vxlan' || !/Address already in use/i.test(reason)) return '';
+  return `UDP port ${vxlanPort} is in use on this host; free it, or set another SKEIN_VXLAN_PORT on all hosts: `;
 }
 
 /** A failed removal: the detached endpoint may still be reachable. */
-function isRemoval({ kind, action }: Change): boolean {
-  return action === 'remove' && (kind === 'veth' || kind === 'namespace');
-}
-
-/** The endpoint of this host that a failed change was for. Null if it was not for a single endpoint. */
-function endpointOf(desired: Desired, change: Change): string | null {
-  if (change.kind === 'veth' && change.action === 'put') return change.endpointId;
-  if (change.kind === 'interface') return change.endpointId;
-  const veth = portOf(change);
-  if (veth === null || !('netns' in change)) return null;
-  const endpoints = desired.networks.get(change.netns)?.endpoints ?? [];
-  return endpoints.find((endpoint) => endpoint.veth === veth)?.id ?? null;
-}
-
-function portOf(change: Change): string | null {
-  if (change.kind === 'port') return change.veth;
-  if (change.kind === 'fdb') return change.port;
-  return change.kind === 'source' && change.action === 'put' ? change.source.port : null;
-}
-
-function vniOf(change: Change, netnsPrefix: string): number | undefined {
-  if ('netns' in change) return Number(change.netns.slice(netnsPrefix.length));
-  if (change.kind === 'vni') return change.vni;
-  return change.kind === 'member' ? memberParts(change.member).vni : undefined;
+function isRemoval({ action, object: { kind } }: Change): boolean {
+  return action === 'remove' && (kind === 'link' || kind === 'namespace');
 }

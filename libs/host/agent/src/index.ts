@@ -10,7 +10,7 @@ export { HeartbeatLoop, heartbeatMs, type HeartbeatLoopOptions } from './heartbe
 export { limitReports, type HostReports } from './host-reports';
 export { HostLease, type Moment } from './lease';
 export { LeaseGuard, type LeaseGuardOptions } from './lease-guard';
-export type { ChangeWatch, Guard, GuardRenewal, Kernel, Names } from './ports';
+export type { ChangeWatch, Names } from './ports';
 export {
   Prober,
   probeEveryMs,
@@ -20,5 +20,6 @@ export {
 } from './prober';
 export { Programmer, type ProgramReply, type ProgrammerOptions } from './programmer';
 export { Reconciler, type Look, type ReconcilerOptions } from './reconciler';
+export type { Repair } from './repairs';
 export { PushParts, ShareIntake, type ProgramRequest } from './share-intake';
 export { statusRows } from './status-rows';

@@ -1,26 +1,21 @@
 // Keeps the kernel's guards of fenced networks open while the host's lease is valid, for this host's endpoints in the
 // latest share. It never closes a guard: the kernel does that when the time is over, even if the agent is dead.
 
-import type { Share } from '@skein/contracts';
+import type { Kernel } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import type { Time } from '@skein/basics';
-import { guardedNetworks, type GuardedNetwork } from '@skein/vxlan';
+import { guardRenewal, type GuardedNetwork } from '@skein/vxlan';
 import { HostLease, type Moment } from './lease';
-import type { Guard } from './ports';
 
 export interface LeaseGuardOptions {
-  readonly self: string;
-  readonly netnsPrefix: string;
-  /** The latest share. */
-  readonly share: () => Share;
-  readonly guard: Guard;
+  /** The fenced networks of the latest share. */
+  readonly guarded: () => readonly GuardedNetwork[];
+  readonly kernel: Kernel;
   readonly time: Pick<Time, 'monotonicMs'>;
   readonly logger: Logger;
 }
 
-/**
- * Don't renew if it would extend the time by less than this, because each renewal starts a process for each network.
- */
+/** A renewal is a transaction for each network, so it is not made if it would extend the time by less than this. */
 const leastGainMs = 400;
 
 interface Written {
@@ -60,15 +55,14 @@ export class LeaseGuard {
   }
 
   async #renewAll(): Promise<void> {
-    const { self, netnsPrefix, share } = this.#options;
-    const networks = guardedNetworks(share(), self, netnsPrefix);
+    const networks = this.#options.guarded();
     const known = new Set(networks.map(({ netns }) => netns));
     for (const netns of this.#written.keys()) if (!known.has(netns)) this.#written.delete(netns);
     await Promise.all(networks.map((network) => this.#renew(network)));
   }
 
   async #renew({ netns, ports }: GuardedNetwork): Promise<void> {
-    const { guard, time, logger } = this.#options;
+    const { kernel, time, logger } = this.#options;
     const { end } = this.#lease;
     const leftMs = this.#lease.leftMs(time.monotonicMs());
     if (end === null || leftMs === 0) return;
@@ -76,11 +70,14 @@ export class LeaseGuard {
     const text = ports.join(' ');
     const gainMs = end.monotonicMs - (before?.endMonotonicMs ?? 0);
     if (before?.ports === text && gainMs < leastGainMs) return;
-    if (await guard.renew({ netns, ports, leftMs, endWallMs: end.wallMs })) {
+    const [fault] = await kernel.apply(
+      guardRenewal({ netns, ports, leftMs, endWallMs: end.wallMs }),
+    );
+    if (fault === undefined) {
       this.#written.set(netns, { endMonotonicMs: end.monotonicMs, ports: text });
       return;
     }
     this.#written.delete(netns);
-    logger.warn({ netns }, 'the guard could not be renewed');
+    logger.warn({ netns, fault: fault.message }, 'the guard could not be renewed');
   }
 }

@@ -7,7 +7,7 @@ const readingShare = 1 / 50;
 const reserveMs = 800;
 /** The longest pause on a host with few endpoints. */
 const longestPauseMs = 4_000;
-/** Extends the longest pause for each endpoint: reading the entries of 50,000 takes two processes a second. */
+/** Extends the longest pause for each endpoint: reading the entries of 50,000 takes a second or two. */
 const longerPerEndpointMs = 0.2;
 
 export interface TimedLook {

@@ -1,64 +1,13 @@
-// The agent's ports to its host: the kernel, which can be read and changed, the guards, and the DNS resolvers.
+// The agent's ports to its host besides the kernel itself: announcements of the kernel's changes, and the DNS resolvers.
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
-import type {
-  Change,
-  Desired,
-  KernelFault,
-  Observed,
-  ObservedNetwork,
-  ObservedSandbox,
-} from '@skein/vxlan';
 
-export interface Kernel {
-  /**
-   * Reads everything except the networks in `skipped`. Includes the sandboxes of endpoints without a veth, and those
-   * in `alsoSandboxes`.
-   */
-  observe(
-    desired: Desired,
-    alsoSandboxes?: Iterable<string>,
-    skipped?: ReadonlySet<string>,
-  ): Promise<Observed>;
-  /** Reads those of these namespaces that exist, with everything that a network consists of. */
-  observeNetworks(
-    desired: Desired,
-    namespaces: ReadonlySet<string>,
-  ): Promise<Map<string, ObservedNetwork>>;
-  observeSandboxes(paths: Iterable<string>): Promise<Map<string, ObservedSandbox | 'missing'>>;
-  /**
-   * Executes a plan in order. Returns the changes that failed; all others are made. Calls `onGround` when a network's
-   * namespace, bridge and gateway addresses exist, and continues with the rest meanwhile. `isRepair`: the plan
-   * repairs drift.
-   */
-  apply(
-    changes: readonly Change[],
-    options?: { readonly onGround?: (netns: string) => void; readonly isRepair?: boolean },
-  ): Promise<readonly KernelFault[]>;
-}
-
-/** The kernel's announcements of changes, which cost far less than reading its state. They do not cover firewall rules. */
+/** The kernel's announcements of changes, which cost far less than reading its state. */
 export interface ChangeWatch {
-  /** Whether these namespaces or their sandboxes may have changed since the last call. */
-  hasChanged(namespaces: ReadonlySet<string>): boolean;
+  /** Those of these namespaces that may have changed since the last call, they or their sandboxes. */
+  changed(namespaces: ReadonlySet<string>): string[];
   /** Closes the socket in a namespace that will be deleted or created again. */
   release(netns: string): void;
-}
-
-export interface GuardRenewal {
-  readonly netns: string;
-  /** Ports of the bridge whose traffic is allowed. All others are silenced. */
-  readonly ports: readonly string[];
-  /** Duration, counted from when the kernel receives it. */
-  readonly leftMs: number;
-  /** Not valid after this time of day, accurate to a second: a delayed renewal must not extend the lease. */
-  readonly endWallMs: number;
-}
-
-/** The kernel's timers that silence endpoints of fenced networks. */
-export interface Guard {
-  /** Renews completely or not at all. Returns false if it failed. Never rejects. */
-  renew(renewal: GuardRenewal): Promise<boolean>;
 }
 
 export interface Names {

@@ -13,9 +13,9 @@ import {
 import type { Logger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
 import { atMost, type Time } from '@skein/basics';
-import type { Observed, Repair } from '@skein/vxlan';
 import { LookBudget } from './look-budget';
 import type { Dropped, Reconciler } from './reconciler';
+import type { Repair } from './repairs';
 import {
   PushParts,
   ShareIntake,
@@ -126,10 +126,6 @@ export class Programmer {
     return this.#intake.endpoint(id);
   }
 
-  observe(): Promise<Observed> {
-    return this.#options.reconciler.observe();
-  }
-
   /**
    * Accepts pushes from this revision on. Invariant (P4): after a restart the agent does not know which revision its kernel has, and an
    * older snapshot, from a replaced registry or delayed on its way, would unplug running containers.
@@ -231,7 +227,8 @@ export class Programmer {
     onShare?.(changes);
     if (changes !== null && (await reconciler.programChanges(changes))) {
       this.#noteProgrammed();
-      if (changes.some(({ after }) => after?.host === hostId)) await onProgrammed?.();
+      if (changes.some(({ before, after }) => before?.host === hostId || after?.host === hostId))
+        await onProgrammed?.();
       return;
     }
     await reconciler.program(this.#intake.share);

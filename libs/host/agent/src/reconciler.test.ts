@@ -1,227 +1,336 @@
-// The reconciler with a simulated kernel, which accepts all changes except those that a test refuses.
+// The reconciler on the simulation's kernel: what it changes and reads, and which faults and repairs it reports.
 
-import { describe, expect, it } from '@jest/globals';
-import type { Share, ShareEndpoint } from '@skein/contracts';
+import { beforeEach, describe, expect, it } from '@jest/globals';
+import type { Time } from '@skein/basics';
+import type { Share } from '@skein/contracts';
+import { hostNetns, keyOf, type Change, type Kernel, type KernelFault } from '@skein/kernel';
 import { silentLogger } from '@skein/messaging';
-import { settled, type Change, type Desired } from '@skein/vxlan';
-import { networksPerLook } from './look-rounds';
-import type { Kernel, Names } from './ports';
+import { changeByHand, Random, SimulatedKernel } from '@skein/simulation';
+import { vethName, type OverlayEndpoint, type OverlayShare } from '@skein/vxlan';
+import { a, b, endpoint, hosts, settings, share, web } from '../../vxlan/test/shares';
+import { namespacesPerCheck } from './drift-schedule';
+import type { Names } from './ports';
 import { Reconciler } from './reconciler';
+import type { Repair } from './repairs';
+import type { EndpointChange } from './share-intake';
 
-const share = {
-  hosts: [{ id: 'h1', vtep: '192.0.2.1' }],
-  networks: [
-    { id: 'n', vni: 7, mtu: 1_450, subnets: [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }] },
-  ],
-  endpoints: [
-    {
-      ...{ id: 'a', networkId: 'n', host: 'h1', mac: '02:00:00:00:00:0a', engine: 'docker' },
-      addresses: ['10.1.0.2/24'],
-    },
-  ],
-} as unknown as Share;
+const atOnce = { after: (_: number, action: () => void) => (action(), () => undefined) } as Time;
+const denied = 'Permission denied';
 
-const names: Names = new Proxy({} as Names, { get: () => async () => undefined });
+let machine: SimulatedKernel;
+let reconciler: Reconciler;
+let refuses: (change: Change) => boolean;
+/** Since the last `forget`. */
+let applied: string[];
+let reads: string[];
+let calls: string[];
 
-it('does not assume that filters are correct while one could not be written', async () => {
-  let isRefusing = true;
-  const looked: boolean[] = [];
+function startAgent(): void {
+  const port = machine.portFor(atOnce);
   const kernel: Kernel = {
-    observe: async (desired: Desired) => {
-      looked.push([...desired.networks.values()].every((each) => each.trustsFilter !== true));
-      return isRefusing ? { networks: new Map(), sandboxes: new Map() } : settled(desired);
-    },
-    observeSandboxes: async () => new Map(),
-    apply: async (changes: readonly Change[]) =>
-      isRefusing ? changes.map((change) => ({ change, code: 'internal', message: 'no' })) : [],
-  } as unknown as Kernel;
-  const settings = { vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' };
-  const reconciler = new Reconciler({
-    ...{ self: 'h1', kernel, names, logger: silentLogger },
-    settings: { ...settings, filtersSources: true },
-    time: { after: () => () => undefined },
-  });
-  const look = async () => {
-    looked.length = 0;
-    const seen = await reconciler.look();
-    if (seen !== null) await reconciler.mend(seen);
-    return [...looked];
-  };
-  await reconciler.program({ ...share, endpoints: [] });
-  await reconciler.program(share);
-  expect(await look()).toEqual([true]);
-  expect(await look()).toEqual([true]);
-  isRefusing = false;
-  await reconciler.program(share);
-  expect([await look(), await look()].flat()).toContain(false);
-});
-
-it.each([
-  { first: 'added', expected: 'remove' },
-  { first: 'removed', expected: 'put' },
-])('undoes with a whole share what a single change has $first', async ({ first, expected }) => {
-  const remote = (at: number): ShareEndpoint =>
-    ({
-      ...{ id: `e${at}`, networkId: 'n', host: 'h2', mac: `02:00:00:00:01:0${at}` },
-      addresses: [`10.1.0.${at}/24`],
-    }) as ShareEndpoint;
-  const changing = remote(4);
-  const [before, after] = first === 'added' ? [undefined, changing] : [changing, undefined];
-  const original = {
-    ...share,
-    hosts: [...share.hosts, { id: 'h2', vtep: '192.0.2.2' }],
-    endpoints: [...share.endpoints, remote(3), ...(before === undefined ? [] : [before])],
-  } as Share;
-  let applied: string[] = [];
-  const kernel: Kernel = {
-    observe: async (desired) => settled(desired),
-    observeNetworks: async () => new Map(),
-    observeSandboxes: async () => new Map(),
+    namespaces: () => port.namespaces(),
+    read: (request) => (reads.push(request.netns), port.read(request)),
     apply: async (changes) => {
-      applied = changes.map(({ kind, action }) => `${action} ${kind}`).sort();
-      return [];
+      calls.push('apply');
+      const faults: KernelFault[] = [];
+      for (const [at, change] of changes.entries()) {
+        applied.push(`${change.action} ${change.object.netns} ${keyOf(change.object)}`);
+        const [fault] = refuses(change)
+          ? [{ code: 'program_failed', message: denied } as const]
+          : await port.apply([change]);
+        if (fault !== undefined) faults.push({ ...fault, at });
+      }
+      return faults;
     },
   };
-  const reconciler = new Reconciler({
-    ...{ self: 'h1', kernel, names, logger: silentLogger },
-    settings: { vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' },
-    time: { after: () => () => undefined },
+  const names = new Proxy({} as Names, {
+    get: (_, name: string) => async () => void calls.push(name),
   });
-  await reconciler.program(original);
-  expect(await reconciler.programChanges([{ before, after }])).toBe(true);
-  await reconciler.program(original);
-  expect(applied).toEqual([`${expected} fdb`, `${expected} neighbor`]);
-});
+  const time = { after: () => () => undefined };
+  reconciler = new Reconciler({
+    settings,
+    kernel,
+    names,
+    time,
+    watch: machine.watch(),
+    logger: silentLogger,
+  });
+}
 
-it('checks many networks a few at a time, and repairs each of them within a round', async () => {
-  const networks = Array.from({ length: 100 }, (_, at) => ({
-    ...{ id: `n${at}`, vni: at + 1, mtu: 1_450 },
-    subnets: [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }],
-  }));
-  const held = new Set<string>();
-  let read = 0;
-  const kernel: Kernel = {
-    observe: async (desired: Desired, _: unknown, skipped = new Set<string>()) => {
-      const seen = [...settled(desired).networks].filter(([netns]) => !skipped.has(netns));
-      read = seen.length;
-      return { networks: new Map(seen.filter(([netns]) => held.has(netns))), sandboxes: new Map() };
-    },
-    observeSandboxes: async () => new Map(),
-    apply: async (changes: readonly Change[]) => {
-      for (const change of changes) if (change.kind === 'namespace') held.add(change.netns);
-      return [];
-    },
-  } as unknown as Kernel;
-  const reconciler = new Reconciler({
-    ...{ self: 'h1', kernel, names, logger: silentLogger },
-    settings: { vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' },
-    time: { after: () => () => undefined },
-  });
-  await reconciler.program({ ...share, networks, endpoints: [] } as unknown as Share);
-  expect(held.size).toBe(100);
-  held.clear();
-  for (let look = 0; look < 100 / networksPerLook; look += 1) {
-    const seen = await reconciler.look();
-    expect(read).toBeLessThanOrEqual(networksPerLook);
-    if (seen !== null) await reconciler.mend(seen);
+function forget(): void {
+  [applied, reads, calls] = [[], [], []];
+}
+
+const program = (next: OverlayShare): Promise<void> => reconciler.program(next as Share);
+const change = (before: OverlayEndpoint | undefined, after?: OverlayEndpoint): Promise<boolean> =>
+  reconciler.programChanges([{ before, after } as EndpointChange]);
+const left = (of: OverlayShare): string[] =>
+  machine.changesFor(of, settings).map(({ object }) => keyOf(object));
+
+async function check(times = 1): Promise<Repair[]> {
+  const repairs: Repair[] = [];
+  for (let done = 0; done < times; done += 1) {
+    const look = await reconciler.look();
+    if (look !== null) repairs.push(...(await reconciler.mend(look)));
   }
-  expect(held.size).toBe(100);
-});
+  return repairs;
+}
 
-it('changes only the network that is added or removed, not five hundred others', async () => {
-  const made = (count: number) =>
-    Array.from({ length: count }, (_, at) => ({
-      ...{ id: `n${at}`, vni: at + 1, mtu: 1_450 },
-      subnets: [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }],
-    }));
-  const networks = made(501);
-  const applied: Change[][] = [];
-  const kernel: Kernel = {
-    observe: async () => ({ networks: new Map(), sandboxes: new Map() }),
-    observeSandboxes: async () => new Map(),
-    apply: async (changes: readonly Change[]) => {
-      applied.push([...changes]);
-      return [];
-    },
-  } as unknown as Kernel;
-  const reconciler = new Reconciler({
-    ...{ self: 'h1', kernel, names, logger: silentLogger },
-    settings: { vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' },
-    time: { after: () => () => undefined },
-  });
-  const program = (count: number) =>
-    reconciler.program({ ...share, networks: networks.slice(0, count), endpoints: [] } as never);
-  await program(500);
-  await program(501);
-  await program(500);
-  const [, added = [], removed = []] = applied;
-  expect(new Set(added.map((change) => 'netns' in change && change.netns))).toEqual(
-    new Set(['sk-501']),
+const manyNetworks = (count: number): OverlayShare['networks'] =>
+  Array.from({ length: count }, (_, at) => ({ ...web, id: `n${at}`, vni: at + 1 }));
+
+beforeEach(() => {
+  const clock = { monotonicMs: () => 0, wallMs: () => 0 };
+  machine = new SimulatedKernel(
+    new Random(1),
+    { readMs: 0, changeMs: 0, refusal: 0 },
+    clock,
+    () => undefined,
   );
-  expect(removed.map(({ kind, action }) => [kind, action])).toEqual([['namespace', 'remove']]);
+  machine.openSandbox('/run/netns/a');
+  refuses = () => false;
+  forget();
+  startAgent();
 });
 
-describe('with a watch of the kernel', () => {
-  async function watching(programmed: Share) {
-    const seen = { hasChanged: false, reads: 0, sandboxes: new Set<string>() };
-    const kernel: Kernel = {
-      observe: async (desired, sandboxes = []) => {
-        seen.reads += 1;
-        for (const path of sandboxes) seen.sandboxes.add(path);
-        return settled(desired);
-      },
-      observeNetworks: async () => new Map(),
-      observeSandboxes: async () => new Map(),
-      apply: async () => [],
-    };
-    const reconciler = new Reconciler({
-      ...{ self: 'h1', kernel, names, logger: silentLogger },
-      watch: { hasChanged: () => seen.hasChanged, release: () => undefined },
-      settings: { vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' },
-      time: { after: () => () => undefined },
+describe('a new share', () => {
+  it('withdraws names before rows change, and announces them afterwards', async () => {
+    await program(share);
+    expect(calls.filter((call) => call !== 'release')).toEqual([
+      'withdraw',
+      'prepare',
+      'apply',
+      'announce',
+      'open',
+    ]);
+    forget();
+    await change(b);
+    expect(calls).toEqual(['withdrawEndpoints', 'apply', 'announceEndpoints']);
+  });
+
+  it('makes the same few changes for one more endpoint among 15,000, and reads nothing', async () => {
+    const crowd = Array.from({ length: 15_000 }, (_, at) => endpoint(at + 10, 'h2'));
+    await program({ ...share, endpoints: crowd });
+    forget();
+    await change(undefined, b);
+    await change(undefined, a);
+    const veth = vethName(a.id);
+    const ofPort = [
+      `link ${veth}`,
+      `chain netdev skein-sources ${veth}`,
+      `interface ${veth}`,
+      `port ${veth}`,
+    ];
+    const keys = ['neighbor 10.1.0.6 on br0', `fdb ${b.mac}`, ...ofPort, `fdb ${a.mac}`];
+    expect({ applied, reads }).toEqual({
+      applied: keys.map((key) => `put sk-100 ${key}`),
+      reads: [],
     });
-    await reconciler.program(programmed);
-    seen.reads = 0;
-    const check = async (times: number): Promise<void> => {
-      for (let done = 0; done < times; done += 1) {
-        const look = await reconciler.look();
-        seen.hasChanged = false;
-        if (look !== null) await reconciler.mend(look);
+  });
+
+  it('changes only the network that is added or removed, not five hundred others', async () => {
+    const networks = manyNetworks(501);
+    const ofNetworks = () => applied.filter((text) => !text.includes(` ${hostNetns} `));
+    await program({ hosts, networks: networks.slice(0, 500), endpoints: [] });
+    forget();
+    await program({ hosts, networks, endpoints: [] });
+    expect(ofNetworks().filter((text) => !text.startsWith('put sk-501 '))).toEqual([]);
+    forget();
+    await program({ hosts, networks: networks.slice(0, 500), endpoints: [] });
+    expect({ changes: ofNetworks(), reads }).toEqual({
+      changes: ['remove sk-501 namespace'],
+      reads: [],
+    });
+  });
+
+  it('changes nothing when an engine reports the sandbox of its endpoint', async () => {
+    const held = endpoint(7, 'h1', { engine: 'docker' });
+    await program({ ...share, endpoints: [held] });
+    forget();
+    await change(held, { ...held, sandbox: { netns: '/run/docker/netns/1' } });
+    expect(applied).toEqual([]);
+  });
+
+  it('after a restart takes over what is there, and removes the networks that are gone', async () => {
+    await program({ ...share, networks: [web, ...manyNetworks(1)] });
+    startAgent();
+    forget();
+    await program(share);
+    expect(applied.filter((text) => !text.includes(` ${hostNetns} `))).toEqual([
+      'remove sk-1 namespace',
+    ]);
+  });
+
+  it('that is invalid changes nothing, also in later checks, and the next one is programmed', async () => {
+    await program(share);
+    await expect(program({ ...share, endpoints: [{ ...a, mac: 'none' }, b] })).rejects.toThrow();
+    forget();
+    await check(20);
+    expect(await change(b)).toBe(false);
+    expect(applied).toEqual([]);
+    await program({ ...share, endpoints: [a] });
+    expect(left({ ...share, endpoints: [a] })).toEqual([]);
+  });
+
+  it.each([1, 2, 3, 4, 5])(
+    'leads to the same kernel as all changes before it, seed %i',
+    async (seed) => {
+      const random = new Random(seed);
+      const networks = manyNetworks(3);
+      let now: OverlayShare = { hosts, networks, endpoints: [] };
+      await program(now);
+      for (let step = 0; step < 300; step += 1) {
+        // Few numbers, so that addresses and MACs move between endpoints and hosts.
+        const at = 2 + random.int(12);
+        const before = now.endpoints.find(({ id }) => id === `e${at}`);
+        const host = random.pick(hosts).id;
+        const more = {
+          networkId: random.pick(networks).id,
+          ...(host === 'h1' && { engine: 'docker' as const }),
+        };
+        const after = random.chance(0.3) ? undefined : endpoint(at, host, more);
+        now = {
+          ...now,
+          endpoints: [
+            ...now.endpoints.filter((each) => each !== before),
+            ...(after ? [after] : []),
+          ],
+        };
+        if (random.chance(0.8)) await change(before, after);
+        else {
+          const moved = hosts.map((each) =>
+            each.id === 'h3' ? { ...each, vtep: `192.0.2.${3 + random.int(3)}` } : each,
+          );
+          const edited = now.networks.map((each) =>
+            random.chance(0.7)
+              ? each
+              : {
+                  ...each,
+                  mtu: random.pick([1_400, 1_450]),
+                  multicast: random.pick([true as const, undefined]),
+                },
+          );
+          now = { ...now, hosts: moved, networks: edited };
+          await program(now);
+        }
+        expect({ left: left(now), faults: reconciler.faults }).toEqual({ left: [], faults: [] });
       }
-    };
-    return { seen, check, reconciler };
-  }
+      expect(reads).toHaveLength(4);
+    },
+  );
+});
+
+describe('a change that the kernel refuses', () => {
+  const two = { ...share, networks: [web, { ...web, id: 'bad', vni: 8 }] };
+  const isBadGateway = ({ object }: Change): boolean =>
+    object.kind === 'address' && object.netns === 'sk-8';
+
+  it('is reported for its network, and does not slow down changes in others', async () => {
+    refuses = isBadGateway;
+    await program(two);
+    expect(reconciler.faults).toEqual([{ vni: 8, code: 'program_failed', message: denied }]);
+    forget();
+    await change(undefined, endpoint(9, 'h2'));
+    expect({ count: applied.length, reads }).toEqual({ count: 2, reads: [] });
+    expect(reconciler.faults).toHaveLength(1);
+  });
+
+  it('is tried again at each check, which does not count as a repair', async () => {
+    refuses = isBadGateway;
+    await program(two);
+    await check(3);
+    refuses = () => false;
+    expect(await check()).toEqual([]);
+    expect({ left: left(two), faults: reconciler.faults }).toEqual({ left: [], faults: [] });
+  });
+
+  it('is made at once after reading the kernel, if another program was in the way', async () => {
+    await program({ ...share, endpoints: [] });
+    machine.store({
+      kind: 'link',
+      netns: 'sk-100',
+      type: 'other',
+      name: vethName(a.id),
+      mtu: 1_500,
+    });
+    await change(undefined, a);
+    expect(left({ ...share, endpoints: [a] })).toEqual([]);
+  });
+
+  it('is reported for its endpoint if it was for one', async () => {
+    refuses = ({ object }) => object.kind === 'link' && object.endpointId === a.id;
+    await program(share);
+    expect(reconciler.faults).toEqual([
+      { endpointId: a.id, code: 'program_failed', message: denied },
+    ]);
+  });
+
+  it.each([
+    ['an endpoint', { ...share, endpoints: [b] }],
+    ['a network', { hosts, networks: [], endpoints: [] }],
+  ])('is reported as a failed removal if %s should be deleted', async (_, next) => {
+    await program(share);
+    refuses = ({ action, object }) =>
+      action === 'remove' && ['link', 'namespace'].includes(object.kind);
+    await program(next);
+    expect(reconciler.faults).toEqual([{ vni: 100, code: 'removal_failed', message: denied }]);
+    refuses = () => false;
+    await check();
+    expect({ left: left(next), faults: reconciler.faults }).toEqual({ left: [], faults: [] });
+  });
+});
+
+describe('a missing sandbox', () => {
+  it('is reported, and its endpoint is connected when it appears', async () => {
+    machine.closeSandbox('/run/netns/a');
+    await program(share);
+    expect(reconciler.faults).toMatchObject([{ endpointId: a.id, code: 'sandbox_not_found' }]);
+    machine.openSandbox('/run/netns/a');
+    expect(await check()).toEqual([]);
+    expect({ left: left(share), faults: reconciler.faults }).toEqual({ left: [], faults: [] });
+  });
+});
+
+describe('the check for drift', () => {
+  it.each([1, 2, 3, 4, 5])('repairs and counts any manual change, seed %i', async (seed) => {
+    const random = new Random(seed);
+    await program(share);
+    for (let step = 0; step < 200; step += 1) {
+      const done = changeByHand(machine, random);
+      const count = (await check()).reduce((sum, repair) => sum + repair.count, 0);
+      expect({ done, count, left: left(share) }).toEqual({ done, count: 1, left: [] });
+    }
+  });
 
   it('reads an unchanged kernel only at each sixteenth check', async () => {
-    const { seen, check } = await watching(share);
+    await program(share);
+    await check(16);
+    forget();
     await check(48);
-    expect(seen.reads).toBe(3);
+    expect(reads.filter((netns) => netns === 'sk-100')).toHaveLength(3);
   });
 
   it('reads a fenced network at each check', async () => {
-    const networks = share.networks.map((each) => ({ ...each, onHostLoss: 'fence' as const }));
-    const { seen, check } = await watching({ ...share, networks });
+    await program({ ...share, networks: [{ ...web, onHostLoss: 'fence' }] });
+    forget();
     await check(12);
-    expect(seen.reads).toBe(12);
+    expect(reads.filter((netns) => netns === 'sk-100')).toHaveLength(12);
   });
 
   it('reads again if the result of the check after a change was not used', async () => {
-    const { seen, reconciler } = await watching(share);
-    seen.hasChanged = true;
+    await program(share);
     await reconciler.look();
-    seen.hasChanged = false;
     expect(await reconciler.look()).not.toBeNull();
   });
 
-  it('reads all sandboxes without a pause after one change', async () => {
-    const endpoints = Array.from({ length: 200 }, (_, at) => ({
-      ...{ id: `e${at}`, networkId: 'n', host: 'h1', addresses: [`10.1.0.${at + 2}/24`] },
-      mac: `02:00:00:00:00:${at.toString(16).padStart(2, '0')}`,
-      sandbox: { netns: `/run/netns/c${at}` },
-    }));
-    const { seen, check } = await watching({ ...share, endpoints } as unknown as Share);
-    seen.hasChanged = true;
-    await check(50);
-    expect(seen.sandboxes.size).toBe(200);
+  it('reads many changed networks a few at a time, and repairs each within a round', async () => {
+    await program({ hosts, networks: manyNetworks(100), endpoints: [] });
+    for (const netns of machine.networks) machine.remove({ kind: 'namespace', netns });
+    for (let done = 0; done < 101 / namespacesPerCheck; done += 1) {
+      forget();
+      await check();
+      expect(reads.length).toBeLessThanOrEqual(namespacesPerCheck);
+    }
+    expect(machine.networks).toHaveLength(100);
   });
 });

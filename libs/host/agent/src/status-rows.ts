@@ -1,34 +1,42 @@
-// Converts the kernel's entries to the form shown in an agent's status.
+// Converts the objects found in a network's namespace to the rows of an agent's status.
 
 import type { z } from 'zod';
-import { maxStatusRows, type rowSchema, type ShareNetwork } from '@skein/contracts';
-import { bridgeName, rowText, vxlanName, type Observed } from '@skein/vxlan';
+import type { rowSchema } from '@skein/contracts';
+import type { KernelObject, Link } from '@skein/kernel';
+import { probeDevice, rowText } from '@skein/vxlan';
 
 export type StatusRow = z.output<typeof rowSchema>;
 
-/** `keys`: only the rows with these. */
-export function statusRows(
-  observed: Observed,
-  networks: readonly { readonly network: ShareNetwork; readonly netns: string }[],
-  keys?: readonly string[],
-): StatusRow[] {
+/** The MAC of the row for broadcasts. */
+const everybody = '00:00:00:00:00:00';
+
+export function statusRows(networkId: string, found: readonly KernelObject[]): StatusRow[] {
   const rows: StatusRow[] = [];
-  for (const { network, netns } of networks) {
-    const found = observed.networks.get(netns);
-    if (found === undefined) continue;
-    const add = (kind: StatusRow['kind'], key: string, value: string) =>
-      rows.push({ networkId: network.id, kind, key, value });
-    if (found.bridge !== null)
-      add('link', bridgeName, `${found.bridge.mac} mtu ${found.bridge.mtu}`);
-    if (found.vxlan !== null) {
-      const { vni, local, vxlanPort, mtu } = found.vxlan;
-      add('link', vxlanName, `vni ${vni} local ${local} port ${vxlanPort} mtu ${mtu}`);
-    }
-    for (const [veth, { mtu, isUp }] of found.veths) {
-      add('link', veth, `mtu ${mtu} ${isUp ? 'up' : 'down'}`);
-    }
-    for (const [mac, row] of found.fdb) add('fdb', mac, rowText(row));
-    for (const [address, mac] of found.neighbors) add('neighbor', address, mac);
+  const add = (kind: StatusRow['kind'], key: string, value: string): void =>
+    void rows.push({ networkId, kind, key, value });
+  const up = new Set(
+    found.flatMap((each) => (each.kind === 'port' && each.isUp ? each.device : [])),
+  );
+  const flooded = found.flatMap((each) => (each.kind === 'flood' ? each.destination : []));
+  for (const link of found) {
+    if (link.kind === 'link' && isShown(link)) add('link', link.name, linkText(link, up));
   }
-  return rows.filter(({ key }) => keys?.includes(key) ?? true).slice(0, maxStatusRows);
+  if (flooded.length > 0) add('fdb', everybody, rowText(null, flooded));
+  for (const row of found) {
+    if (row.kind === 'fdb')
+      add('fdb', row.mac, rowText(row.port, row.tunnel ? [row.tunnel.destination] : []));
+  }
+  for (const row of found) if (row.kind === 'neighbor') add('neighbor', row.address, row.mac);
+  return rows;
+}
+
+/** The probe is shown by its port. */
+const isShown = ({ type, name }: Link): boolean => type !== 'other' && name !== probeDevice;
+
+function linkText(link: Link, upPorts: ReadonlySet<string>): string {
+  const mtu = `mtu ${link.mtu}`;
+  if (link.type === 'bridge') return `${link.mac} ${mtu}`;
+  if (link.type === 'vxlan')
+    return `vni ${link.vni} local ${link.local} port ${link.udpPort} ${mtu}`;
+  return `${mtu} ${upPorts.has(link.name) ? 'up' : 'down'}`;
 }

@@ -3,4 +3,6 @@
 export { Failures } from './failures';
 export type * from './kernel';
 export { keyOf, namespaceKey, needsOf } from './keys';
+export type { Ownership } from './namespace-state';
 export * from './objects';
+export { KernelState } from './kernel-state';

@@ -48,10 +48,16 @@ export function needsOf(object: KernelObject): string[] {
       return [`link ${object.device}`, `link ${object.bridge}`];
     case 'interface':
     case 'address':
-    case 'route':
     case 'neighbor':
     case 'flood':
       return [`link ${object.device}`];
+    case 'route': {
+      const { device, address } = object;
+      return [
+        `link ${device}`,
+        ...(address === undefined ? [] : [`address ${address} on ${device}`]),
+      ];
+    }
     case 'fdb':
       return object.port === null ? [`link ${object.tunnel?.device}`] : [`port ${object.port}`];
     case 'chain': {

@@ -12,7 +12,7 @@ interface Base {
   readonly purpose?: string;
   /** The endpoint that fails if this can't be programmed. */
   readonly endpointId?: string;
-  /** It may be missing, because another program decides about it. It is created only together with an object that it needs. */
+  /** It may be missing, because another program decides about it. It is created only together with a link that it needs. */
   readonly isOptional?: true;
 }
 
@@ -128,6 +128,8 @@ export interface Address extends Base {
 export interface Route extends Base, Destination {
   readonly kind: 'route';
   readonly device: string;
+  /** An address of the device with which the kernel deletes the route. */
+  readonly address?: string;
 }
 
 /** A permanent neighbor entry. Learned ones are not read. */
@@ -241,3 +243,10 @@ export type Kind = KernelObject['kind'];
 export type ObjectOf<K extends Kind> = Extract<KernelObject, { kind: K }>;
 
 export const isFirewall = (object: KernelObject): object is FirewallObject => 'table' in object;
+
+/** The values of the counters among found objects, by name. */
+export function countersIn(found: readonly KernelObject[]): Map<string, Counter['counted']> {
+  return new Map(
+    found.flatMap((each) => (each.kind === 'counter' ? [[each.name, each.counted]] : [])),
+  );
+}

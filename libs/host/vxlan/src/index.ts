@@ -1,41 +1,12 @@
-// Overlay networks in the kernel: compares the desired with the observed state. Pure functions.
+// What a host's kernel should hold for its share: the features in features/, as pure functions that return the objects of libs/host/kernel.
 
-export { isVethName, gatewayMac, sourceName, vethName } from './names';
-export {
-  bareAddress,
-  bridgeName,
-  desiredOf,
-  DesiredState,
-  everybody,
-  vxlanName,
-  type Desired,
-  type DesiredEndpoint,
-  type DesiredNetwork,
-  type ForwardingRow,
-  type OverlaySettings,
-  type OverlayShare,
-} from './desired';
-export {
-  settled,
-  type Observed,
-  type ObservedFilter,
-  type ObservedInterface,
-  type ObservedNetwork,
-  type ObservedPort,
-  type ObservedRow,
-  type ObservedSandbox,
-  type ObservedUnderlay,
-  type ObservedVeth,
-  type ObservedVxlan,
-} from './observed';
+export { bareAddress } from './address-text';
+export { DesiredState, type EndpointChange } from './desired-state';
+export { guardedNetworks, guardRenewal, type GuardedNetwork } from './features/fencing';
+export { receivedIn, strangersIn } from './features/member-filter';
+export { probeDevice, probeOf, probePort, probePrefix, type Probe } from './features/probes';
+export { spoofedIn } from './features/source-filter';
+export { bridgeName, gatewayMac, sourceName, vethName, vxlanName } from './names';
+export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
-export { probeDevice, probeOf, probePort, probePrefix, type Probe } from './probe';
-export { trustingFilters } from './plan-network';
-export { isSameSource, sourceOf, type Source } from './sources';
-export { memberOf, memberParts, type Member } from './members';
-export { guardedNetworks, type GuardedNetwork } from './guard';
-export { keyOf, plugKeyOf, rankOf, type Change, type ChangeKind, type KernelFault } from './change';
-export { changeRows, type EndpointChange } from './change-rows';
-export { plan } from './plan';
-export { sandboxesToInspect, withoutSandbox } from './plan-sandbox';
-export { repairsOf, type Repair } from './repairs';
+export type { HostedNetwork, OverlayEndpoint, OverlaySettings, OverlayShare } from './share';

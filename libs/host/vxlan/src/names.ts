@@ -1,6 +1,9 @@
 // Interface names and MAC addresses, derived from ids so that they are the same after a restart, and on all hosts
 // where that matters.
 
+export const bridgeName = 'br0';
+export const vxlanName = 'vxlan0';
+
 /**
  * A 32-bit FNV-1a hash over UTF-16 units with MurmurHash3's final step, so that similar ids get very different hashes.
  */

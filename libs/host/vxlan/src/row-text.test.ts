@@ -8,7 +8,7 @@ describe("a forwarding row's text", () => {
     [{ port: null, vteps: ['192.0.2.2'] }, 'no port 192.0.2.2', false],
     [{ port: null, vteps: [] }, 'no port', false],
   ])('for %j is parsed correctly', (row, text, isPlugged) => {
-    expect(rowText(row)).toBe(text);
+    expect(rowText(row.port, row.vteps)).toBe(text);
     expect(isPluggedRow(text)).toBe(isPlugged);
   });
 });

@@ -1,12 +1,12 @@
 // Formats a forwarding row for an agent's status, and parses it when a host's programmed state is checked.
 
-import { vxlanName } from './desired';
-import type { ObservedRow } from './observed';
+import type { ForwardingRow } from '@skein/kernel';
+import { vxlanName } from './names';
 
 const noPort = 'no port';
 
-export function rowText({ port, vteps }: ObservedRow): string {
-  return [port ?? noPort, ...vteps].join(' ');
+export function rowText(port: ForwardingRow['port'], destinations: readonly string[]): string {
+  return [port ?? noPort, ...destinations].join(' ');
 }
 
 /** Whether the row's MAC is at a local port, neither behind the VXLAN device nor without a port. */

@@ -2,10 +2,11 @@
 // kernel does not hold, or go back to an older revision without a restart.
 
 import type { ProgramReply } from '@skein/agent';
-import { plan, desiredOf, keyOf, vxlanName, type Change } from '@skein/vxlan';
+import { keyOf, type Change } from '@skein/kernel';
 import type { CommittedHistory } from '../committed';
 import type { Host } from '../host';
 import { netnsPrefix } from '../host';
+import { missingRow } from '../reach';
 import type { SystemViolations } from '../rules';
 
 export type Acknowledged = Pick<ProgramReply, 'programmed' | 'digest'> &
@@ -21,9 +22,9 @@ export class Authority {
   ) {}
 
   kernelChanged(host: Host, change: Change | null): void {
-    if (change === null || change.kind !== 'neighbor' || change.action !== 'put') return;
-    const networkId = this.committed.networkIdOf(change.netns, netnsPrefix);
-    const { address, mac } = change;
+    if (change?.object.kind !== 'neighbor' || change.action !== 'put') return;
+    const { netns, address, mac } = change.object;
+    const networkId = this.committed.networkIdOf(netns, netnsPrefix);
     if (networkId !== undefined && this.committed.hasHadRow(networkId, address, mac)) return;
     this.violations.report(
       'P2',
@@ -50,9 +51,9 @@ export class Authority {
     if (committed === undefined || isHarmed) return;
     const refused = new Set(faults.map(({ vni }) => vni));
     const networks = committed.share.networks.filter(({ vni }) => !refused.has(vni));
-    const missing = missingRows(host, { ...committed.share, networks });
-    if (missing.length === 0) return;
-    this.violations.report('P2', `${host.id} confirms ${revision} without ${missing[0]}`);
+    const missing = missingRow(host, { ...committed.share, networks }, committed.share.endpoints);
+    if (missing !== null)
+      this.violations.report('P2', `${host.id} confirms ${revision} without ${missing}`);
   }
 
   repaired(kind: string, count: number): void {
@@ -62,29 +63,7 @@ export class Authority {
   /** After faults have stopped: differences between the host's kernel and the committed state. */
   differences(host: Host): string[] {
     const share = this.committed.state.shareOf(host.id);
-    const desired = desiredOf(share, host.id, host.settings);
-    return plan(desired, host.kernel.whole()).map((change) => `${host.id} ${keyOf(change)}`);
+    const changes = host.kernel.changesFor(share, host.settings);
+    return changes.map(({ object }) => `${host.id} ${object.netns} ${keyOf(object)}`);
   }
-}
-
-/** Forwarding rows and neighbors that the share requires and the kernel lacks. */
-export function missingRows(host: Host, share: Parameters<typeof desiredOf>[0]): string[] {
-  const desired = desiredOf(share, host.id, host.settings);
-  const missing: string[] = [];
-  for (const [netns, network] of desired.networks) {
-    const found = host.kernel.networks.get(netns);
-    if (found === undefined) {
-      missing.push(netns);
-      continue;
-    }
-    for (const [mac, { port, vtep }] of network.fdb) {
-      if (port !== vxlanName) continue;
-      const row = found.fdb.get(mac);
-      if (row?.port !== port || row.vteps.join() !== vtep) missing.push(`${netns} row of ${mac}`);
-    }
-    for (const [address, mac] of network.neighbors) {
-      if (found.neighbors.get(address) !== mac) missing.push(`${netns} neighbor ${address}`);
-    }
-  }
-  return missing;
 }

@@ -1,6 +1,9 @@
 // Each checker must report a violation, and accept similar correct behavior.
 
 import { describe, expect, it } from '@jest/globals';
+import type { Kind } from '@skein/kernel';
+import { guardRenewal, vethName } from '@skein/vxlan';
+import { isOpen, type KernelPlace } from '../reach';
 import { SmallWorld } from '../testing/small-world';
 import { Authority } from './authority';
 import { DataPlane } from './data-plane';
@@ -16,6 +19,10 @@ async function attachedPair(onHostLoss: 'keep' | 'fence' = 'keep') {
   await world.program('h1');
   await world.program('h2');
   return { world, revision };
+}
+
+function deleteAll({ kernel }: KernelPlace, kind: Kind): void {
+  for (const object of kernel.all('skein-100', kind)) kernel.remove(object);
 }
 
 describe('P1, one holder', () => {
@@ -34,15 +41,14 @@ describe('P1, one holder', () => {
 
   it('accepts an old holder that is silenced by its host lease', async () => {
     const { world } = await attachedPair('fence');
-    const { violations, committed, hosts, queue } = world;
+    const { violations, committed, hosts } = world;
     const checker = new OneHolder(violations, committed, () => hosts.values());
     world.detach('a');
     world.attach('c', 'h3', '10.1.0.2');
     await world.program('h3');
-    const ports = [...(world.host('h3').kernel.networks.get('skein-100')?.veths.keys() ?? [])];
-    const guard = world.host('h3').kernel.networks.get('skein-100')?.guard;
-    for (const port of ports) guard?.ports.set(port, queue.nowMs + 1_000);
-    if (guard !== null && guard !== undefined) guard.untilWallMs = Infinity;
+    const renewal = { netns: 'skein-100', ports: [vethName('c')], leftMs: 1_000, endWallMs: 1e15 };
+    await world.apply('h3', guardRenewal(renewal));
+    expect(isOpen(world.host('h3').kernel, 'skein-100', vethName('c'))).toBe(true);
     checker.kernelChanged(world.host('h3'), null);
     expect(world.rules).toEqual([]);
   });
@@ -64,11 +70,21 @@ describe('P2, authority', () => {
   it('reports a row that was never committed', async () => {
     const { world } = await attachedPair();
     const checker = new Authority(world.violations, world.committed);
-    const row = { kind: 'neighbor', action: 'put', netns: 'skein-100', reason: 'test' } as const;
-    const [address, mac] = ['10.1.0.3', '02:42:0a:01:00:03'];
-    checker.kernelChanged(world.host('h1'), { ...row, address, mac });
+    const row = {
+      kind: 'neighbor',
+      netns: 'skein-100',
+      device: 'br0',
+      mac: '02:42:0a:01:00:03',
+    } as const;
+    const put = (address: string): void =>
+      checker.kernelChanged(world.host('h1'), {
+        action: 'put',
+        object: { ...row, address },
+        reason: 'test',
+      });
+    put('10.1.0.3');
     expect(world.rules).toEqual([]);
-    checker.kernelChanged(world.host('h1'), { ...row, address: '10.1.0.77', mac });
+    put('10.1.0.77');
     expect(world.rules).toEqual(['P2']);
   });
 
@@ -79,7 +95,7 @@ describe('P2, authority', () => {
     const digest = world.committed.state.digestOf('h1');
     checker.acknowledged(host, { programmed: revision, digest }, false);
     expect(world.rules).toEqual([]);
-    host.kernel.networks.get('skein-100')?.fdb.clear();
+    deleteAll(host, 'fdb');
     const faults = [{ vni: 100, code: 'program_failed', message: 'refused' }];
     checker.acknowledged(host, { programmed: revision, digest, faults }, false);
     expect(world.rules).toEqual([]);
@@ -157,14 +173,13 @@ describe('P4, data plane', () => {
     const all = (): boolean => true;
     const checker = new DataPlane(world.violations, world.hosts, all, () => false);
     checker.look();
-    const network = world.host('h1').kernel.networks.get('skein-100');
-    network?.neighbors.clear();
+    deleteAll(world.host('h1'), 'neighbor');
     checker.harmed('h1');
     checker.look();
     expect(world.rules).toEqual([]);
     await world.program('h1');
     checker.look();
-    network?.neighbors.clear();
+    deleteAll(world.host('h1'), 'neighbor');
     checker.look();
     expect(world.rules).toEqual(['P4']);
   });
@@ -178,7 +193,7 @@ describe('P4, data plane', () => {
       () => false,
     );
     checker.look();
-    world.host('h2').kernel.networks.get('skein-100')?.veths.clear();
+    deleteAll(world.host('h2'), 'link');
     checker.look();
     expect(world.rules).toEqual(['P4']);
   });

@@ -35,7 +35,7 @@ export class NeedToKnow {
   /** Called regularly with the time since the last call. */
   look(host: Host, isCalm: boolean, sinceMs: number): void {
     const own = this.committed.state.networksOf(host.id);
-    for (const netns of host.kernel.networks.keys()) {
+    for (const netns of host.kernel.networks) {
       const key = `${host.id} ${netns}`;
       const networkId = this.committed.networkIdOf(netns, netnsPrefix);
       if (networkId !== undefined && own.has(networkId)) {

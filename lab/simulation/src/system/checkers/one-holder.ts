@@ -2,9 +2,9 @@
 // no address is committed to two endpoints.
 
 import type { RevisionEvents } from '@skein/contracts';
-import type { Change } from '@skein/vxlan';
+import type { Change } from '@skein/kernel';
 import { bare, type CommittedHistory } from '../committed';
-import { pluggedOn, type KernelPlace, type Plugged } from '../reach';
+import { isOpen, pluggedOn, type KernelPlace, type Plugged } from '../reach';
 import type { SystemViolations } from '../rules';
 
 export class OneHolder {
@@ -19,7 +19,7 @@ export class OneHolder {
 
   /** This host's kernel has changed: addresses that answer there must not answer elsewhere. */
   kernelChanged(host: KernelPlace, change: Change | null): void {
-    if (change !== null && !plugging.has(change.kind)) return;
+    if (change !== null && !plugging.has(change.object.kind)) return;
     const here = answeringOn(host);
     if (here.length === 0) return;
     for (const other of this.hosts()) {
@@ -67,8 +67,8 @@ export class OneHolder {
 }
 
 /** Changes that can make an interface answer. */
-const plugging: ReadonlySet<string> = new Set(['veth', 'interface', 'port', 'namespace', 'guard']);
+const plugging: ReadonlySet<string> = new Set(['interface', 'port', 'table', 'set', 'chain']);
 
 function answeringOn(host: KernelPlace): Plugged[] {
-  return pluggedOn(host).filter(({ netns, veth }) => host.kernel.isOpen(netns, veth));
+  return pluggedOn(host).filter(({ netns, veth }) => isOpen(host.kernel, netns, veth));
 }

@@ -1,9 +1,9 @@
 // P6: when attach returns, every host that has been up and on the network since then has the new endpoint's rows, and the endpoint's own
 // host has the rows of all others, except for hosts that the answer lists as behind. Only hosts of the network may be listed.
 
-import { desiredOf } from '@skein/vxlan';
-import { bare, type CommittedHistory } from '../committed';
+import type { CommittedHistory } from '../committed';
 import type { Host } from '../host';
+import { missingRow } from '../reach';
 import type { SystemViolations } from '../rules';
 
 export interface AttachAnswer {
@@ -89,20 +89,7 @@ export class Reachability {
   }
 
   private rowFault(host: Host, endpoints: readonly Endpoint[]): string | null {
-    const share = this.committed.state.shareOf(host.id);
-    const desired = desiredOf(share, host.id, host.settings);
-    for (const { networkId, mac, addresses } of endpoints) {
-      const [netns, network] = [...desired.networks].find(([, { id }]) => id === networkId) ?? [];
-      const wanted = network?.fdb.get(mac);
-      if (netns === undefined || wanted === undefined) continue;
-      const found = host.kernel.networks.get(netns);
-      const row = found?.fdb.get(mac);
-      if (row?.port !== wanted.port || row.vteps.join() !== (wanted.vtep ?? '')) {
-        return `${host.id} has no row for ${mac}`;
-      }
-      const lacking = addresses.map(bare).find((each) => found?.neighbors.get(each) !== mac);
-      if (lacking !== undefined) return `${host.id} lacks ${lacking}`;
-    }
-    return null;
+    const missing = missingRow(host, this.committed.state.shareOf(host.id), endpoints);
+    return missing === null ? null : `${host.id} lacks ${missing}`;
   }
 }

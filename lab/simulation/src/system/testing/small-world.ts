@@ -2,12 +2,12 @@
 
 import { keys, type KeyValue, type RevisionEvents } from '@skein/contracts';
 import { address as parse, sortableAddress } from '@skein/ip';
-import { desiredOf, plan } from '@skein/vxlan';
 import { Place } from '../../place';
 import { EventQueue } from '../../event-queue';
 import { Random } from '../../random';
 import { CommittedHistory } from '../committed';
 import type { Host } from '../host';
+import type { Change } from '@skein/kernel';
 import { SimulatedKernel } from '../kernel';
 import { Violations } from '../../violations';
 import type { SystemRule } from '../rules';
@@ -51,7 +51,7 @@ export class SmallWorld {
     const conditions = { readMs: 1, changeMs: 1, refusal: 0 };
     const clock = { monotonicMs: () => this.queue.nowMs, wallMs: () => place.time.wallMs() };
     const kernel = new SimulatedKernel(new Random(index), conditions, clock, () => undefined);
-    const settings = { vtep, vxlanPort: 4_789, netnsPrefix: 'skein-' };
+    const settings = { self: id, vtep, vxlanPort: 4_789, netnsPrefix: 'skein-' };
     this.hosts.set(id, { id, vtep, place, kernel, settings } as unknown as Host);
     this.putHost(id, 'up');
   }
@@ -110,8 +110,11 @@ export class SmallWorld {
   async program(hostId: string): Promise<void> {
     const host = this.host(hostId);
     const share = this.committed.state.shareOf(hostId);
-    const desired = desiredOf(share, hostId, host.settings);
-    const changes = plan(desired, host.kernel.whole());
+    await this.apply(hostId, host.kernel.changesFor(share, host.settings));
+  }
+
+  async apply(hostId: string, changes: readonly Change[]): Promise<void> {
+    const host = this.host(hostId);
     let isDone = false;
     const applying = host.kernel.portFor(host.place.time).apply(changes);
     void applying.then(() => (isDone = true));

@@ -2,7 +2,9 @@
 // host. With it, agents can reach each other in the overlay the same way as endpoints do.
 
 import { address, formatAddress } from '@skein/ip';
-import { hash32 } from './names';
+import { hash32 } from '../names';
+import type { Feature } from '../share';
+import { portOf, remoteRows } from './overlay';
 
 /** The bridge port, and the end that has the address. */
 export const probePort = 'probe0';
@@ -10,6 +12,26 @@ export const probeDevice = 'probe1';
 
 /** Unique local addresses for probes. Users' subnets must not overlap this prefix. */
 export const probePrefix = 'fd53:6b65:6970:1::/64';
+
+export const probes: Feature = (part, { self, hasProbes }) => {
+  if (hasProbes !== true) return [];
+  if (part.type === 'member') {
+    const other = probeOf(part.host.id);
+    return remoteRows(part.netns, other.mac, [other.address], part.host.vtep);
+  }
+  if (part.type !== 'network') return [];
+  const { netns, network: { mtu } } = part;
+  const { mac, address: bare } = probeOf(self);
+  const own = { netns, purpose: 'probe' };
+  const peer = { netns, name: probeDevice, mac };
+  const end = { mac, mtu, isUp: true, addresses: [`${bare}/64`], routes: [{ prefix: probePrefix }] };
+  return [
+    { kind: 'link', ...own, type: 'veth', name: probePort, mtu, peer },
+    { kind: 'interface', ...own, device: probePort, sandbox: netns, ...end },
+    { ...portOf(netns, probePort), ...own },
+    { kind: 'fdb', netns, mac, port: probePort },
+  ];
+};
 
 export interface Probe {
   readonly mac: string;

@@ -1,0 +1,119 @@
+// The one diff: the changes that turn what a namespace has into what it should have, in an order that follows from the kinds of objects.
+
+import { differenceOf } from './difference';
+import type { Change } from './kernel';
+import { keyOf, namespaceKey, needsOf } from './keys';
+import type { KernelObject, Kind } from './objects';
+
+export type ObjectsByKey = ReadonlyMap<string, KernelObject>;
+/** Undefined: the kernel has no object with this key. */
+export type FoundByKey = ReadonlyMap<string, KernelObject | undefined>;
+
+type Step = `${Change['action']} ${Kind}`;
+
+/** An object is created after those that it needs. Kinds without a step for removal go with their link or namespace. */
+const steps: readonly Step[] = [
+  'put namespace',
+  'put sysctl',
+  // First, because an endpoint's address or interface name may go to another one.
+  'remove link',
+  'remove route',
+  'remove address',
+  'put link',
+  'put address',
+  'put route',
+  // The firewall, as one transaction before any port is up.
+  'put table',
+  'put counter',
+  'put set',
+  'put chain',
+  'put element',
+  'remove element',
+  'remove chain',
+  'remove set',
+  'remove counter',
+  'remove table',
+  'put interface',
+  'put port',
+  'put neighbor',
+  'put fdb',
+  'put flood',
+  'remove flood',
+  'remove fdb',
+  'remove neighbor',
+];
+
+/** Compares only the keys of `found`, so its cost depends on their number and not on the size of `wanted`. */
+export function diff(wanted: ObjectsByKey, found: FoundByKey): Change[] {
+  const namespace = found.get(namespaceKey);
+  if (namespace !== undefined && !wanted.has(namespaceKey)) return [removal(namespace)];
+  const changes = new Map<string, Change>();
+  const reset = new Set<string>();
+  for (const [key, known] of found) {
+    const object = wanted.get(key);
+    if (object === undefined) {
+      if (known !== undefined && needsRemoval(known, wanted)) changes.set(key, removal(known));
+    } else if (known === undefined) {
+      changes.set(key, { action: 'put', object, reason: `${key} missing` });
+    } else {
+      const { resets, ...difference } = differenceOf(object, known) ?? { reason: null };
+      if (difference.reason === null) continue;
+      changes.set(key, { action: 'put', object, found: known, ...difference });
+      if (resets === true) reset.add(key);
+    }
+  }
+  if (reset.size > 0) putAgain(wanted, reset, changes);
+  return withCauses(inOrder(changes));
+}
+
+function removal(object: KernelObject): Change {
+  return { action: 'remove', object, reason: `${keyOf(object)} is not wanted` };
+}
+
+function needsRemoval(object: KernelObject, wanted: ObjectsByKey): boolean {
+  if (!('table' in object) || object.kind === 'table') return true;
+  if (!wanted.has(`table ${object.table}`)) return false;
+  const set = object.kind === 'element' ? wanted.get(`set ${object.table} ${object.set}`) : null;
+  return set?.kind !== 'set' || set.keepsElements !== true;
+}
+
+/** Adds a put for each object that the kernel deletes with one in `reset`, directly or through others. */
+function putAgain(wanted: ObjectsByKey, reset: Set<string>, changes: Map<string, Change>): void {
+  const all = [...wanted].map(([key, object]): [string, Change] => [
+    key,
+    { action: 'put', object, reason: `${key} is deleted by another change` },
+  ]);
+  for (const [key, change] of inOrder(all)) {
+    if (reset.has(key) || !needsOf(change.object).some((need) => reset.has(need))) continue;
+    reset.add(key);
+    if (changes.get(key)?.replaces !== true) changes.set(key, change);
+  }
+}
+
+function inOrder(changes: Iterable<[string, Change]>): [string, Change][] {
+  const byStep = new Map(steps.map((step): [Step, [string, Change][]] => [step, []]));
+  for (const entry of changes) {
+    const [, { action, object }] = entry;
+    byStep.get(`${action} ${object.kind}`)?.push(entry);
+  }
+  return [...byStep.values()].flat();
+}
+
+/** Marks the changes that follow from others. Leaves out optional objects that are missing, with all that needs them. */
+function withCauses(ordered: readonly [string, Change][]): Change[] {
+  const actions = new Map(ordered.map(([key, { action }]) => [key, action]));
+  const absent = new Set<string>();
+  const changes: Change[] = [];
+  for (const [key, change] of ordered) {
+    const { action, object, found } = change;
+    const needs = needsOf(object);
+    const causes = needs.filter((need) => actions.get(need) === action);
+    const isLeft =
+      object.isOptional === true &&
+      found === undefined &&
+      causes.every((at) => at === namespaceKey);
+    if (action === 'put' && (isLeft || needs.some((need) => absent.has(need)))) absent.add(key);
+    else changes.push(causes.length === 0 ? change : { ...change, follows: true });
+  }
+  return changes;
+}

@@ -1,0 +1,132 @@
+// Compares a wanted object with the one that was found under its key, by content.
+
+import type { Chain, ForwardingRow, KernelObject, Link, PeerInterface } from './objects';
+
+export interface Difference {
+  /** "vni 100 wanted, 200 found". */
+  readonly reason: string;
+  /** The kernel can't change the found object in place. */
+  readonly replaces?: true;
+  /** Correcting it deletes objects that need it. */
+  readonly resets?: true;
+}
+
+/** Null if the found object is as wanted. */
+export function differenceOf(wanted: KernelObject, found: KernelObject): Difference | null {
+  // The key contains the kind.
+  const like = <T extends KernelObject>(_: T): T => found as T;
+  switch (wanted.kind) {
+    case 'sysctl':
+      return inFields(wanted, like(wanted), ['value']);
+    case 'link':
+      return ofLink(wanted, like(wanted));
+    case 'port': {
+      const flags = ['isLearning', 'isFlooding', 'suppressesNeighbors', 'isUp'] as const;
+      return inFields(wanted, like(wanted), ['bridge', ...flags]);
+    }
+    case 'interface':
+      return ofInterface(wanted, like(wanted));
+    case 'neighbor':
+      return inFields(wanted, like(wanted), ['mac']);
+    case 'fdb':
+      return ofRow(wanted, like(wanted));
+    case 'table':
+      return inFields(wanted, like(wanted), ['isDormant']);
+    case 'chain':
+      return ofChain(wanted, like(wanted));
+    case 'set':
+      return replacing(inFields(wanted, like(wanted), ['type', 'hasTimeouts']));
+    case 'element':
+      return replacing(inFields(wanted, like(wanted), ['counter']));
+    default:
+      // The key says everything.
+      return null;
+  }
+}
+
+function inFields<T>(
+  wanted: T,
+  found: T,
+  fields: readonly (keyof T & string)[],
+): Difference | null {
+  const field = fields.find((name) => wanted[name] !== found[name]);
+  return field === undefined ? null : unequal(wordsOf(field), wanted[field], found[field]);
+}
+
+function unequal(name: string, wanted: unknown, found: unknown): Difference {
+  const text = (value: unknown): string =>
+    typeof value === 'boolean' ? (value ? 'on' : 'off') : String(value ?? 'none');
+  return { reason: `${name} ${text(wanted)} wanted, ${text(found)} found` };
+}
+
+/** `isLearning` → "learning", `udpPort` → "udp port". */
+function wordsOf(field: string): string {
+  const words = field.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+  return words.replace(/^(is|has) /, '');
+}
+
+function replacing(difference: Difference | null): Difference | null {
+  return difference && { ...difference, replaces: true, resets: true };
+}
+
+function ofLink(wanted: Link, found: Link): Difference | null {
+  if (wanted.type === 'vxlan' && found.type === 'vxlan') {
+    const fixed = inFields(wanted, found, ['vni', 'local', 'udpPort', 'isLearning']);
+    return replacing(fixed) ?? ofSizes(wanted, found);
+  }
+  if (wanted.type === 'bridge' && found.type === 'bridge') {
+    const mac = inFields(wanted, found, ['mac']);
+    if (mac !== null) return { ...mac, resets: true };
+    return ofSizes(wanted, found) ?? inFields(wanted, found, ['isUp']);
+  }
+  if (wanted.type === 'veth' && found.type === 'veth') {
+    const { peer } = wanted;
+    const place = found.peer?.netns;
+    const isAstray = place !== undefined && place !== peer?.netns && peer?.isMovable !== true;
+    return isAstray
+      ? replacing(unequal('other end in', peer?.netns, place))
+      : ofSizes(wanted, found);
+  }
+  return replacing(inFields(wanted, found, ['type']));
+}
+
+function ofSizes<T extends Link | PeerInterface>(wanted: T, found: T): Difference | null {
+  return inFields(
+    wanted,
+    found,
+    wanted.gsoMaxBytes === undefined ? ['mtu'] : ['mtu', 'gsoMaxBytes'],
+  );
+}
+
+function ofInterface(wanted: PeerInterface, found: PeerInterface): Difference | null {
+  const differs = inFields(wanted, found, ['mac', 'isUp']) ?? ofSizes(wanted, found);
+  if (differs !== null) return differs;
+  const address = wanted.addresses.find((each) => !found.addresses.includes(each));
+  if (address !== undefined) return { reason: `address ${address} missing` };
+  const route = wanted.routes.find(
+    ({ prefix }) => !found.routes.some((to) => to.prefix === prefix),
+  );
+  return route === undefined ? null : { reason: `route to ${route.prefix} missing` };
+}
+
+function ofRow(wanted: ForwardingRow, found: ForwardingRow): Difference | null {
+  const [vtep, foundVtep] = [wanted.tunnel?.destination, found.tunnel?.destination];
+  if (vtep === foundVtep) return inFields(wanted, found, ['port']);
+  // The kernel replaces a single VTEP in place. For a nexthop group it reports success without a change.
+  const isInPlace = foundVtep === undefined || (vtep !== undefined && !foundVtep.includes(' '));
+  const difference = unequal('vtep', vtep, foundVtep);
+  return isInPlace ? difference : { ...difference, replaces: true };
+}
+
+function ofChain(wanted: Chain, found: Chain): Difference | null {
+  const [hook, foundHook] = [wanted, found].map(
+    ({ hook: at }) =>
+      at && [at.type, at.name, at.priority, at.policy, at.device ?? []].flat().join(' '),
+  );
+  if (hook !== foundHook) return unequal(`chain ${wanted.name}: hook`, hook, foundHook);
+  const { rules, renewedRule } = wanted;
+  const compared = found.rules.filter((rule) => !(renewedRule && rule.startsWith(renewedRule)));
+  const isSame =
+    compared.length === rules.length && compared.every((rule, at) => rule === rules[at]);
+  return isSame ? null : { reason: `chain ${wanted.name} has other rules` };
+}

@@ -1,0 +1,73 @@
+// What all namespaces of a host should have, and which of them need changes.
+
+import type { ObjectsByKey } from './diff';
+import type { Change, ReadRequest } from './kernel';
+import { NamespaceState, type Ownership } from './namespace-state';
+import { hostNetns, type KernelObject, type Sysctl } from './objects';
+
+export class KernelState {
+  readonly #namespaces = new Map<string, NamespaceState>();
+  /** Namespaces whose wanted or found objects have changed since their changes were last taken. */
+  readonly #touched = new Set<string>();
+
+  /** Including namespaces that are being removed. */
+  get namespaces(): Iterable<string> {
+    return this.#namespaces.keys();
+  }
+
+  wantedIn(netns: string): ObjectsByKey {
+    return this.#namespaces.get(netns)?.wanted ?? new Map();
+  }
+
+  want(object: KernelObject): void {
+    this.#touch(object.netns).want(object);
+  }
+
+  /** Undoes one `want` of an equal object. */
+  drop(object: KernelObject): void {
+    this.#touch(object.netns).drop(object);
+  }
+
+  /** What must be read in addition to links, addresses, routes and rows. */
+  readRequest(netns: string, tablePrefix: string): ReadRequest {
+    const sysctls: Sysctl[] = [];
+    const sandboxes = new Map<string, string>();
+    for (const object of this.wantedIn(netns).values()) {
+      if (object.kind === 'sysctl') sysctls.push(object);
+      if (object.kind === 'interface' && object.sandbox !== null) {
+        sandboxes.set(object.device, object.sandbox);
+      }
+    }
+    return { netns, tablePrefix, sysctls, sandboxes };
+  }
+
+  observe(netns: string, objects: readonly KernelObject[], ownership: Ownership): void {
+    this.#touch(netns).observe(objects, ownership);
+  }
+
+  /**
+   * The changes of each touched namespace. Removed namespaces come first, since they free their VNI. Then comes the host's, so that frames
+   * of a new member are accepted before it gets any.
+   */
+  takeChanges(): Map<string, Change[]> {
+    const rank = (netns: string): number =>
+      netns === hostNetns ? 1 : this.wantedIn(netns).size === 0 ? 0 : 2;
+    const touched = [...this.#touched].sort((one, other) => rank(one) - rank(other));
+    this.#touched.clear();
+    return new Map(touched.map((netns) => [netns, this.#namespaces.get(netns)?.changes() ?? []]));
+  }
+
+  /** Call when the changes of a namespace were applied. Those that failed are taken again with its next ones. */
+  settle(netns: string, failed: readonly Change[]): void {
+    const state = this.#namespaces.get(netns);
+    state?.settle(failed);
+    if (state?.isSettled === true && state.wanted.size === 0) this.#namespaces.delete(netns);
+  }
+
+  #touch(netns: string): NamespaceState {
+    this.#touched.add(netns);
+    const state = this.#namespaces.get(netns) ?? new NamespaceState();
+    this.#namespaces.set(netns, state);
+    return state;
+  }
+}

@@ -1,0 +1,84 @@
+// What one namespace should have, and where the kernel may differ from that.
+
+import { diff, type ObjectsByKey } from './diff';
+import type { Change } from './kernel';
+import { keyOf } from './keys';
+import type { KernelObject } from './objects';
+
+/** Decides about a found object that is not wanted. Returns its purpose if it is Skein's to remove, or null if it stays. */
+export type Ownership = (object: KernelObject) => string | null;
+
+export class NamespaceState {
+  readonly #wanted = new Map<string, KernelObject>();
+  /** For keys that are wanted more than once: the objects before the last, which is the one that counts. */
+  readonly #earlier = new Map<string, KernelObject[]>();
+  /** What the kernel has under the keys where it may differ. Everywhere else it has what is wanted. */
+  #found = new Map<string, KernelObject | undefined>();
+
+  get wanted(): ObjectsByKey {
+    return this.#wanted;
+  }
+
+  get isSettled(): boolean {
+    return this.#found.size === 0;
+  }
+
+  want(object: KernelObject): void {
+    const key = keyOf(object);
+    const before = this.#touch(key);
+    if (before !== undefined) {
+      const earlier = this.#earlier.get(key);
+      if (earlier === undefined) this.#earlier.set(key, [before]);
+      else earlier.push(before);
+    }
+    this.#wanted.set(key, object);
+  }
+
+  /** Undoes one `want` of an equal object. */
+  drop(object: KernelObject): void {
+    const key = keyOf(object);
+    const last = this.#touch(key);
+    const earlier = this.#earlier.get(key);
+    if (earlier === undefined || last === undefined) return void this.#wanted.delete(key);
+    const text = JSON.stringify(object);
+    earlier.push(last);
+    earlier.splice(
+      earlier.findLastIndex((each) => JSON.stringify(each) === text),
+      1,
+    );
+    this.#wanted.set(key, earlier.pop() as KernelObject);
+    if (earlier.length === 0) this.#earlier.delete(key);
+  }
+
+  /** Takes everything that was read from the namespace, so that the next changes compare all keys. */
+  observe(objects: readonly KernelObject[], ownership: Ownership): void {
+    this.#found = new Map();
+    for (const key of this.#wanted.keys()) this.#found.set(key, undefined);
+    for (const object of objects) {
+      const key = keyOf(object);
+      if (this.#wanted.has(key)) this.#found.set(key, object);
+      else {
+        const purpose = ownership(object);
+        if (purpose !== null) this.#found.set(key, { ...object, purpose });
+      }
+    }
+  }
+
+  changes(): Change[] {
+    return diff(this.#wanted, this.#found);
+  }
+
+  /** Call when `changes` were applied. Those that failed are returned again. */
+  settle(failed: readonly Change[]): void {
+    const keys = failed.map(({ object }) => keyOf(object));
+    const left = failed.map(({ action, object, found }) => (action === 'put' ? found : object));
+    this.#found = new Map(keys.map((key, at) => [key, left[at]]));
+  }
+
+  /** Returns what was wanted so far. */
+  #touch(key: string): KernelObject | undefined {
+    const before = this.#wanted.get(key);
+    if (!this.#found.has(key)) this.#found.set(key, before);
+    return before;
+  }
+}

@@ -1,0 +1,10 @@
+// Everything that a host programs. A new feature is a file in this folder and an entry in this list.
+
+import type { Feature } from '../share';
+import { fencing } from './fencing';
+import { memberFilter } from './member-filter';
+import { overlay } from './overlay';
+import { probes } from './probes';
+import { sourceFilter } from './source-filter';
+
+export const features: readonly Feature[] = [overlay, sourceFilter, memberFilter, fencing, probes];

@@ -1,0 +1,149 @@
+// The overlay itself: a namespace for each network with a bridge and a VXLAN device, a veth for each endpoint of this host, and rows for
+// the endpoints of other hosts. ARCHITECTURE.md has the picture.
+
+import { address, cidr, cidrText, contains } from '@skein/ip';
+import { hostNetns, type Destination, type KernelObject, type Port } from '@skein/kernel';
+import { bareAddress, canonical, isIpv6, withPrefixLength } from '../address-text';
+import { bridgeName, gatewayMac, sourceName, vethName, vxlanName } from '../names';
+import type { Feature, InNetwork, OverlayEndpoint, OverlaySettings } from '../share';
+
+export const overlay: Feature = (part, settings) => {
+  switch (part.type) {
+    case 'host':
+      return [];
+    case 'network':
+      return [...devices(part, settings), ...gateways(part, settings)];
+    case 'member': {
+      if (part.network.multicast !== true) return [];
+      return [{ kind: 'flood', netns: part.netns, device: vxlanName, destination: part.host.vtep }];
+    }
+    case 'local':
+      return localEndpoint(part, part.endpoint, settings);
+    case 'remote': {
+      const { mac, addresses } = part.endpoint;
+      return remoteRows(part.netns, mac, addresses.map(bareAddress), part.vtep);
+    }
+  }
+};
+
+/** `br_netfilter`, which Docker loads, sends bridged frames through the IP firewall hooks. Networks have no rules there, so it only slows them down. */
+const bridgeNetfilter = ['iptables', 'ip6tables', 'arptables'].map(
+  (tables) => `net/bridge/bridge-nf-call-${tables}`,
+);
+
+function devices({ netns, network }: InNetwork, settings: OverlaySettings): KernelObject[] {
+  const { id, vni, mtu } = network;
+  const link = { kind: 'link', netns, mtu } as const;
+  const tunnel = { vni, local: settings.vtep, udpPort: settings.vxlanPort, isLearning: false };
+  return [
+    { kind: 'namespace', netns },
+    ...bridgeNetfilter.map((name): KernelObject => ({
+      kind: 'sysctl',
+      netns,
+      purpose: 'detour',
+      name,
+      value: '0',
+    })),
+    {
+      ...link,
+      purpose: 'bridge',
+      type: 'bridge',
+      name: bridgeName,
+      mac: gatewayMac(id),
+      isUp: true,
+    },
+    { ...link, purpose: 'vxlan', type: 'vxlan', name: vxlanName, ...tunnel },
+    { ...portOf(netns, vxlanName), purpose: 'vxlan', suppressesNeighbors: true },
+  ];
+}
+
+function gateways(
+  { netns, network }: InNetwork,
+  { anycast = [] }: OverlaySettings,
+): KernelObject[] {
+  const onBridge = { netns, purpose: 'gateway', device: bridgeName };
+  return [
+    ...network.subnets.flatMap((subnet): KernelObject[] => {
+      const prefix = cidr(subnet.cidr);
+      const address = `${canonical(subnet.gateway)}/${prefix.prefixLength}`;
+      return [
+        { kind: 'address', ...onBridge, address },
+        { kind: 'route', ...onBridge, address, prefix: cidrText(prefix) },
+      ];
+    }),
+    ...anycast.map((address): KernelObject => ({ kind: 'address', ...onBridge, address })),
+  ];
+}
+
+function localEndpoint(
+  place: InNetwork,
+  endpoint: OverlayEndpoint,
+  settings: OverlaySettings,
+): KernelObject[] {
+  const { id, mac, sandbox, engine } = endpoint;
+  const { mtu } = place.network;
+  const own = { netns: place.netns, endpointId: id };
+  const device = vethName(id);
+  const hasEngine = engine !== undefined;
+  // Until an engine has reported the sandbox, the other end waits for it in the host's namespace.
+  const end =
+    sandbox === undefined
+      ? { netns: hostNetns, name: sourceName(id) }
+      : { netns: sandbox.netns, name: sandbox.interface ?? 'eth%d' };
+  const peer = { ...end, mac, ...(hasEngine && { isMovable: true as const }) };
+  // The id of a process may have been reused, so no interface is created in its namespace.
+  const isOfProcess = hasEngine && end.netns.startsWith('/proc/');
+  return [
+    {
+      ...{ kind: 'link', ...own, purpose: 'veth', type: 'veth', name: device, mtu, peer },
+      ...(isOfProcess && { isOptional: true }),
+    },
+    {
+      ...{ kind: 'interface', ...own, device, sandbox: sandbox?.netns ?? null },
+      ...{ mac, mtu, isUp: true, addresses: endpoint.addresses.map(withPrefixLength) },
+      routes: routesOf(place, endpoint, settings),
+      ...(hasEngine && { isOptional: true }),
+    },
+    { ...portOf(own.netns, device), ...own },
+    { kind: 'fdb', ...own, mac, port: device },
+  ];
+}
+
+/** Destinations that need no gateway: the network's other subnets, and the addresses that all networks have. */
+function routesOf(
+  { network }: InNetwork,
+  { addresses, engine }: OverlayEndpoint,
+  { anycast = [] }: OverlaySettings,
+): Destination[] {
+  const hasFamilyOf = (text: string): boolean => addresses.map(isIpv6).includes(isIpv6(text));
+  const subnets = network.subnets
+    .map((subnet) => cidr(subnet.cidr))
+    .filter((subnet) => !addresses.some((own) => contains(subnet, address(bareAddress(own)))))
+    .map((subnet) => ({ prefix: cidrText(subnet) }));
+  // An engine sets these routes itself. The metric differs between networks, so that another one takes over if the endpoint leaves this one.
+  const shared =
+    engine === undefined ? anycast.map((prefix) => ({ prefix, metric: network.vni })) : [];
+  return [...subnets, ...shared].filter(({ prefix }) => hasFamilyOf(prefix));
+}
+
+/** Ports neither learn nor flood: the committed state says where each MAC is. */
+export function portOf(netns: string, device: string): Port {
+  const flags = { isUp: true, isLearning: false, isFlooding: false, suppressesNeighbors: false };
+  return { kind: 'port', netns, device, bridge: bridgeName, ...flags };
+}
+
+/** The kernel answers ARP and neighbor discovery from a neighbor entry, but only if the bridge has a row for its MAC too. */
+export function remoteRows(
+  netns: string,
+  mac: string,
+  addresses: readonly string[],
+  vtep: string,
+): KernelObject[] {
+  const rows: KernelObject[] = [
+    { kind: 'fdb', netns, mac, port: vxlanName, tunnel: { device: vxlanName, destination: vtep } },
+  ];
+  for (const address of addresses) {
+    rows.push({ kind: 'neighbor', netns, device: bridgeName, address, mac });
+  }
+  return rows;
+}

@@ -1,0 +1,81 @@
+// The rules of the host's VXLAN port that are the same for all networks. Receivers trust a source address, so only the
+// host's VXLAN devices may send from its VTEP, and a frame counts only if it arrives as it was sent (ADR 17).
+// member-filter.ts adds networks and members.
+//
+// Trap: a rule can't rely on the VNI that it sees. Any socket can pass several datagrams as one packet (UDP_SEGMENT),
+// which the kernel splits after the last hook, and a rule sees only the first.
+
+/**
+ * What the rules have found out about a packet. It is kept in the packet's priority, because the kernel clears the mark
+ * when a frame enters a network's namespace. The last four bits, by which queues choose a band, stay 0.
+ */
+export const tags = {
+  /** Addressed to the VTEP and its VXLAN port before any NAT. */
+  direct: '534b:10',
+  /** Reached the port at another address, or through NAT. */
+  indirect: '534b:20',
+  /** Direct, and from a member of its network. */
+  accepted: '534b:30',
+  forwarded: '534b:40',
+} as const;
+
+/** Priorities by hook. -300 is before connection tracking, 300 after NAT. */
+export const hooks: Readonly<Record<string, number>> = {
+  prerouting: -300,
+  output: -300,
+  input: -10,
+  forward: 0,
+  postrouting: 300,
+};
+
+/** `peers` is the set of the host's own VTEP and of those that are or were members of its networks. */
+export const families = [
+  { name: 'version4', type: 'ipv4_addr', header: 'ip', peers: 'peers4' },
+  { name: 'version6', type: 'ipv6_addr', header: 'ip6', peers: 'peers6' },
+] as const;
+
+export function familyOf(address: string): (typeof families)[number] {
+  return families[address.includes(':') ? 1 : 0];
+}
+
+export const dropStranger = 'counter name strangers drop';
+
+/**
+ * The rules by chain. In each hook, those for real frames come first. Two more chains list the host's networks: `vxlan` checks their frames
+ * against their members, and `vnis` drops them.
+ */
+export function underlayRules(local: string, vxlanPort: number): Record<string, string[]> {
+  const { header, peers } = familyOf(local);
+  const isVxlan = `udp dport ${vxlanPort}`;
+  // Only on the kinds of links that containers are behind: other links may have asymmetric routes.
+  const isFromWrongLink = 'fib saddr . iif oif missing meta iifkind { "bridge", "veth" }';
+  // A VXLAN device wraps an Ethernet frame, whose header stays readable; a socket's packet has none yet. Asking only for
+  // a socket would also drop what this host's programs send through the VXLAN devices of other products.
+  const isFromDevice = `meta priority != ${tags.forwarded} @ll,0,8 >= 0`;
+  return {
+    prerouting: [`${isVxlan} goto arriving`],
+    output: [`${isVxlan} notrack`],
+    input: [
+      // Not earlier: there, a first fragment may be too short to contain its VNI.
+      `${isVxlan} meta priority ${tags.direct} goto vxlan`,
+      // The filter of another cluster on the same port may have accepted the frame already.
+      `${isVxlan} meta priority != ${tags.accepted} meta priority set ${tags.indirect} goto vnis`,
+    ],
+    // Before Linux 5.5, postrouting can't tell whether a packet was forwarded.
+    forward: [`${isVxlan} meta priority set ${tags.forwarded}`],
+    postrouting: [`${isVxlan} ${isFromDevice} accept`, `${isVxlan} goto leaving`],
+    arriving: [
+      `${isFromWrongLink} ${header} saddr @${peers} ${dropStranger}`,
+      `${header} daddr ${local} notrack meta priority set ${tags.direct} accept`,
+    ],
+    leaving: [
+      `meta priority ${tags.forwarded} ${header} saddr ${local} goto impostor`,
+      `meta priority != ${tags.forwarded} meta skuid >= 0 goto impostor`,
+    ],
+    impostor: [
+      `${header} daddr @${peers} ${dropStranger}`,
+      // For a new member that this host has not heard of.
+      'goto vnis',
+    ],
+  };
+}
