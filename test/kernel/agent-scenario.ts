@@ -121,7 +121,7 @@ class SimulatedRegistry {
 }
 
 function startAgent(host: string): ChildProcess {
-  const program = new URL('./agent-process.mjs', import.meta.url).pathname;
+  const program = new URL('./agent-process.js', import.meta.url).pathname;
   return spawn('nsenter', [`--net=/run/netns/${host}`, '--', process.execPath, program], {
     stdio: ['ignore', 'ignore', 'inherit'],
     env: {

@@ -39,7 +39,7 @@ class Host {
 
   constructor(place: string, vtep: string, more: readonly string[] = []) {
     this.#child = fork(
-      new URL('./overlay-host.mjs', import.meta.url).pathname,
+      new URL('./overlay-host.js', import.meta.url).pathname,
       [place, vtep, ...more],
       { execPath: 'nsenter', execArgv: [`--net=/run/netns/${place}`, '--', process.execPath] },
     );

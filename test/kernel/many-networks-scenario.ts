@@ -48,7 +48,7 @@ const share: OverlayShare = {
   ]),
 };
 
-const host = fork(new URL('./overlay-host.mjs', import.meta.url).pathname, ['h1', '192.0.2.1'], {
+const host = fork(new URL('./overlay-host.js', import.meta.url).pathname, ['h1', '192.0.2.1'], {
   execPath: 'nsenter',
   execArgv: ['--net=/run/netns/h1', '--', process.execPath],
 });

@@ -1,12 +1,9 @@
-// Programs the kernel with the iproute2 and nftables of Debian 11, the oldest supported versions. All other tests in this folder work with
-// them too: PATH=$PWD/.skein/tools/tools-bullseye:$PATH ./skein test test/kernel
+// Programs the kernel also with the libnftables of Debian 11, the oldest supported release.
 
 import { beforeAll, expect, it } from '@jest/globals';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
-import { runScenario, lackingNamespaces } from './run-scenario';
+import { runScenario } from './run-scenario';
+import { toolReleases } from './tool-releases';
 
 interface Programmed {
   readonly changes: readonly string[];
@@ -21,21 +18,12 @@ interface Observations extends Readonly<
   readonly left: string;
 }
 
-const old = join(home, '.skein', 'tools', 'tools-bullseye');
-const notHere = existsSync(old)
-  ? null
-  : 'tools-bullseye is not installed: node tools/setup/provide.mjs tools-bullseye';
-const noWorld = await lackingNamespaces();
-
-for (const [title, path, lacking] of [
-  ['of this machine', process.env['PATH'], noWorld],
-  ['of Debian 11', `${old}:${process.env['PATH']}`, noWorld ?? notHere],
-] as const) {
-  describeWherePossible(lacking, `iproute2 and nftables ${title}`, () => {
+for (const { title, environment, lacking } of await toolReleases()) {
+  describeWherePossible(lacking, `networks with the nftables ${title}`, () => {
     let observed: Observations;
 
     beforeAll(async () => {
-      observed = await runScenario<Observations>('old-tools-scenario', [], path);
+      observed = await runScenario<Observations>('old-tools-scenario', [], environment);
     }, 180_000);
 
     it('program networks without faults, and find no differences afterwards', () => {

@@ -24,7 +24,7 @@ class Host {
 
   constructor(readonly name: string) {
     this.#child = fork(
-      new URL('./overlay-host.mjs', import.meta.url).pathname,
+      new URL('./overlay-host.js', import.meta.url).pathname,
       [name, `192.0.2.${name.slice(1)}`],
       { execPath: 'nsenter', execArgv: [`--net=/run/netns/${name}`, '--', process.execPath] },
     );

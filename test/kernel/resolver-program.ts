@@ -6,5 +6,5 @@ export const resolverProgram = new URL('./resolver.js', import.meta.url).pathnam
 
 /** Another `release` makes another version of the program. */
 export function installResolver(release = 1): void {
-  writeFileSync(resolverProgram, `import('./resolver-process.mjs'); // ${release}\n`);
+  writeFileSync(resolverProgram, `import('./resolver-process.js'); // ${release}\n`);
 }

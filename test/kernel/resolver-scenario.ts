@@ -12,7 +12,7 @@ import { silentLogger } from '@skein/messaging';
 import { resolverAddress, resolverSocket, type ResolverStatus } from '@skein/names';
 import packet from 'dns-packet';
 import { hostAgentConfigSchema } from '../../apps/host-agent/src/host-agent.config';
-import { inNamespace, loadLibc } from '../../apps/host-agent/src/libc';
+import { inNamespace, loadLibc } from '@skein/netlink';
 import { bindSockets, clientSocket } from '../../apps/host-agent/src/names/bind-sockets';
 import { withLength } from '../../apps/host-agent/src/names/forwarder';
 import { NameFeed } from '../../apps/host-agent/src/names/name-feed';

@@ -2,7 +2,7 @@
 // process, so nothing is left behind.
 
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -30,29 +30,30 @@ export async function lackingNamespaces(): Promise<string | null> {
   }
 }
 
-/** Bundles the programs and runs the first one, which prints its observations as JSON. `path`: PATH for `ip` and other tools. */
+/** Bundles the programs and runs the first one, which prints its observations as JSON. `environment` may select other tools and libraries. */
 export async function runScenario<Observed>(
   scenario: string,
   programs: string[],
-  path = process.env['PATH'],
+  environment: NodeJS.ProcessEnv = {},
 ): Promise<Observed> {
   const cache = join(root, 'node_modules', '.cache');
   mkdirSync(cache, { recursive: true });
   const directory = mkdtempSync(join(cache, 'skein-kernel-'));
   try {
-    const entries = [scenario, ...programs].map((name) =>
-      join(root, 'test', 'kernel', `${name}.ts`),
+    writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');
+    const entries = [scenario, ...programs].map(
+      (name) => `${name}=${join(root, 'test', 'kernel', `${name}.ts`)}`,
     );
     await run(
       join(root, 'node_modules', '.bin', 'esbuild'),
       [
         ...entries,
+        `netlink-worker=${join(root, 'libs/host/netlink/src/netlink-worker.ts')}`,
         '--bundle',
         '--format=esm',
         '--platform=node',
         '--target=node20',
         '--packages=external',
-        '--out-extension:.js=.mjs',
         `--outdir=${directory}`,
         `--tsconfig=${join(root, 'tsconfig.json')}`,
         '--log-level=error',
@@ -61,9 +62,9 @@ export async function runScenario<Observed>(
     );
     const { stdout } = await run(
       'unshare',
-      [...isolation, process.execPath, '--no-warnings', join(directory, `${scenario}.mjs`)],
+      [...isolation, process.execPath, '--no-warnings', join(directory, `${scenario}.js`)],
       {
-        env: { ...process.env, PATH: path },
+        env: { ...process.env, ...environment },
         timeout: scenarioTimeoutMs,
         killSignal: 'SIGKILL',
         maxBuffer: 64 * 1024 * 1024,

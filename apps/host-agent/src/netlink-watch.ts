@@ -5,7 +5,7 @@ import { closeSync, statSync } from 'node:fs';
 import { constants, endianness } from 'node:os';
 import type { ChangeWatch } from '@skein/agent';
 import { hostNetns } from '@skein/kernel';
-import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from './libc';
+import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from '@skein/netlink';
 
 // From the Linux headers.
 const AF_NETLINK = 16;

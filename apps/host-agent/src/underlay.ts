@@ -7,7 +7,7 @@ import type { Logger } from '@skein/messaging';
 import { overheadBytes } from '@skein/share';
 import { every, type Time } from '@skein/basics';
 import { systemTime } from '@skein/machine';
-import { hostRoutes, linkMtuOf } from '@skein/vxlan-iproute';
+import { hostRoutes, linkMtuOf } from '@skein/netlink';
 
 export interface UnderlayOptions {
   /** Address of this host's tunnel endpoint. */

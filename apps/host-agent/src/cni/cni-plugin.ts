@@ -4,7 +4,7 @@
 import { asksForRetry, SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
-import { readSandbox } from '@skein/vxlan-iproute';
+import { interfacesOf } from '@skein/netlink';
 import type { HostAgentConfig } from '../host-agent.config';
 import { NameserversFile } from '../names/nameservers-file';
 import type { HostEndpoints, TimeLimit } from '../runtimes/host-endpoints';
@@ -129,7 +129,7 @@ export class CniPlugin implements RuntimePlugin {
       throw new CniError(cniCodes.refused, `${call.ifname} is not attached to ${call.network}`);
     }
     const expected = { ...endpoint, addresses: [...addressesIn(call), ...endpoint.addresses] };
-    const fault = interfaceFault(call, expected, await readSandbox(call.netns));
+    const fault = interfaceFault(call, expected, await interfacesOf(call.netns));
     if (fault !== null) throw new CniError(cniCodes.refused, fault);
   }
 

@@ -4,7 +4,7 @@
 import { asksForRetry, SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
-import { isNamespace } from '@skein/vxlan-iproute';
+import { isNamespace } from '@skein/netlink';
 import { containerReadiness } from '../runtimes/container-readiness';
 import { describeEndpoint, isCommitted, type Description } from '../runtimes/describe-endpoint';
 import { portLabels } from '../runtimes/published-ports';

@@ -6,7 +6,7 @@ import { closeSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { constants } from 'node:os';
 import { address, addressBytes } from '@skein/ip';
-import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from '../libc';
+import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from '@skein/netlink';
 import type { Via } from './forwarder';
 
 export interface BoundSockets {

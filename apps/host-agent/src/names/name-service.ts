@@ -1,7 +1,6 @@
 // The resolvers of this host, and which names each client gets: one resolver in each network's namespace, one in each Docker container,
 // and one in the host's own namespace. Runs in the resolver process.
 
-import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { address, formatAddress } from '@skein/ip';
@@ -12,7 +11,7 @@ import {
   type ResolverStatus,
   type View,
 } from '@skein/names';
-import type { Libc } from '../libc';
+import { changeLoopbackAddress, type Libc } from '@skein/netlink';
 import { FormerNames } from './former-names';
 import { Forwarder, type Via } from './forwarder';
 import { NameserversFile } from './nameservers-file';
@@ -102,7 +101,7 @@ export class NameService {
   openHost(): void {
     if (!this.#options.settings.hostResolver || this.#host.resolver?.isOpen === true) return;
     this.#open(this.#host, () => {
-      changeHostAddress('replace');
+      changeLoopbackAddress(this.#options.libc, 'put', resolverPrefix);
       return this.#resolverAt(ownNetns, [resolverAddress], (from) => this.#viewOfHost(from));
     });
   }
@@ -116,11 +115,8 @@ export class NameService {
   /** Removes what would outlast the process. */
   close(): void {
     for (const sandbox of this.#sandboxes.values()) sandbox.close();
-    try {
-      if (this.#host.resolver !== null) changeHostAddress('del');
-    } catch {
-      // It is already removed.
-    }
+    if (this.#host.resolver === null) return;
+    changeLoopbackAddress(this.#options.libc, 'remove', resolverPrefix);
   }
 
   #putNetwork({ netns, path, network }: Extract<ResolverChange, { kind: 'network' }>): void {
@@ -283,8 +279,4 @@ function keepOnly<T>(items: Map<string, T>, keys: readonly string[], close: (ite
     close(item);
     items.delete(key);
   }
-}
-
-function changeHostAddress(verb: 'replace' | 'del'): void {
-  execFileSync('ip', ['addr', verb, resolverPrefix, 'dev', 'lo'], { stdio: 'pipe' });
 }

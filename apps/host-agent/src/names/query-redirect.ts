@@ -7,11 +7,22 @@
 // with `nft`, to be there before the container's program starts, and to belong to this process: if it dies, the kernel deletes them and
 // Docker answers again.
 
-import { close, closeSync } from 'node:fs';
-import { endianness } from 'node:os';
-import { getSystemErrorName } from 'node:util';
+import { close } from 'node:fs';
 import { address, addressBytes } from '@skein/ip';
-import { check, inNamespace, openSocket, type Libc } from '../libc';
+import {
+  attribute,
+  be32,
+  inNamespace,
+  nested,
+  NETLINK,
+  NetlinkSocket,
+  NFNL_SUBSYS_NFTABLES,
+  nftRequest,
+  NLM_F,
+  text,
+  type Libc,
+  type Request,
+} from '@skein/netlink';
 import { resolverPort } from './resolver';
 
 export const engineResolver = '127.0.0.11';
@@ -20,19 +31,13 @@ export const exemptSource = '127.0.83.107';
 /** Not 53, which the container may need. Above the ports that the kernel assigns, and the same for the next process. */
 export const redirectedPort = 61_053;
 
-// From linux/netlink.h, linux/netfilter/nfnetlink.h and nf_tables.h.
-const AF_NETLINK = 16;
-const SOCK_RAW = 3;
-const NETLINK_NETFILTER = 12;
-const NFNL_SUBSYS_NFTABLES = 10;
+// From linux/netfilter/nfnetlink.h and nf_tables.h.
 const NFPROTO_IPV4 = 2;
-const NLA_F_NESTED = 0x8000;
 const NFT_TABLE_F_OWNER = 2;
 const NF_INET_LOCAL_OUT = 3;
 const NF_IP_PRI_RAW = -300;
 const verbs = { newTable: 0, deleteTable: 2, newChain: 3, newRule: 6 };
 const batch = { begin: 16, end: 17 };
-const flags = { request: 0x1, create: 0x400, append: 0x800 };
 const operators = { equal: 0, unequal: 1 };
 
 const chain = 'output';
@@ -54,35 +59,34 @@ const protocols = [
 
 /** Returns what removes the rules. Throws with the kernel's reason. */
 export function redirectQueries(libc: Libc, netns: string): () => void {
-  const socket = inNamespace(libc, netns, () =>
-    openSocket(libc, AF_NETLINK, SOCK_RAW, NETLINK_NETFILTER),
-  );
+  const socket = inNamespace(libc, netns, () => new NetlinkSocket(libc, NETLINK.NETFILTER));
   try {
     // Named after the process, since the previous one still has its table during an upgrade.
     const owned = table(`skein-names-${process.pid}`, NFT_TABLE_F_OWNER);
     // Closing waits for the kernel, so another thread does it.
-    if (commit(libc, socket, owned) === null) return () => close(socket, () => undefined);
+    if (commit(socket, owned) === undefined) return () => close(socket.descriptor, () => undefined);
     // Before Linux 5.12 tables have no owner, and an earlier process may have left one.
     const name = text(1, 'skein-names');
     const removal = [message(verbs.newTable, name), message(verbs.deleteTable, name)];
-    const refusal = commit(libc, socket, [...removal, ...table('skein-names', 0)]);
-    if (refusal !== null) throw new Error(`the kernel refuses the nftables rules: ${refusal}`);
+    const refusal = commit(socket, [...removal, ...table('skein-names', 0)]);
+    if (refusal !== undefined)
+      throw new Error(`the kernel refuses the nftables rules: ${refusal.message}`);
     return () => {
-      commit(libc, socket, removal);
-      close(socket, () => undefined);
+      commit(socket, removal);
+      close(socket.descriptor, () => undefined);
     };
   } catch (thrown) {
-    closeSync(socket);
+    socket.close();
     throw thrown;
   }
 }
 
-function table(name: string, tableFlags: number): Buffer[] {
-  const hook = nested(4, number(1, NF_INET_LOCAL_OUT), number(2, NF_IP_PRI_RAW));
-  const rule = (...expressions: Buffer[][]): Buffer =>
+function table(name: string, tableFlags: number): Request[] {
+  const hook = nested(4, be32(1, NF_INET_LOCAL_OUT), be32(2, NF_IP_PRI_RAW));
+  const rule = (...expressions: Buffer[][]): Request =>
     message(verbs.newRule, text(1, name), text(2, chain), nested(4, ...expressions.flat()));
   return [
-    message(verbs.newTable, text(1, name), number(2, tableFlags)),
+    message(verbs.newTable, text(1, name), be32(2, tableFlags)),
     message(verbs.newChain, text(1, name), text(3, chain), hook, text(7, 'filter')),
     ...protocols.flatMap(({ number: protocol, checksumOffset }) => [
       rule(
@@ -103,78 +107,41 @@ function table(name: string, tableFlags: number): Buffer[] {
 }
 
 function match([base, offset]: Field, value: Buffer, operator = operators.equal): Buffer[] {
-  const position = [number(2, base), number(3, offset), number(4, value.length)];
+  const position = [be32(2, base), be32(3, offset), be32(4, value.length)];
   return [
-    expression('payload', number(1, register), ...position),
-    expression('cmp', number(1, register), number(2, operator), nested(3, attribute(1, value))),
+    expression('payload', be32(1, register), ...position),
+    expression('cmp', be32(1, register), be32(2, operator), nested(3, attribute(1, value))),
   ];
 }
 
 function setPort([base, offset]: Field, port: number, checksumOffset: number): Buffer[] {
-  const position = [number(2, base), number(3, offset), number(4, 2)];
-  const checksum = [number(6, 1), number(7, checksumOffset)];
+  const position = [be32(2, base), be32(3, offset), be32(4, 2)];
+  const checksum = [be32(6, 1), be32(7, checksumOffset)];
   return [
-    expression('immediate', number(1, register), nested(2, attribute(1, portOf(port)))),
-    expression('payload', number(5, register), ...position, ...checksum),
+    expression('immediate', be32(1, register), nested(2, attribute(1, portOf(port)))),
+    expression('payload', be32(5, register), ...position, ...checksum),
     expression('notrack'),
   ];
 }
 
-/** All messages or none. The kernel has applied them when the call returns, and answers only errors. Returns the first one. */
-function commit(libc: Libc, socket: number, messages: readonly Buffer[]): string | null {
-  const mark = (type: number): Buffer =>
-    framed(type, flags.request, Buffer.of(0, 0, 0, NFNL_SUBSYS_NFTABLES));
-  const bytes = Buffer.concat([mark(batch.begin), ...messages, mark(batch.end)]);
-  const kernel = Buffer.concat([native(2, AF_NETLINK), Buffer.alloc(10)]);
-  check(libc, 'sendto', libc.sendto(socket, bytes, bytes.length, 0, kernel, kernel.length));
-  const answer = new Int32Array(5);
-  let refusal: string | null = null;
-  while (libc.recv(socket, new Uint8Array(answer.buffer), answer.byteLength, 0) > 0) {
-    refusal ??= getSystemErrorName(answer[4] ?? 0);
-  }
+/** All messages or none. Returns the kernel's first error. */
+function commit(socket: NetlinkSocket, messages: readonly Request[]): Error | undefined {
+  const mark = (type: number): Request => ({
+    type,
+    parts: [Buffer.of(0, 0, 0, NFNL_SUBSYS_NFTABLES)],
+  });
+  const [refusal] = socket.tryAll([mark(batch.begin), ...messages, mark(batch.end)]).values();
   return refusal;
 }
 
-function message(verb: number, ...attributes: Buffer[]): Buffer {
-  const body = Buffer.concat([Buffer.of(NFPROTO_IPV4, 0, 0, 0), ...attributes]);
-  const creation = verb === verbs.deleteTable ? 0 : flags.create | flags.append;
-  return framed((NFNL_SUBSYS_NFTABLES << 8) | verb, flags.request | creation, body);
+function message(verb: number, ...attributes: Buffer[]): Request {
+  const flags = verb === verbs.deleteTable ? 0 : NLM_F.CREATE | NLM_F.APPEND;
+  return { ...nftRequest(verb, NFPROTO_IPV4, ...attributes), flags };
 }
 
-function framed(type: number, messageFlags: number, body: Buffer): Buffer {
-  const header = [native(4, 16 + body.length), native(2, type), native(2, messageFlags)];
-  return Buffer.concat([...header, Buffer.alloc(8), body]);
-}
-
+/** The attributes' types are their numbers in the `NFTA_…` list of the expression. */
 function expression(name: string, ...attributes: Buffer[]): Buffer {
   return nested(1, text(1, name), nested(2, ...attributes));
-}
-
-/** `type`: its number in the `NFTA_…` list of the surrounding message or expression. */
-function attribute(type: number, value: Buffer): Buffer {
-  const padding = Buffer.alloc(-value.length & 3);
-  return Buffer.concat([native(2, 4 + value.length), native(2, type), value, padding]);
-}
-
-function nested(type: number, ...attributes: Buffer[]): Buffer {
-  return attribute(type | NLA_F_NESTED, Buffer.concat(attributes));
-}
-
-function text(type: number, value: string): Buffer {
-  return attribute(type, Buffer.from(`${value}\0`));
-}
-
-function number(type: number, value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeInt32BE(value);
-  return attribute(type, bytes);
-}
-
-/** Headers are in the processor's byte order, values in that of the network. */
-function native(size: number, value: number): Buffer {
-  const bytes = Buffer.alloc(size);
-  bytes.writeUIntBE(value, 0, size);
-  return endianness() === 'LE' ? bytes.reverse() : bytes;
 }
 
 function addressOf(plain: string): Buffer {

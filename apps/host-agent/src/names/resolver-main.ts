@@ -11,7 +11,7 @@ import { createServer, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ResolverStatus } from '@skein/names';
-import { loadLibc } from '../libc';
+import { loadLibc } from '@skein/netlink';
 import { NameService } from './name-service';
 import type { ResolverChange, ResolverMessage, ResolverSettings } from './resolver-protocol';
 

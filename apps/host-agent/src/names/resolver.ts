@@ -3,7 +3,7 @@
 
 import type { Socket } from 'node:dgram';
 import type { Server, Socket as Stream } from 'node:net';
-import type { Libc } from '../libc';
+import type { Libc } from '@skein/netlink';
 import { bindSocketsWith, closeSockets, type BindRequest, type BoundSockets } from './bind-sockets';
 import { withLength, type Via } from './forwarder';
 import type { Respond } from './responder';

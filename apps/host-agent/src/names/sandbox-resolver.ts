@@ -3,8 +3,7 @@
 // Skein does not know: names of other Docker networks, and outside names.
 
 import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
-import { isNamespace } from '@skein/vxlan-iproute';
-import { inNamespace, type Libc } from '../libc';
+import { inNamespace, isNamespace, type Libc } from '@skein/netlink';
 import { clientSocket, peerProcess } from './bind-sockets';
 import { Forwarder, type Via } from './forwarder';
 import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';

@@ -29,6 +29,9 @@ export interface Sysctl extends Base {
   readonly value: string;
 }
 
+/** The group of the links in a network's namespace. `deploy/skein-cleanup` and earlier releases delete them by it. */
+export const linkGroup = 83;
+
 /** Links have no IPv6 link-local address. */
 interface LinkBase extends Base {
   readonly kind: 'link';

@@ -1,4 +1,4 @@
-// System calls for sockets in other network namespaces (ADR 7).
+// System calls for network namespaces, and for sockets in them (ADR 7).
 
 import { closeSync, openSync } from 'node:fs';
 import { getSystemErrorName } from 'node:util';
@@ -6,6 +6,11 @@ import { getSystemErrorName } from 'node:util';
 /** The functions of libc that Node does not provide. Each returns -1 on failure. */
 export interface Libc {
   setns(namespace: number, kind: number): number;
+  unshare(kind: number): number;
+  mount(source: string, target: string, type: string, flags: number, data: null): number;
+  umount2(target: string, flags: number): number;
+  /** For sockets in a worker thread, where Node warns about closing a descriptor that it has not opened. */
+  close(descriptor: number): number;
   socket(family: number, kind: number, protocol: number): number;
   setsockopt(socket: number, level: number, option: number, value: Buffer, size: number): number;
   bind(socket: number, address: Buffer, size: number): number;
@@ -24,6 +29,7 @@ export interface Libc {
   /** Returns 0 on failure. */
   if_nametoindex(name: string): number;
   errno(): number;
+  strerror(errno: number): string;
 }
 
 // From the Linux headers. Equal on all processors that Node has builds for.
@@ -33,12 +39,18 @@ const SOCK_CLOEXEC = 0x8_0000;
 
 let loading: Promise<Libc> | undefined;
 
-/** Loaded on first use: if the package has no build for a processor, everything except names, probes and announcements still works. */
+/** Loaded on first use, so that a processor for which the package has no build gives a fault that the agent can report. */
 export function loadLibc(): Promise<Libc> {
   loading ??= import('koffi').then(({ default: koffi }) => {
     const libc = koffi.load(null);
     return {
       setns: libc.func('int setns(int, int)'),
+      unshare: libc.func('int unshare(int)'),
+      mount: libc.func(
+        'int mount(const char *, const char *, const char *, unsigned long, void *)',
+      ),
+      umount2: libc.func('int umount2(const char *, int)'),
+      close: libc.func('int close(int)'),
       socket: libc.func('int socket(int, int, int)'),
       setsockopt: libc.func('int setsockopt(int, int, int, const uint8_t *, uint32_t)'),
       bind: libc.func('int bind(int, const uint8_t *, uint32_t)'),
@@ -51,29 +63,46 @@ export function loadLibc(): Promise<Libc> {
       ),
       if_nametoindex: libc.func('uint32_t if_nametoindex(const char *)'),
       errno: () => koffi.errno(),
+      strerror: libc.func('const char *strerror(int)'),
     } as Libc;
   });
   return loading;
 }
 
-/** `work` must be synchronous. */
-export function inNamespace<T>(libc: Libc, path: string, work: () => T): T {
-  const own = openSync('/proc/thread-self/ns/net', 'r');
-  try {
-    const other = openSync(path, 'r');
-    try {
-      check(libc, 'setns', libc.setns(other, CLONE_NEWNET));
-    } finally {
-      closeSync(other);
-    }
+/** The namespace of the calling thread. `/proc/self` would be that of the main thread, which enters others for moments. */
+export const ownNamespace = '/proc/thread-self/ns/net';
+
+/** `namespace`: a path or an open file. `work` must be synchronous. */
+export function inNamespace<T>(libc: Libc, namespace: string | number, work: () => T): T {
+  if (typeof namespace === 'string') {
+    return withFile(namespace, (file) => inNamespace(libc, file, work));
+  }
+  return andReturn(libc, () => check(libc, 'setns', libc.setns(namespace, CLONE_NEWNET)), work);
+}
+
+/** The namespace ends afterwards, unless `work` mounts it. */
+export function inNewNamespace<T>(libc: Libc, work: () => T): T {
+  return andReturn(libc, () => check(libc, 'unshare', libc.unshare(CLONE_NEWNET)), work);
+}
+
+function andReturn<T>(libc: Libc, enter: () => void, work: () => T): T {
+  return withFile(ownNamespace, (own) => {
+    enter();
     try {
       return work();
     } finally {
-      // Invariant: the agent's own connections and commands belong to the host's namespace.
-      if (libc.setns(own, CLONE_NEWNET) !== 0) process.abort();
+      // Invariant: the agent's own connections belong to the host's namespace.
+      if (libc.setns(own, CLONE_NEWNET) !== 0) process.kill(process.pid, 'SIGABRT');
     }
+  });
+}
+
+function withFile<T>(path: string, work: (file: number) => T): T {
+  const file = openSync(path, 'r');
+  try {
+    return work(file);
   } finally {
-    closeSync(own);
+    closeSync(file);
   }
 }
 

@@ -1,0 +1,147 @@
+// A change as the shell commands that would make it, for the debug log. The nft commands are the very text that the adapter runs.
+
+import type { Change } from './kernel';
+import { nftScript } from './nft-script';
+import {
+  hostNetns,
+  isFirewall,
+  linkGroup,
+  type Destination,
+  type ForwardingRow,
+  type Link,
+  type PeerInterface,
+} from './objects';
+
+export function commandOf(change: Change): string {
+  const { action, object } = change;
+  const { netns } = object;
+  if (isFirewall(object)) return `${inside(netns)}nft '${nftText(change)}'`;
+  const isPut = action === 'put';
+  const [ip, bridge] = [`ip -n ${netns}`, `bridge -n ${netns}`];
+  switch (object.kind) {
+    case 'namespace':
+      return isPut
+        ? `ip netns add ${netns}; ${ip} link set dev lo up`
+        : `${ip} link del group ${linkGroup}; ip netns del ${netns}`;
+    case 'sysctl':
+      return `${inside(netns)}sysctl -w ${object.name}=${object.value}`;
+    case 'link':
+      return isPut ? linkCommands(object, change).join('; ') : `${ip} link del dev ${object.name}`;
+    case 'port': {
+      const set = `${ip} link set dev ${object.device}`;
+      const flags = `learning ${onOff(object.isLearning)} flood ${onOff(object.isFlooding)} neigh_suppress ${onOff(object.suppressesNeighbors)}`;
+      return `${set} master ${object.bridge}; ${set} type bridge_slave ${flags}; ${set} ${upDown(object.isUp)}`;
+    }
+    case 'interface':
+      return interfaceCommands(object).join('; ');
+    case 'address':
+      return `${ip} ${isPut ? addressPut(object.address, object.device) : `addr del ${object.address} dev ${object.device}`}`;
+    case 'route':
+      return `${ip} ${isPut ? routePut(object, object.device) : `route del ${object.prefix} dev ${object.device}`}`;
+    case 'neighbor':
+      return isPut
+        ? `${ip} neigh replace ${object.address} lladdr ${object.mac} dev ${object.device} nud permanent`
+        : `${ip} neigh del ${object.address} dev ${object.device}`;
+    case 'flood': {
+      const row = `00:00:00:00:00:00 dev ${object.device} ${target(object.destination)} self`;
+      return `${bridge} fdb ${isPut ? `append ${row} permanent` : `del ${row}`}`;
+    }
+    case 'fdb':
+      return rowCommands(object, change)
+        .map((words) => `${bridge} fdb ${words}`)
+        .join('; ');
+  }
+}
+
+const onOff = (isOn: boolean): string => (isOn ? 'on' : 'off');
+const upDown = (isUp: boolean): string => (isUp ? 'up' : 'down');
+const target = (destination: string): string =>
+  destination.startsWith('nhid') ? destination : `dst ${destination}`;
+
+function inside(netns: string): string {
+  if (netns === hostNetns) return '';
+  return netns.startsWith('/') ? `nsenter --net=${netns} ` : `ip netns exec ${netns} `;
+}
+
+/** A change that the adapter will refuse is logged too. */
+function nftText(change: Change): string {
+  try {
+    return nftScript([change]).join('; ');
+  } catch (thrown) {
+    return `# ${(thrown as Error).message}`;
+  }
+}
+
+function sizes({ mtu, gsoMaxBytes }: Link | PeerInterface): string {
+  const limits = gsoMaxBytes === undefined ? [] : ['gso', 'gro', 'gso_ipv4', 'gro_ipv4'];
+  return [`mtu ${mtu}`, ...limits.map((limit) => `${limit}_max_size ${gsoMaxBytes}`)].join(' ');
+}
+
+function addressPut(address: string, device: string): string {
+  return `addr replace ${address} dev ${device}${address.includes(':') ? ' nodad' : ''}`;
+}
+
+function routePut({ prefix, metric }: Destination, device: string): string {
+  return `route add ${prefix} dev ${device} metric ${metric ?? (prefix.includes(':') ? 256 : 0)}`;
+}
+
+function linkCommands(link: Link, { found, replaces }: Change): string[] {
+  const [ip, device] = [`ip -n ${link.netns} link`, `dev ${link.name}`];
+  const isNew = replaces === true || found === undefined;
+  const hasOtherMac =
+    !isNew &&
+    found.kind === 'link' &&
+    found.type === 'bridge' &&
+    link.type === 'bridge' &&
+    found.mac !== link.mac;
+  return [
+    ...(replaces ? [`${ip} del ${device}`] : []),
+    ...(isNew ? [creationOf(link)] : []),
+    `${ip} set ${device} ${sizes(link)} group ${linkGroup} addrgenmode none`,
+    ...(hasOtherMac ? [`${ip} set ${device} address ${link.mac}`] : []),
+    ...(link.type === 'bridge' ? [`${ip} set ${device} ${upDown(link.isUp)}`] : []),
+  ];
+}
+
+function creationOf(link: Link): string {
+  const { netns, name } = link;
+  const add = `ip -n ${netns} link add name ${name}`;
+  if (link.type === 'bridge') return `${add} address ${link.mac} type bridge`;
+  if (link.type === 'vxlan') {
+    const tunnel = `id ${link.vni} local ${link.local} dstport ${link.udpPort} ${link.isLearning ? '' : 'no'}learning`;
+    return `ip link add name ${name} netns ${netns} type vxlan ${tunnel}`;
+  }
+  if (link.type === 'other' || link.peer === undefined) return add;
+  const { peer } = link;
+  // `$$` is the shell, which runs in the host's namespace.
+  return `${add} type veth peer name ${peer.name} address ${peer.mac} ${sizes(link)} netns ${peer.netns === hostNetns ? '$$' : peer.netns}`;
+}
+
+/** The adapter finds the interface by its veth, so its name is not known here. */
+function interfaceCommands(wanted: PeerInterface): string[] {
+  const { sandbox, device, mac, addresses, routes, isUp } = wanted;
+  if (sandbox === null) return [`# the other end of ${device} is left to its engine`];
+  const peer = `<peer of ${device}>`;
+  return [
+    `link set dev ${peer} address ${mac} ${sizes(wanted)}`,
+    'link set dev lo up',
+    ...addresses.map((address) => addressPut(address, peer)),
+    `link set dev ${peer} ${upDown(isUp)}`,
+    ...routes.map((route) => routePut(route, peer)),
+  ].map((words) => `${inside(sandbox)}ip ${words}`);
+}
+
+function rowCommands(row: ForwardingRow, { action, found, replaces }: Change): string[] {
+  const { mac, port, tunnel } = row;
+  const withoutTunnel = (old: ForwardingRow): string[] =>
+    old.tunnel === undefined ? [] : [`del ${mac} dev ${old.tunnel.device} self`];
+  if (action === 'remove')
+    return [...(port === null ? [] : [`del ${mac} dev ${port} master`]), ...withoutTunnel(row)];
+  return [
+    ...(replaces ? withoutTunnel((found ?? row) as ForwardingRow) : []),
+    ...(tunnel === undefined
+      ? []
+      : [`replace ${mac} dev ${tunnel.device} self static ${target(tunnel.destination)}`]),
+    ...(port === null ? [] : [`replace ${mac} dev ${port} master static`]),
+  ];
+}

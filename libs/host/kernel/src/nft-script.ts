@@ -1,0 +1,106 @@
+// The nft commands for changes of a firewall, in an order in which they work as one transaction.
+
+import type { Change } from './kernel';
+import type { Chain, FirewallObject, Hook, NamedSet, SetElement } from './objects';
+
+/** A rule can name only what exists, and nothing can be deleted while a rule or an element names it. */
+const stages = [
+  'tables',
+  'emptied chains',
+  'deleted elements',
+  'declarations',
+  'content',
+  'deleted chains',
+  'deleted sets',
+  'deleted counters',
+  'deleted tables',
+] as const;
+
+type Commands = Partial<Record<(typeof stages)[number], readonly string[]>>;
+
+/** Throws if a name could be read as more than a name. */
+export function nftScript(changes: readonly Change[]): string[] {
+  const all = changes.map(commandsOf);
+  return stages.flatMap((stage) => all.flatMap((commands) => commands[stage] ?? []));
+}
+
+function commandsOf(change: Change): Commands {
+  const object = change.object as FirewallObject;
+  const table = checked(object.table, /^[a-z0-9]+ [\w./-]+$/);
+  const isPut = change.action === 'put';
+  switch (object.kind) {
+    case 'table': {
+      // Deleting something that does not exist would fail, so it is added first. Adding also wakes a dormant table.
+      const gone = [`add table ${table}`, `delete table ${table}`];
+      if (!isPut) return { 'deleted tables': gone };
+      return { tables: [...(change.replaces ? gone : []), `add table ${table}`] };
+    }
+    case 'counter': {
+      const counter = `counter ${table} ${checked(object.name)}`;
+      return isPut
+        ? { declarations: [`add ${counter}`] }
+        : { 'deleted counters': [`delete ${counter}`] };
+    }
+    case 'chain':
+      return chainCommands(object, change);
+    case 'set':
+      return setCommands(object, change);
+    case 'element':
+      return elementCommands(object, change);
+  }
+}
+
+function chainCommands({ table, name, hook, rules }: Chain, change: Change): Commands {
+  const chain = `chain ${table} ${checked(name)}`;
+  // The kernel may have deleted the chain with its device.
+  const emptied = [`add ${chain}`, `flush ${chain}`];
+  if (change.action === 'remove')
+    return { 'emptied chains': emptied, 'deleted chains': [`delete ${chain}`] };
+  const content = rules.map((rule) => `add rule ${table} ${name} ${checked(rule, /^[^\n;#]+$/)}`);
+  const found = change.found as Chain | undefined;
+  // A hook can't be changed in place.
+  if (hookText(hook) !== hookText(found?.hook) || change.replaces) {
+    return {
+      'emptied chains': [...emptied, `delete ${chain}`, `add ${chain}${hookText(hook)}`],
+      content,
+    };
+  }
+  // A base chain that has vanished must fail, not come back without its hook.
+  return { 'emptied chains': hook === undefined ? emptied : [`flush ${chain}`], content };
+}
+
+function hookText(hook: Hook | undefined): string {
+  if (hook === undefined) return '';
+  const device = hook.device === undefined ? '' : ` device "${checked(hook.device, /^[^"\n]+$/)}"`;
+  return ` { type ${hook.type} hook ${hook.name}${device} priority ${hook.priority}; policy ${hook.policy}; }`;
+}
+
+function setCommands(
+  { table, name, type, hasTimeouts, content }: NamedSet,
+  change: Change,
+): Commands {
+  const set = `${type.includes(' : ') ? 'map' : 'set'} ${table} ${checked(name)}`;
+  if (change.action === 'remove') return { 'deleted sets': [`delete ${set}`] };
+  const declaration = `add ${set} { type ${type};${hasTimeouts ? ' flags timeout;' : ''} }`;
+  const elements = content?.map((element) => checked(element, /^[^\n;#{}]+$/)).join(', ');
+  return {
+    declarations: [...(change.replaces ? [`delete ${set}`] : []), declaration],
+    content: [
+      ...(elements === undefined ? [] : [`flush ${set}`]),
+      ...(elements ? [`add element ${table} ${name} { ${elements} }`] : []),
+    ],
+  };
+}
+
+function elementCommands({ table, set, key, counter }: SetElement, change: Change): Commands {
+  const element = `element ${table} ${checked(set)} { ${checked(key, /^[\w.:/ -]+$/)}`;
+  const gone = { 'deleted elements': [`delete ${element} }`] };
+  if (change.action === 'remove') return gone;
+  const value = counter === undefined ? '' : ` : "${checked(counter)}"`;
+  return { ...(change.replaces ? gone : {}), content: [`add ${element}${value} }`] };
+}
+
+function checked(text: string, pattern = /^[\w./-]+$/): string {
+  if (!pattern.test(text)) throw new Error(`'${text}' can't be part of an nft command`);
+  return text;
+}

@@ -1,0 +1,196 @@
+// One call of `apply`: makes the changes in order, neighbors of the same sort together, and skips those that need one that has failed.
+
+import { Failures, isFirewall, type Change, type KernelFault, type Link } from '@skein/kernel';
+import type { Request } from './codec';
+import type { Firewalls } from './firewalls';
+import type { Libc } from './libc';
+import { loopbackIndex, setLink } from './link-messages';
+import type { NamespaceFiles } from './namespace-files';
+import { maxRequestsPerSend } from './netlink-socket';
+import type { OpenNamespace } from './open-namespace';
+import { pause } from './pause';
+import type { Open } from './read-devices';
+import { writeSysctl } from './sysctls';
+import { putInterface, putLink, putPort, removeLinks, SandboxNotFound } from './write-links';
+import { rowRequests } from './write-rows';
+
+export interface Machine {
+  readonly libc: Libc;
+  readonly files: NamespaceFiles;
+  readonly firewalls: Firewalls;
+  readonly open: Open;
+}
+
+/** Changes of the same sort are made together, except single ones. */
+type Sort = 'firewall' | 'link removals' | 'rows' | 'single';
+
+const rowKinds = new Set(['address', 'route', 'neighbor', 'fdb', 'flood']);
+/** Only links of these types are deleted with their namespace. Others, such as the kernel's fallback tunnels, may refuse. */
+const ownTypes = new Set<string | undefined>(['bridge', 'vxlan', 'veth']);
+
+function sortOf({ action, object }: Change): Sort {
+  if (isFirewall(object)) return 'firewall';
+  if (object.kind === 'link' && action === 'remove') return 'link removals';
+  return rowKinds.has(object.kind) ? 'rows' : 'single';
+}
+
+function* groupsOf(changes: readonly Change[]): Generator<[Sort, string, Change[]]> {
+  let group: [Sort, string, Change[]] | undefined;
+  for (const change of changes) {
+    const [sort, netns] = [sortOf(change), change.object.netns];
+    const isFull =
+      sort === 'single' || (sort === 'rows' && group?.[2].length === maxRequestsPerSend);
+    if (group?.[0] === sort && group[1] === netns && !isFull) group[2].push(change);
+    else {
+      if (group !== undefined) yield group;
+      group = [sort, netns, [change]];
+    }
+  }
+  if (group !== undefined) yield group;
+}
+
+export class ChangeRun {
+  readonly #machine: Machine;
+  readonly #failures = new Failures();
+  readonly #faults = new Map<Change, Omit<KernelFault, 'at'>>();
+  /** The namespace of the last change, with the indexes of its links. */
+  #current: { netns: string; namespace: OpenNamespace } | undefined;
+  readonly #indexes = new Map<string, number | undefined>();
+
+  constructor(machine: Machine) {
+    this.#machine = machine;
+  }
+
+  async apply(changes: readonly Change[]): Promise<KernelFault[]> {
+    for (const [sort, netns, group] of groupsOf(changes)) {
+      const tried = group.filter((change) => !this.#skips(change));
+      try {
+        await this.#make(sort, netns, tried);
+      } catch (thrown) {
+        for (const change of tried) this.#fail(change, thrown);
+      }
+      await pause();
+    }
+    this.#leave();
+    return changes.flatMap((change, at) => {
+      const fault = this.#faults.get(change);
+      return fault === undefined ? [] : [{ at, ...fault }];
+    });
+  }
+
+  #skips(change: Change): boolean {
+    if (!this.#failures.blocks(change)) return false;
+    this.#failures.add(change);
+    this.#faults.set(change, { code: 'skipped', message: 'a change that it needs has failed' });
+    return true;
+  }
+
+  #fail(change: Change | undefined, thrown: unknown): void {
+    if (change === undefined || this.#faults.has(change)) return;
+    this.#failures.add(change);
+    const code = thrown instanceof SandboxNotFound ? 'sandbox_not_found' : 'program_failed';
+    this.#faults.set(change, { code, message: (thrown as Error).message });
+  }
+
+  async #make(sort: Sort, netns: string, changes: readonly Change[]): Promise<void> {
+    const [first] = changes;
+    if (first === undefined) return;
+    if (sort !== 'rows') this.#indexes.clear();
+    if (first.object.kind === 'namespace') return this.#changeNamespace(first);
+    const namespace = this.#enter(netns);
+    if (namespace === undefined) {
+      const missing = new Error(`The namespace ${netns} does not exist`);
+      for (const change of changes) if (change.action === 'put') this.#fail(change, missing);
+      return;
+    }
+    switch (sort) {
+      case 'single':
+        return this.#put(namespace, first);
+      case 'rows':
+        return this.#writeRows(namespace, changes);
+      case 'link removals': {
+        const names = changes.map(({ object }) => (object as Link).name);
+        return removeLinks(namespace, names).forEach((error, at) => this.#fail(changes[at], error));
+      }
+      case 'firewall': {
+        const errors = await this.#machine.firewalls.write(netns, namespace, changes);
+        return errors.forEach((error, change) => this.#fail(change, error));
+      }
+    }
+  }
+
+  #put(namespace: OpenNamespace, change: Change): void {
+    const { action, object } = change;
+    if (action === 'remove') throw new Error(`A ${object.kind} can't be removed`);
+    const { open } = this.#machine;
+    switch (object.kind) {
+      case 'sysctl':
+        return namespace.inside(() => writeSysctl(object.name, object.value));
+      case 'link':
+        return putLink(namespace, object, change, open);
+      case 'port':
+        return putPort(namespace, object);
+      case 'interface':
+        return putInterface(namespace, object, open);
+    }
+  }
+
+  #writeRows(namespace: OpenNamespace, changes: readonly Change[]): void {
+    const indexOf = (device: string): number | undefined => {
+      if (!this.#indexes.has(device)) this.#indexes.set(device, namespace.link(device)?.index);
+      return this.#indexes.get(device);
+    };
+    const requests: Request[] = [];
+    const owners: Change[] = [];
+    for (const change of changes) {
+      try {
+        for (const request of rowRequests(change, indexOf)) {
+          requests.push(request);
+          owners.push(change);
+        }
+      } catch (thrown) {
+        this.#fail(change, thrown);
+      }
+    }
+    namespace.socket.tryAll(requests).forEach((error, at) => this.#fail(owners[at], error));
+  }
+
+  async #changeNamespace({ action, object: { netns }, replaces }: Change): Promise<void> {
+    const { libc, files, firewalls } = this.#machine;
+    // Throws for the host's namespace and for sandboxes, before anything in them is deleted.
+    files.pathOf(netns);
+    this.#leave();
+    if (action === 'remove' || replaces) {
+      await this.#removeAllLinks(netns);
+      this.#leave();
+      firewalls.forget(netns);
+      files.remove(libc, netns);
+    }
+    if (action === 'remove') return;
+    files.create(libc, netns);
+    this.#enter(netns)?.socket.run(setLink(loopbackIndex, { isUp: true }));
+  }
+
+  /** The kernel would delete them only some time after their namespace, and their VNI is in use until then. */
+  async #removeAllLinks(netns: string): Promise<void> {
+    const namespace = this.#enter(netns);
+    if (namespace === undefined) return;
+    const links = (await namespace.links()).filter(({ type }) => ownTypes.has(type));
+    const names = links.map(({ name }) => name);
+    for (const error of removeLinks(namespace, names).values()) throw error;
+  }
+
+  #enter(netns: string): OpenNamespace | undefined {
+    if (this.#current?.netns === netns) return this.#current.namespace;
+    this.#leave();
+    const namespace = this.#machine.open(netns);
+    this.#current = namespace && { netns, namespace };
+    return namespace;
+  }
+
+  #leave(): void {
+    this.#current?.namespace.close();
+    this.#current = undefined;
+    this.#indexes.clear();
+  }
+}

@@ -1,0 +1,146 @@
+// The wire format of netlink (linux/netlink.h): a message is a header, a fixed structure of its type, and attributes. An attribute is a
+// length, a type and a value, which may be attributes again. Numbers are in the processor's byte order, except in nftables.
+
+import { endianness } from 'node:os';
+import { address, addressBytes, addressFromBytes, formatAddress, mac, macBytes } from '@skein/ip';
+
+export interface Request {
+  readonly type: number;
+  /** In addition to NLM_F_REQUEST. */
+  readonly flags?: number;
+  /** The fixed structure, then the attributes. */
+  readonly parts: readonly Buffer[];
+  /** Error numbers that count as success, such as ENOENT for a removal. */
+  readonly tolerates?: readonly number[];
+  /** Ends the text of its error, if one change has many such requests. */
+  readonly label?: string;
+}
+
+export interface Message {
+  readonly type: number;
+  readonly flags: number;
+  readonly sequence: number;
+  readonly body: Buffer;
+}
+
+export const NLM_F = { REPLACE: 0x100, EXCL: 0x200, CREATE: 0x400, APPEND: 0x800, DUMP: 0x300 };
+export const AF = { INET: 2, BRIDGE: 7, INET6: 10, NETLINK: 16 };
+const NLM_F_REQUEST = 1;
+const NLA_F_NESTED = 0x8000;
+const NLA_TYPE_MASK = 0x3fff;
+export const headerBytes = 16;
+
+const isLittleEndian = endianness() === 'LE';
+const aligned = (size: number): number => (size + 3) & ~3;
+
+function write(into: Buffer, at: number, size: number, value: number): void {
+  if (isLittleEndian) into.writeUIntLE(value, at, size);
+  else into.writeUIntBE(value, at, size);
+}
+
+export function numberAt(bytes: Buffer, at: number, size: number): number {
+  return isLittleEndian ? bytes.readUIntLE(at, size) : bytes.readUIntBE(at, size);
+}
+
+/** From Node's pool, which `Buffer.alloc` does not use. */
+const zeros = (size: number): Buffer => Buffer.allocUnsafe(size).fill(0);
+
+/** Numbers without padding between them. */
+export function struct(...fields: (readonly [bytes: number, value: number])[]): Buffer {
+  const bytes = zeros(fields.reduce((sum, [size]) => sum + size, 0));
+  let at = 0;
+  for (const [size, value] of fields) {
+    write(bytes, at, size, value);
+    at += size;
+  }
+  return bytes;
+}
+
+export function attribute(type: number, value: Uint8Array): Buffer {
+  const bytes = zeros(aligned(4 + value.length));
+  write(bytes, 0, 2, 4 + value.length);
+  write(bytes, 2, 2, type);
+  bytes.set(value, 4);
+  return bytes;
+}
+
+export const nested = (type: number, ...parts: Buffer[]): Buffer =>
+  attribute(type | NLA_F_NESTED, Buffer.concat(parts));
+export const text = (type: number, value: string): Buffer =>
+  attribute(type, Buffer.from(`${value}\0`));
+export const u8 = (type: number, value: number | boolean): Buffer =>
+  attribute(type, Buffer.of(Number(value)));
+export const u32 = (type: number, value: number): Buffer => attribute(type, struct([4, value]));
+export const be16 = (type: number, value: number): Buffer =>
+  attribute(type, Buffer.of(value >> 8, value));
+export const be32 = (type: number, value: number): Buffer =>
+  attribute(type, Buffer.of(value >> 24, value >> 16, value >> 8, value));
+export const ipAttribute = (type: number, value: string): Buffer =>
+  attribute(type, addressBytes(address(value)));
+export const macAttribute = (type: number, value: string): Buffer =>
+  attribute(type, macBytes(mac(value)));
+
+export const familyOf = (ip: string): number => (ip.includes(':') ? AF.INET6 : AF.INET);
+
+export function encode({ type, flags = 0, parts }: Request, sequence: number): Buffer[] {
+  const size = parts.reduce((sum, part) => sum + part.length, headerBytes);
+  return [
+    struct([4, size], [2, type], [2, flags | NLM_F_REQUEST], [4, sequence], [4, 0]),
+    ...parts,
+  ];
+}
+
+export function* messagesIn(datagram: Buffer): Generator<Message> {
+  for (let at = 0; at < datagram.length; at += aligned(numberAt(datagram, at, 4))) {
+    yield {
+      type: numberAt(datagram, at + 4, 2),
+      flags: numberAt(datagram, at + 6, 2),
+      sequence: numberAt(datagram, at + 8, 4),
+      body: datagram.subarray(at + headerBytes, at + numberAt(datagram, at, 4)),
+    };
+  }
+}
+
+/** Received attributes by type. Each method returns undefined for one that is absent. */
+export class Attributes {
+  readonly #bytes: Buffer;
+  readonly #offsets: number[] = [];
+
+  /** `start`: the size of the fixed structure before them. */
+  constructor(bytes: Buffer, start = 0) {
+    this.#bytes = bytes;
+    for (let at = start; at + 4 <= bytes.length;) {
+      this.#offsets[numberAt(bytes, at + 2, 2) & NLA_TYPE_MASK] = at;
+      at += aligned(Math.max(4, numberAt(bytes, at, 2)));
+    }
+  }
+
+  bytes(type: number): Buffer | undefined {
+    const at = this.#offsets[type];
+    if (at === undefined) return undefined;
+    return this.#bytes.subarray(at + 4, at + numberAt(this.#bytes, at, 2));
+  }
+
+  /** Empty if it is absent. */
+  nested(type: number): Attributes {
+    return new Attributes(this.bytes(type) ?? Buffer.alloc(0));
+  }
+
+  number(type: number): number | undefined {
+    const bytes = this.bytes(type);
+    return bytes && numberAt(bytes, 0, bytes.length);
+  }
+
+  text(type: number): string | undefined {
+    return this.bytes(type)?.subarray(0, -1).toString();
+  }
+
+  ip(type: number): string | undefined {
+    const bytes = this.bytes(type);
+    return bytes && (bytes.length === 4 ? bytes.join('.') : formatAddress(addressFromBytes(bytes)));
+  }
+
+  mac(type: number): string | undefined {
+    return this.bytes(type)?.toString('hex').match(/../g)?.join(':');
+  }
+}

@@ -1,0 +1,191 @@
+// Reads and writes the nftables objects of namespaces, and remembers each chain that it wrote, to tell later whether it has changed.
+
+import { keyOf, nftScript, type Chain, type Change, type FirewallObject } from '@skein/kernel';
+import type { Libc } from './libc';
+import { loadLibnftables, NftContext, type Libnftables } from './libnftables';
+import { NETLINK, NetlinkSocket } from './netlink-socket';
+import { parseListing } from './nft-listing';
+import { fingerprintOf, tablesOf } from './nftables-messages';
+import type { OpenNamespace } from './open-namespace';
+import { pause } from './pause';
+
+/**
+ * Closing a netfilter socket right after a transaction blocks for 10 ms, and an open one keeps its namespace alive. So the sockets of the
+ * last few namespaces stay open for a moment.
+ */
+const maxConnections = 8;
+const idleMs = 200;
+
+interface Connection {
+  readonly inode: number;
+  readonly socket: NetlinkSocket;
+  readonly idle: NodeJS.Timeout;
+  context?: NftContext;
+}
+
+interface Written {
+  readonly rules: readonly string[];
+  readonly fingerprint: string;
+}
+
+export class Firewalls {
+  readonly #libc: Libc;
+  /** By namespace, the most recently used one last. */
+  readonly #connections = new Map<string, Connection>();
+  /** By namespace, then by key of the chain. */
+  readonly #written = new Map<string, Map<string, Written>>();
+
+  constructor(libc: Libc) {
+    this.#libc = libc;
+  }
+
+  async read(netns: string, namespace: OpenNamespace, prefix: string): Promise<FirewallObject[]> {
+    const objects: FirewallObject[] = [];
+    for (const { table, isDormant } of this.#tables(netns, namespace, prefix)) {
+      const listing = this.#run(await loadLibnftables(), netns, namespace, `list table ${table}`);
+      objects.push({ kind: 'table', netns, table, ...(isDormant ? { isDormant } : {}) });
+      for (const object of parseListing(netns, table, listing)) {
+        objects.push(object.kind === 'chain' ? this.#asWritten(namespace, object) : object);
+        await pause();
+      }
+    }
+    return objects;
+  }
+
+  /** One transaction. If it fails, smaller ones, so that one missing port does not fail the others. Returns the errors. */
+  async write(
+    netns: string,
+    namespace: OpenNamespace,
+    changes: readonly Change[],
+  ): Promise<Map<Change, Error>> {
+    const library = await loadLibnftables();
+    const errors = new Map<Change, Error>();
+    const attempt = async (some: readonly Change[], split: Split): Promise<void> => {
+      if (some.length === 0) return;
+      try {
+        this.#run(library, netns, namespace, nftScript(some).join('\n'));
+        for (const change of some) this.#remember(namespace, change);
+      } catch (thrown) {
+        const parts = split(some);
+        if (parts.length === 0 && !isGone(some, thrown as Error)) {
+          for (const change of some) errors.set(change, thrown as Error);
+        }
+        await pause();
+        for (const [part, further] of parts) await attempt(part, further);
+      }
+    };
+    await attempt(changes, byIndependence);
+    return errors;
+  }
+
+  /** Call before a namespace is removed. */
+  forget(netns: string): void {
+    this.#disconnect(netns);
+    this.#written.delete(netns);
+  }
+
+  close(): void {
+    for (const netns of this.#connections.keys()) this.#disconnect(netns);
+  }
+
+  #tables(netns: string, namespace: OpenNamespace, prefix: string): ReturnType<typeof tablesOf> {
+    try {
+      return tablesOf(this.#connect(netns, namespace).socket, prefix);
+    } catch (thrown) {
+      // The kernel has no netfilter at all.
+      if ((thrown as Error).message === 'socket: EPROTONOSUPPORT') return [];
+      throw thrown;
+    }
+  }
+
+  #remember(namespace: OpenNamespace, { action, object }: Change): void {
+    if (object.kind !== 'chain') return;
+    const written = this.#written.get(object.netns) ?? new Map<string, Written>();
+    this.#written.set(object.netns, written);
+    if (action === 'remove') written.delete(keyOf(object));
+    else
+      written.set(keyOf(object), {
+        rules: object.rules,
+        fingerprint: this.#fingerprint(namespace, object),
+      });
+  }
+
+  #asWritten(namespace: OpenNamespace, chain: Chain): Chain {
+    const written = this.#written.get(chain.netns)?.get(keyOf(chain));
+    const isSame =
+      written !== undefined && written.fingerprint === this.#fingerprint(namespace, chain);
+    return isSame ? { ...chain, rules: written.rules } : chain;
+  }
+
+  #fingerprint(namespace: OpenNamespace, { netns, table, name }: Chain): string {
+    return fingerprintOf(this.#connect(netns, namespace).socket, table, name);
+  }
+
+  #run(library: Libnftables, netns: string, namespace: OpenNamespace, commands: string): string {
+    const connection = this.#connect(netns, namespace);
+    // Also for running, since the library opens further sockets to look up interfaces.
+    return namespace.inside(() => (connection.context ??= new NftContext(library)).run(commands));
+  }
+
+  /** The result is valid until the next `await`. */
+  #connect(netns: string, namespace: OpenNamespace): Connection {
+    const { inode } = namespace;
+    if (this.#connections.get(netns)?.inode !== inode) this.#disconnect(netns);
+    const connection = this.#connections.get(netns) ?? {
+      inode,
+      socket: namespace.inside(() => new NetlinkSocket(this.#libc, NETLINK.NETFILTER)),
+      idle: setTimeout(() => this.#disconnect(netns), idleMs),
+    };
+    connection.idle.refresh();
+    this.#connections.delete(netns);
+    this.#connections.set(netns, connection);
+    const [oldest = netns] = this.#connections.keys();
+    if (this.#connections.size > maxConnections) this.#disconnect(oldest);
+    return connection;
+  }
+
+  #disconnect(netns: string): void {
+    const connection = this.#connections.get(netns);
+    if (connection === undefined) return;
+    this.#connections.delete(netns);
+    clearTimeout(connection.idle);
+    connection.socket.close();
+    connection.context?.free();
+  }
+}
+
+/** Smaller transactions for one that has failed, each with the way to split it further. None: it can't be split. */
+type Split = (changes: readonly Change[]) => (readonly [readonly Change[], Split])[];
+
+const never: Split = () => [];
+
+const inHalves: Split = (changes) => {
+  if (changes.length === 1) return [];
+  const half = changes.length >> 1;
+  return [changes.slice(0, half), changes.slice(half)].map((part) => [part, inHalves]);
+};
+
+/**
+ * Tables come alone, because the kernel does not wake a dormant one in a transaction that changes its hooks. What a table's rules share
+ * stays together. Nothing needs a port's chain or an element.
+ */
+const byIndependence: Split = (changes) => {
+  const [tables, leaves, removals]: [Change[], Change[], Change[]] = [[], [], []];
+  const shared = new Map<string, Change[]>();
+  for (const change of changes) {
+    const object = change.object as FirewallObject;
+    const isLeaf =
+      object.kind === 'element' || (object.kind === 'chain' && object.hook?.device !== undefined);
+    if (change.action === 'remove') removals.push(change);
+    else if (object.kind === 'table') tables.push(change);
+    else if (isLeaf) leaves.push(change);
+    else shared.set(object.table, [...(shared.get(object.table) ?? []), change]);
+  }
+  const ofTables = [...shared.values()].map((part) => [part, never] as const);
+  return [[tables, inHalves], ...ofTables, [leaves, inHalves], [removals, inHalves]];
+};
+
+/** Whether a single removal has failed because its object, or the table around it, does not exist. */
+function isGone([change]: readonly Change[], { message }: Error): boolean {
+  return change?.action === 'remove' && /No such file or directory|does not exist/.test(message);
+}

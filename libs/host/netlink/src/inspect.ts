@@ -1,0 +1,91 @@
+// Small questions about the host's own namespace and about sandboxes. They are asked in the calling thread.
+
+import { address, cidr, containsCidr, formatAddress } from '@skein/ip';
+import {
+  deleteAddress,
+  getAddresses,
+  getRoutes,
+  parseAddress,
+  parseRoute,
+  putAddress,
+} from './address-messages';
+import { loadLibc, ownNamespace, type Libc } from './libc';
+import { loopbackIndex } from './link-messages';
+import { NETLINK, NetlinkSocket } from './netlink-socket';
+import { OpenNamespace } from './open-namespace';
+
+export interface SandboxInterface {
+  readonly name: string;
+  readonly mac: string;
+  readonly isUp: boolean;
+  /** With prefix length. */
+  readonly addresses: readonly string[];
+}
+
+/** A host with more, for example a full internet routing table, has a route to everything anyway. */
+export const maxHostRoutes = 256;
+
+/** Loopback, link-local and multicast, which networks can't use in any case. */
+const ofEveryHost = ['127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/4', 'fe80::/10', 'ff00::/8'];
+
+/** Null if there is no network namespace at this path. */
+async function inspect<T>(
+  path: string,
+  ask: (namespace: OpenNamespace) => Promise<T>,
+): Promise<T | null> {
+  const namespace = OpenNamespace.at(await loadLibc(), path);
+  return namespace === undefined ? null : ask(namespace).finally(() => namespace.close());
+}
+
+/** Null if there is no network namespace at this path. */
+export function interfacesOf(sandbox: string): Promise<SandboxInterface[] | null> {
+  return inspect(sandbox, async (namespace) => {
+    const all = await namespace.socket.list(getAddresses, parseAddress);
+    return (await namespace.links()).map(({ index, name, mac, isUp }) => {
+      const addresses = all.filter((each) => each.index === index).map((each) => each.address);
+      return { name, mac, isUp, addresses };
+    });
+  });
+}
+
+/** MTU of the host's interface with this address. Null if there is none, or if that could not be read. */
+export function linkMtuOf(ip: string): Promise<number | null> {
+  return inspect(ownNamespace, async (host) => {
+    const wanted = `${formatAddress(address(ip))}/`;
+    const all = await host.socket.list(getAddresses, parseAddress);
+    const found = all.find((each) => each.address.startsWith(wanted));
+    return (found && host.link(found.index)?.mtu) ?? null;
+  }).catch(() => null);
+}
+
+/** The prefixes of the host's main table, which no network may use. Null if they could not be read. */
+export function hostRoutes(): Promise<string[] | null> {
+  return inspect(ownNamespace, async ({ socket }) =>
+    reservedPrefixes(await socket.list(getRoutes, (body) => parseRoute(body)?.prefix)),
+  ).catch(() => null);
+}
+
+/** Each once, without default routes and those that every host has. */
+export function reservedPrefixes(prefixes: readonly string[]): string[] {
+  const common = ofEveryHost.map(cidr);
+  return [...new Set(prefixes)]
+    .filter(
+      (prefix) => !prefix.endsWith('/0') && !common.some((one) => containsCidr(one, cidr(prefix))),
+    )
+    .sort()
+    .slice(0, maxHostRoutes);
+}
+
+/** Gives the host's `lo` an address with prefix length, or takes it away. */
+export function changeLoopbackAddress(
+  libc: Libc,
+  action: 'put' | 'remove',
+  prefixed: string,
+): void {
+  const socket = new NetlinkSocket(libc, NETLINK.ROUTE);
+  try {
+    socket.run((action === 'put' ? putAddress : deleteAddress)(loopbackIndex, prefixed));
+  } finally {
+    socket.close();
+  }
+}

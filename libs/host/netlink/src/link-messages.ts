@@ -1,0 +1,204 @@
+// Requests about links and bridge ports, and the parser of the kernel's answers. The numbers are from linux/if_link.h.
+
+import { constants } from 'node:os';
+import type { Link, Port, VethPeer, Vxlan } from '@skein/kernel';
+import {
+  AF,
+  attribute,
+  Attributes,
+  be16,
+  ipAttribute,
+  macAttribute,
+  nested,
+  NLM_F,
+  numberAt,
+  struct,
+  text,
+  u32,
+  u8,
+  type Request,
+} from './codec';
+
+const RTM = { NEWLINK: 16, DELLINK: 17, GETLINK: 18 };
+const IFLA = {
+  ADDRESS: 1,
+  IFNAME: 3,
+  MTU: 4,
+  LINK: 5,
+  MASTER: 10,
+  LINKINFO: 18,
+  AF_SPEC: 26,
+  GROUP: 27,
+  NET_NS_FD: 28,
+  EXT_MASK: 29,
+  LINK_NETNSID: 37,
+};
+/** IFLA_GSO_MAX_SIZE, IFLA_GRO_MAX_SIZE and their twins for IPv4. Kernels ignore those that they don't know. */
+const packetLimits = [41, 58, 63, 64];
+const IFLA_INFO = { KIND: 1, DATA: 2, SLAVE_KIND: 4, SLAVE_DATA: 5 };
+const IFLA_VXLAN = { ID: 1, LOCAL: 4, LEARNING: 7, PORT: 15, LOCAL6: 17 };
+const IFLA_BRPORT = { LEARNING: 8, UNICAST_FLOOD: 9, NEIGH_SUPPRESS: 32 };
+const VETH_INFO_PEER = 1;
+const IFLA_INET6_ADDR_GEN_MODE = 8;
+const IN6_ADDR_GEN_MODE_NONE = 1;
+const RTEXT_FILTER_SKIP_STATS = 8;
+const IFF_UP = 1;
+const ifinfomsgBytes = 16;
+const { ENODEV, EAFNOSUPPORT } = constants.errno;
+
+export const loopbackIndex = 1;
+
+export interface FoundLink {
+  readonly index: number;
+  readonly name: string;
+  readonly type: string | undefined;
+  readonly mac: string;
+  readonly mtu: number;
+  readonly gsoMaxBytes: number;
+  readonly isUp: boolean;
+  /** Of a veth: the index of its other end, and the id of that end's namespace unless it is the same. */
+  readonly peerIndex: number;
+  readonly peerNamespaceId: number | undefined;
+  readonly vxlan?: Pick<Vxlan, 'vni' | 'local' | 'udpPort' | 'isLearning'>;
+  readonly bridgeIndex?: number;
+  readonly port: Pick<Port, 'isLearning' | 'isFlooding' | 'suppressesNeighbors'>;
+}
+
+/** What a request changes. Absent: it stays as it is. */
+export interface LinkSettings {
+  readonly mac?: string | undefined;
+  readonly mtu?: number;
+  readonly gsoMaxBytes?: number | undefined;
+  readonly group?: number;
+  readonly bridgeIndex?: number;
+  readonly isUp?: boolean | undefined;
+}
+
+/** A link by its index or its name. */
+type Named = number | string;
+
+/** `ifinfomsg` and attributes. */
+function partsOf(link: Named, settings: LinkSettings = {}): Buffer[] {
+  const { mac, mtu, gsoMaxBytes, group, bridgeIndex, isUp } = settings;
+  const index = typeof link === 'number' ? link : 0;
+  const [flags, changed] = [isUp === true ? IFF_UP : 0, isUp === undefined ? 0 : IFF_UP];
+  const parts = [struct([4, 0], [4, index], [4, flags], [4, changed])];
+  if (typeof link === 'string') parts.push(text(IFLA.IFNAME, link));
+  if (mac !== undefined) parts.push(macAttribute(IFLA.ADDRESS, mac));
+  if (mtu !== undefined) parts.push(u32(IFLA.MTU, mtu));
+  if (gsoMaxBytes !== undefined) parts.push(...packetLimits.map((type) => u32(type, gsoMaxBytes)));
+  if (group !== undefined) parts.push(u32(IFLA.GROUP, group));
+  if (bridgeIndex !== undefined) parts.push(u32(IFLA.MASTER, bridgeIndex));
+  return parts;
+}
+
+export function setLink(link: Named, settings: LinkSettings, ...more: Buffer[]): Request {
+  return { type: RTM.NEWLINK, parts: [...partsOf(link, settings), ...more] };
+}
+
+/** Before the link is up. A kernel without IPv6, or a link with too small an MTU for it, has no such address anyway. */
+export function withoutLinkLocal(link: Named): Request {
+  const mode = nested(AF.INET6, u8(IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE));
+  return { ...setLink(link, {}, nested(IFLA.AF_SPEC, mode)), tolerates: [EAFNOSUPPORT] };
+}
+
+export function setPortFlags({
+  device,
+  isLearning,
+  isFlooding,
+  suppressesNeighbors,
+}: Port): Request {
+  const flags = nested(
+    IFLA_INFO.SLAVE_DATA,
+    u8(IFLA_BRPORT.LEARNING, isLearning),
+    u8(IFLA_BRPORT.UNICAST_FLOOD, isFlooding),
+    u8(IFLA_BRPORT.NEIGH_SUPPRESS, suppressesNeighbors),
+  );
+  return setLink(device, {}, nested(IFLA.LINKINFO, flags));
+}
+
+function addLink(parts: Buffer[], type: string, ...data: Buffer[]): Request {
+  const info = nested(IFLA.LINKINFO, text(IFLA_INFO.KIND, type), nested(IFLA_INFO.DATA, ...data));
+  return { type: RTM.NEWLINK, flags: NLM_F.CREATE | NLM_F.EXCL, parts: [...parts, info] };
+}
+
+export function addBridge(name: string, mac: string): Request {
+  return addLink(partsOf(name, { mac }), 'bridge');
+}
+
+/** The device uses the underlay of the namespace that gets the request. `into`: the open file of the namespace where it appears. */
+export function addVxlan(
+  { name, mtu, vni, local, udpPort, isLearning }: Vxlan,
+  into: number,
+): Request {
+  return addLink(
+    [...partsOf(name, { mtu }), u32(IFLA.NET_NS_FD, into)],
+    'vxlan',
+    u32(IFLA_VXLAN.ID, vni),
+    ipAttribute(local.includes(':') ? IFLA_VXLAN.LOCAL6 : IFLA_VXLAN.LOCAL, local),
+    be16(IFLA_VXLAN.PORT, udpPort),
+    u8(IFLA_VXLAN.LEARNING, isLearning),
+  );
+}
+
+/** `peerInto`: the open file of the namespace for the other end. */
+export function addVeth(
+  { name, mtu, gsoMaxBytes }: Link,
+  peer: VethPeer,
+  peerInto: number,
+): Request {
+  const other = partsOf(peer.name, { mac: peer.mac, mtu, gsoMaxBytes });
+  const placed = Buffer.concat([...other, u32(IFLA.NET_NS_FD, peerInto)]);
+  return addLink(partsOf(name, { mtu }), 'veth', attribute(VETH_INFO_PEER, placed));
+}
+
+export function deleteLink(name: string): Request {
+  return { type: RTM.DELLINK, parts: partsOf(name), tolerates: [ENODEV] };
+}
+
+export function deleteGroup(group: number): Request {
+  return { type: RTM.DELLINK, parts: partsOf(0, { group }) };
+}
+
+/** Without an argument: for a list of all. */
+export function getLink(link: Named = 0): Request {
+  const parts = [...partsOf(link), u32(IFLA.EXT_MASK, RTEXT_FILTER_SKIP_STATS)];
+  return { type: RTM.GETLINK, parts, tolerates: [ENODEV] };
+}
+
+export function parseLink(body: Buffer): FoundLink {
+  const found = new Attributes(body, ifinfomsgBytes);
+  const info = found.nested(IFLA.LINKINFO);
+  const port = info.nested(IFLA_INFO.SLAVE_DATA);
+  const type = info.text(IFLA_INFO.KIND);
+  const index = numberAt(body, 4, 4);
+  const isPort = info.text(IFLA_INFO.SLAVE_KIND) === 'bridge';
+  return {
+    index,
+    name: found.text(IFLA.IFNAME) ?? '',
+    type,
+    mac: found.mac(IFLA.ADDRESS) ?? '',
+    mtu: found.number(IFLA.MTU) ?? 0,
+    gsoMaxBytes: Math.min(...packetLimits.flatMap((limit) => found.number(limit) ?? [])),
+    isUp: (numberAt(body, 8, 4) & IFF_UP) !== 0,
+    // Older kernels leave it out if both ends have the same index.
+    peerIndex: found.number(IFLA.LINK) ?? index,
+    peerNamespaceId: found.number(IFLA.LINK_NETNSID),
+    ...(type === 'vxlan' ? { vxlan: parseVxlan(info.nested(IFLA_INFO.DATA)) } : {}),
+    ...(isPort ? { bridgeIndex: found.number(IFLA.MASTER) } : {}),
+    port: {
+      isLearning: port.number(IFLA_BRPORT.LEARNING) === 1,
+      isFlooding: port.number(IFLA_BRPORT.UNICAST_FLOOD) === 1,
+      suppressesNeighbors: port.number(IFLA_BRPORT.NEIGH_SUPPRESS) === 1,
+    },
+  };
+}
+
+function parseVxlan(data: Attributes): FoundLink['vxlan'] {
+  return {
+    vni: data.number(IFLA_VXLAN.ID) ?? 0,
+    local: data.ip(IFLA_VXLAN.LOCAL) ?? data.ip(IFLA_VXLAN.LOCAL6) ?? '',
+    udpPort: data.bytes(IFLA_VXLAN.PORT)?.readUInt16BE() ?? 0,
+    isLearning: data.number(IFLA_VXLAN.LEARNING) === 1,
+  };
+}

@@ -1,0 +1,69 @@
+// The files of the networks' namespaces, in the same form as `ip netns` uses: one file for each namespace, which is mounted on it.
+
+import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { hostNetns } from '@skein/kernel';
+import { check, inNewNamespace, ownNamespace, type Libc } from './libc';
+
+export interface KernelSettings {
+  /** The directory of namespace files: `/run/netns`. */
+  readonly netnsDir: string;
+  readonly netnsPrefix: string;
+}
+
+const NSFS_MAGIC = 0x6e736673;
+const MS_BIND = 0x1000;
+const MNT_DETACH = 2;
+
+export class NamespaceFiles {
+  readonly #directory: string;
+  readonly #pattern: RegExp;
+
+  constructor({ netnsDir, netnsPrefix: prefix }: KernelSettings) {
+    if (!/^[a-z][a-z0-9-]{0,31}$/.test(prefix)) throw new Error(`'${prefix}' is not a prefix`);
+    this.#directory = netnsDir;
+    this.#pattern = new RegExp(`^${prefix}[0-9]{1,8}$`);
+  }
+
+  pathOf(name: string): string {
+    if (!this.#pattern.test(name)) throw new Error(`'${name}' is not the namespace of a network`);
+    return join(this.#directory, name);
+  }
+
+  /** Also for the host's namespace and for sandboxes. */
+  pathOfAny(netns: string): string {
+    if (netns === hostNetns) return ownNamespace;
+    return netns.startsWith('/') ? netns : this.pathOf(netns);
+  }
+
+  /** Includes namespaces of which only the file is left. */
+  names(): string[] {
+    if (!existsSync(this.#directory)) return [];
+    return readdirSync(this.#directory).filter((name) => this.#pattern.test(name));
+  }
+
+  create(libc: Libc, name: string): void {
+    const path = this.pathOf(name);
+    if (isNamespace(path)) return;
+    mkdirSync(this.#directory, { recursive: true });
+    writeFileSync(path, '', { flag: 'a' });
+    inNewNamespace(libc, () =>
+      check(libc, 'mount', libc.mount(ownNamespace, path, 'none', MS_BIND, null)),
+    );
+  }
+
+  remove(libc: Libc, name: string): void {
+    const path = this.pathOf(name);
+    if (isNamespace(path)) check(libc, 'umount', libc.umount2(path, MNT_DETACH));
+    rmSync(path, { force: true });
+  }
+}
+
+/** False also for the empty file that stays when a namespace is unmounted. */
+export function isNamespace(path: string): boolean {
+  try {
+    return statfsSync(path).type === NSFS_MAGIC;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,105 @@
+// The Linux kernel behind the `Kernel` port. The work happens in a worker thread, which starts with the first call, and again with the next
+// call if it has died. Calls may overlap: long ones pause for the others.
+
+import { existsSync } from 'node:fs';
+import { Worker } from 'node:worker_threads';
+import type { Change, Kernel, KernelFault, KernelObject, ReadRequest } from '@skein/kernel';
+import { NamespaceFiles, type KernelSettings } from './namespace-files';
+
+export type Call =
+  | { readonly verb: 'read'; readonly request: ReadRequest }
+  | { readonly verb: 'apply'; readonly changes: readonly Change[] }
+  | { readonly verb: 'close' };
+
+export interface Answer {
+  readonly id: number;
+  readonly result?: unknown;
+  readonly error?: string;
+}
+
+export class NetlinkKernel implements Kernel {
+  readonly #settings: KernelSettings;
+  readonly #files: NamespaceFiles;
+  readonly #waiting = new Map<number, (answer: Answer) => void>();
+  #worker: Worker | undefined;
+  #lastId = 0;
+  #isClosed = false;
+
+  constructor({ netnsDir, netnsPrefix }: KernelSettings) {
+    this.#settings = { netnsDir, netnsPrefix };
+    this.#files = new NamespaceFiles(this.#settings);
+  }
+
+  /** Path of a network's namespace, which need not exist. */
+  pathOf(netns: string): string {
+    return this.#files.pathOf(netns);
+  }
+
+  async namespaces(): Promise<string[]> {
+    return this.#files.names();
+  }
+
+  read(request: ReadRequest): Promise<KernelObject[]> {
+    return this.#call({ verb: 'read', request });
+  }
+
+  async apply(changes: readonly Change[]): Promise<KernelFault[]> {
+    if (changes.length === 0) return [];
+    try {
+      return await this.#call({ verb: 'apply', changes });
+    } catch (thrown) {
+      const { message } = thrown as Error;
+      return changes.map((_, at) => ({ at, code: 'program_failed', message }));
+    }
+  }
+
+  /** Ends the thread. Calls that have not finished fail, and so do later ones. */
+  async close(): Promise<void> {
+    // The thread does not answer this call: it fails when the thread has ended.
+    const ended = this.#worker && this.#call({ verb: 'close' }).catch(() => undefined);
+    this.#isClosed = true;
+    await ended;
+  }
+
+  #call<T>(call: Call): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.#isClosed) throw new Error('The kernel adapter is closed');
+      const worker = (this.#worker ??= this.#start());
+      const id = (this.#lastId += 1);
+      worker.postMessage({ id, call });
+      worker.ref();
+      this.#waiting.set(id, ({ result, error }) => {
+        this.#waiting.delete(id);
+        // An idle thread does not keep the process running.
+        if (this.#waiting.size === 0) worker.unref();
+        if (error === undefined) resolve(result as T);
+        else reject(new Error(error));
+      });
+    });
+  }
+
+  #start(): Worker {
+    const worker = new Worker(workerUrl(), {
+      workerData: this.#settings,
+      // Its garbage is short-lived, and the default would grow to 48 MB.
+      resourceLimits: { maxYoungGenerationSizeMb: 3 },
+    });
+    let error = 'The netlink thread has ended';
+    worker.on('message', (answer: Answer) => this.#waiting.get(answer.id)?.(answer));
+    worker.on(
+      'error',
+      (thrown: Error) => (error = `The netlink thread has failed: ${thrown.message}`),
+    );
+    worker.on('exit', () => {
+      this.#worker = undefined;
+      for (const [id, settle] of this.#waiting) settle({ id, error });
+    });
+    return worker;
+  }
+}
+
+/** The build puts the worker beside the app, or one folder above the chunk with this code. */
+function workerUrl(): URL {
+  const beside = new URL('./netlink-worker.js', import.meta.url);
+  return existsSync(beside) ? beside : new URL('../netlink-worker.js', import.meta.url);
+}

@@ -1,0 +1,63 @@
+// The thread in which all reading and changing of the kernel happens, since those calls block. It answers `NetlinkKernel`.
+
+import { parentPort, workerData } from 'node:worker_threads';
+import { hostNetns, type KernelObject, type ReadRequest } from '@skein/kernel';
+import { ChangeRun, type Machine } from './change-run';
+import { Firewalls } from './firewalls';
+import { loadLibc } from './libc';
+import { reserveDescriptors } from './libnftables';
+import { NamespaceFiles, type KernelSettings } from './namespace-files';
+import type { Answer, Call } from './netlink-kernel';
+import { OpenNamespace } from './open-namespace';
+import { readDevices } from './read-devices';
+
+async function start(): Promise<Machine> {
+  reserveDescriptors();
+  const libc = await loadLibc();
+  const files = new NamespaceFiles(workerData as KernelSettings);
+  const firewalls = new Firewalls(libc);
+  // Its sockets would outlive the thread.
+  process.on('exit', () => firewalls.close());
+  return {
+    libc,
+    files,
+    firewalls,
+    open: (netns) => OpenNamespace.at(libc, files.pathOfAny(netns)),
+  };
+}
+
+async function read({ open, firewalls }: Machine, request: ReadRequest): Promise<KernelObject[]> {
+  const { netns, tablePrefix } = request;
+  const namespace = open(netns);
+  if (namespace === undefined) {
+    firewalls.forget(netns);
+    return [];
+  }
+  try {
+    const devices = netns === hostNetns ? [] : await readDevices(namespace, request, open);
+    return devices.concat(await firewalls.read(netns, namespace, tablePrefix));
+  } finally {
+    namespace.close();
+  }
+}
+
+const starting = start();
+
+async function answer(call: Call): Promise<unknown> {
+  const machine = await starting;
+  switch (call.verb) {
+    case 'read':
+      return read(machine, call.request);
+    case 'apply':
+      return new ChangeRun(machine).apply(call.changes);
+    case 'close':
+      return process.exit();
+  }
+}
+
+parentPort?.on('message', ({ id, call }: { id: number; call: Call }) => {
+  answer(call).then(
+    (result) => parentPort?.postMessage({ id, result } satisfies Answer),
+    (thrown: Error) => parentPort?.postMessage({ id, error: thrown.message } satisfies Answer),
+  );
+});

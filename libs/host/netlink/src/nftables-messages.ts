@@ -1,0 +1,72 @@
+// What is asked of nftables without its library, which would fetch the whole ruleset first. The numbers are from
+// linux/netfilter/nf_tables.h.
+
+import { createHash } from 'node:crypto';
+import { constants } from 'node:os';
+import { Attributes, text, type Request } from './codec';
+import type { NetlinkSocket } from './netlink-socket';
+
+export const NFNL_SUBSYS_NFTABLES = 10;
+const NFT_MSG = { GETTABLE: 1, GETRULE: 7, GETSET: 10 };
+const NFTA_TABLE = { NAME: 1, FLAGS: 2 };
+const NFTA_RULE = { TABLE: 1, CHAIN: 2, EXPRESSIONS: 4 };
+const NFTA_SET = { TABLE: 1, NAME: 2, HANDLE: 16 };
+const NFT_TABLE_F_DORMANT = 1;
+const nfgenmsgBytes = 4;
+const families: Readonly<Record<string, number>> = {
+  inet: 1,
+  ip: 2,
+  arp: 3,
+  netdev: 5,
+  bridge: 7,
+  ip6: 10,
+};
+const { EINVAL, ENOENT, EOPNOTSUPP } = constants.errno;
+
+export function nftRequest(verb: number, family: number, ...attributes: Buffer[]): Request {
+  return {
+    type: (NFNL_SUBSYS_NFTABLES << 8) | verb,
+    parts: [Buffer.of(family, 0, 0, 0), ...attributes],
+  };
+}
+
+/** None if the kernel lacks nftables. */
+export function tablesOf(
+  socket: NetlinkSocket,
+  prefix: string,
+): { table: string; isDormant: boolean }[] {
+  const request = { ...nftRequest(NFT_MSG.GETTABLE, 0), tolerates: [EINVAL, EOPNOTSUPP] };
+  return socket.listNow(request, (body) => {
+    const found = new Attributes(body, nfgenmsgBytes);
+    const name = found.text(NFTA_TABLE.NAME) ?? '';
+    if (!name.startsWith(prefix)) return undefined;
+    const family = Object.keys(families).find((each) => families[each] === body[0]);
+    const flags = found.bytes(NFTA_TABLE.FLAGS)?.readUInt32BE() ?? 0;
+    return { table: `${family} ${name}`, isDormant: (flags & NFT_TABLE_F_DORMANT) !== 0 };
+  });
+}
+
+/** A hash of a chain's rules as the kernel has them. It changes with any change of a rule, and with the count of an unnamed counter. */
+export function fingerprintOf(socket: NetlinkSocket, table: string, chain: string): string {
+  const [familyName = '', name = ''] = table.split(' ');
+  const family = families[familyName] ?? 0;
+  const where = [text(NFTA_RULE.TABLE, name), text(NFTA_RULE.CHAIN, chain)];
+  const rules = socket.listNow(nftRequest(NFT_MSG.GETRULE, family, ...where), (body) =>
+    new Attributes(body, nfgenmsgBytes).bytes(NFTA_RULE.EXPRESSIONS)?.toString('latin1'),
+  );
+  // A list such as `{ 1, 2 }` is a set that can't change. Its name may be used again for another list, but not its handle.
+  const handles = (rules.join().match(/__(set|map)\d+/g) ?? []).map((set) => {
+    const request = nftRequest(
+      NFT_MSG.GETSET,
+      family,
+      text(NFTA_SET.TABLE, name),
+      text(NFTA_SET.NAME, set),
+    );
+    return socket.get({ ...request, tolerates: [ENOENT] }, (body) =>
+      new Attributes(body, nfgenmsgBytes).bytes(NFTA_SET.HANDLE)?.toString('hex'),
+    );
+  });
+  return createHash('sha256')
+    .update(JSON.stringify([rules, handles]))
+    .digest('base64');
+}

@@ -1,0 +1,77 @@
+// A network namespace with a socket for its links, addresses, routes and rows. It is open only during one call, because an open file or
+// socket would keep it alive after its network or container is gone.
+
+import { closeSync, fstatSync, openSync } from 'node:fs';
+import { Attributes, struct, u32 } from './codec';
+import { inNamespace, type Libc } from './libc';
+import { getLink, parseLink, type FoundLink } from './link-messages';
+import { isNamespace } from './namespace-files';
+import { NETLINK, NetlinkSocket } from './netlink-socket';
+
+// From linux/rtnetlink.h and net_namespace.h.
+const RTM_GETNSID = 90;
+const NETNSA = { NSID: 1, FD: 3 };
+
+export class OpenNamespace {
+  readonly #libc: Libc;
+  readonly file: number;
+  /** Identifies the namespace, whose file may be replaced. */
+  readonly inode: number;
+  readonly socket: NetlinkSocket;
+
+  /** Undefined if there is no network namespace at this path. */
+  static at(libc: Libc, path: string): OpenNamespace | undefined {
+    // First, since opening another kind of file, such as a pipe, could block.
+    if (!isNamespace(path)) return undefined;
+    try {
+      return new OpenNamespace(libc, path);
+    } catch (thrown) {
+      // Its process has just ended, or it is a namespace of another kind.
+      if (!isNamespace(path) || (thrown as Error).message === 'setns: EINVAL') return undefined;
+      throw thrown;
+    }
+  }
+
+  constructor(libc: Libc, path: string) {
+    this.#libc = libc;
+    this.file = openSync(path, 'r');
+    try {
+      this.inode = fstatSync(this.file).ino;
+      this.socket = this.inside(() => new NetlinkSocket(libc, NETLINK.ROUTE));
+    } catch (thrown) {
+      closeSync(this.file);
+      throw thrown;
+    }
+  }
+
+  close(): void {
+    this.socket.close();
+    closeSync(this.file);
+  }
+
+  /** `work` must be synchronous. */
+  inside<T>(work: () => T): T {
+    return inNamespace(this.#libc, this.file, work);
+  }
+
+  link(nameOrIndex: string | number): FoundLink | undefined {
+    return this.socket.get(getLink(nameOrIndex), parseLink);
+  }
+
+  links(): Promise<FoundLink[]> {
+    return this.socket.list(getLink(), parseLink);
+  }
+
+  /** The other end of a veth of this namespace, if `other` has it. Indexes alone don't tell: each namespace counts from 1. */
+  peerOf(veth: FoundLink, other: OpenNamespace): FoundLink | undefined {
+    const id = other.inode === this.inode ? undefined : this.#idOf(other);
+    if (veth.type !== 'veth' || veth.peerNamespaceId !== id) return undefined;
+    const peer = other.link(veth.peerIndex);
+    return peer?.type === 'veth' && peer.peerIndex === veth.index ? peer : undefined;
+  }
+
+  #idOf(other: OpenNamespace): number | undefined {
+    const request = { type: RTM_GETNSID, parts: [struct([4, 0]), u32(NETNSA.FD, other.file)] };
+    return this.socket.get(request, (body) => new Attributes(body, 4).number(NETNSA.NSID));
+  }
+}

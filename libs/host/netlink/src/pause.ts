@@ -1,0 +1,13 @@
+// Lets a thread's other work run during a long read or a long list of changes, so that an attach or a lease's renewal does not wait.
+
+import { setImmediate } from 'node:timers/promises';
+
+/** Short against the time of an attach, and long enough that an attach itself rarely pauses. */
+const turnMs = 4;
+let turnStartMs = 0;
+
+export async function pause(): Promise<void> {
+  if (performance.now() - turnStartMs < turnMs) return;
+  await setImmediate();
+  turnStartMs = performance.now();
+}

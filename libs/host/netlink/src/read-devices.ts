@@ -1,0 +1,131 @@
+// Reads all objects of a network's namespace except its firewall, and the other ends of its veths.
+
+import {
+  otherNetns,
+  type ForwardingRow,
+  type KernelObject,
+  type Link,
+  type ReadRequest,
+} from '@skein/kernel';
+import { getAddresses, getRoutes, parseAddress, parseRoute } from './address-messages';
+import { loopbackIndex, type FoundLink } from './link-messages';
+import type { OpenNamespace } from './open-namespace';
+import { floodMac, getNeighbors, getRows, parseNeighbor, parseRow } from './row-messages';
+import { readSysctl } from './sysctls';
+
+export type Open = (netns: string) => OpenNamespace | undefined;
+
+export async function readDevices(
+  namespace: OpenNamespace,
+  { netns, sysctls, sandboxes }: ReadRequest,
+  open: Open,
+): Promise<KernelObject[]> {
+  const objects: KernelObject[] = [{ kind: 'namespace', netns }];
+  for (const { name, value } of sysctls) {
+    const found = namespace.inside(() => readSysctl(name));
+    objects.push({ kind: 'sysctl', netns, name, value: found ?? value });
+  }
+
+  const all = await namespace.links();
+  // If both ends of a veth are here, the other end is an `interface`, not a link.
+  const otherEnds = all
+    .filter((link) => link.type === 'veth' && link.peerNamespaceId === undefined)
+    .filter((link) => sandboxes.get(link.name) === netns)
+    .map((link) => link.peerIndex);
+  const links = all.filter(({ index }) => index !== loopbackIndex && !otherEnds.includes(index));
+  const names = new Map(links.map(({ index, name }) => [index, name]));
+  for (const link of links) {
+    const sandbox = link.type === 'veth' ? sandboxes.get(link.name) : undefined;
+    if (sandbox === undefined) objects.push(linkOf(netns, link));
+    else objects.push(...(await readVeth(namespace, netns, link, sandbox, open)));
+    const bridge = names.get(link.bridgeIndex ?? 0);
+    if (bridge === undefined) continue;
+    objects.push({ kind: 'port', netns, device: link.name, bridge, isUp: link.isUp, ...link.port });
+  }
+
+  const { socket } = namespace;
+  for (const { index, address } of await socket.list(getAddresses, parseAddress)) {
+    const device = names.get(index);
+    if (device !== undefined) objects.push({ kind: 'address', netns, device, address });
+  }
+  for (const { index, prefix, hasGateway } of await socket.list(getRoutes, parseRoute)) {
+    const device = names.get(index);
+    if (device === undefined || hasGateway || prefix === 'fe80::/64') continue;
+    objects.push({ kind: 'route', netns, device, prefix });
+  }
+  for (const { index, address, mac } of await socket.list(getNeighbors, parseNeighbor)) {
+    const device = names.get(index);
+    if (device !== undefined) objects.push({ kind: 'neighbor', netns, device, address, mac });
+  }
+  return objects.concat(await readRows(namespace, netns, names));
+}
+
+function linkOf(netns: string, link: FoundLink): Link {
+  const { name, type, mac, mtu, gsoMaxBytes, isUp, vxlan } = link;
+  const base = { kind: 'link', netns, name, mtu, gsoMaxBytes } as const;
+  if (type === 'bridge') return { ...base, type, mac, isUp };
+  if (vxlan !== undefined) return { ...base, type: 'vxlan', ...vxlan };
+  return { ...base, type: type === 'veth' ? type : 'other' };
+}
+
+async function readVeth(
+  namespace: OpenNamespace,
+  netns: string,
+  link: FoundLink,
+  sandbox: string,
+  open: Open,
+): Promise<KernelObject[]> {
+  const veth = { ...linkOf(netns, link), type: 'veth' } as const;
+  const other = open(sandbox);
+  if (other === undefined) return [veth];
+  try {
+    const peer = namespace.peerOf(link, other);
+    if (peer === undefined) return [{ ...veth, peer: { netns: otherNetns, name: '', mac: '' } }];
+    const { name, mac, mtu, gsoMaxBytes, isUp } = peer;
+    const addresses = await other.socket.list(getAddresses, parseAddress);
+    const routes = await other.socket.list(getRoutes, parseRoute);
+    return [
+      { ...veth, peer: { netns: sandbox, name, mac } },
+      {
+        kind: 'interface',
+        netns,
+        device: link.name,
+        sandbox,
+        mac,
+        mtu,
+        gsoMaxBytes,
+        isUp,
+        addresses: addresses
+          .filter(({ index }) => index === peer.index)
+          .map(({ address }) => address),
+        routes: routes.map(({ prefix }) => ({ prefix })),
+      },
+    ];
+  } finally {
+    other.close();
+  }
+}
+
+/** Joins the bridge's row and the VXLAN device's rows of each MAC. */
+async function readRows(
+  { socket }: OpenNamespace,
+  netns: string,
+  names: ReadonlyMap<number, string>,
+): Promise<KernelObject[]> {
+  const floods: KernelObject[] = [];
+  const rows = new Map<string, ForwardingRow>();
+  for (const { index, mac, destination } of await socket.list(getRows, parseRow)) {
+    const device = names.get(index);
+    if (device === undefined) continue;
+    const row = rows.get(mac) ?? { kind: 'fdb', netns, mac, port: null };
+    if (destination === undefined) rows.set(mac, { ...row, port: device });
+    else if (mac === floodMac) floods.push({ kind: 'flood', netns, device, destination });
+    else {
+      const earlier = row.tunnel?.destination ?? destination;
+      // A list that changes while it is read may have a row twice.
+      const all = earlier === destination ? destination : `${earlier}, ${destination}`;
+      rows.set(mac, { ...row, tunnel: { device, destination: all } });
+    }
+  }
+  return floods.concat([...rows.values()]);
+}

@@ -1,0 +1,24 @@
+// Network settings below /proc/sys. They are those of the namespace of the thread that opens the file.
+
+import { accessSync, constants, readFileSync, writeFileSync } from 'node:fs';
+
+/** Undefined if the kernel lacks the setting, or does not let this process change it. */
+function pathOf(name: string): string | undefined {
+  if (!/^net(\/[\w-]+)+$/.test(name)) throw new Error(`'${name}' is not a network setting`);
+  try {
+    accessSync(`/proc/sys/${name}`, constants.W_OK);
+    return `/proc/sys/${name}`;
+  } catch {
+    return undefined;
+  }
+}
+
+export function readSysctl(name: string): string | undefined {
+  const path = pathOf(name);
+  return path && readFileSync(path, 'utf8').trim();
+}
+
+export function writeSysctl(name: string, value: string): void {
+  const path = pathOf(name);
+  if (path !== undefined) writeFileSync(path, value);
+}

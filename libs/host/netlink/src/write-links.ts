@@ -1,0 +1,145 @@
+// Changes links, bridge ports and the other ends of veths. Each function throws if the kernel refuses.
+
+import {
+  hostNetns,
+  linkGroup,
+  type Change,
+  type Link,
+  type PeerInterface,
+  type Port,
+  type Veth,
+} from '@skein/kernel';
+import { addRoute, putAddress } from './address-messages';
+import {
+  addBridge,
+  addVeth,
+  addVxlan,
+  deleteGroup,
+  deleteLink,
+  loopbackIndex,
+  setLink,
+  setPortFlags,
+  withoutLinkLocal,
+  type FoundLink,
+} from './link-messages';
+import type { OpenNamespace } from './open-namespace';
+import type { Open } from './read-devices';
+
+/** The group of links that are about to be deleted together. */
+const doomedGroup = 0x534b;
+
+export class SandboxNotFound extends Error {
+  constructor(sandbox: string) {
+    super(`${sandbox} is not a network namespace`);
+  }
+}
+
+function within(open: Open, netns: string, work: (other: OpenNamespace) => void): void {
+  const other = open(netns);
+  if (other === undefined) throw new SandboxNotFound(netns);
+  try {
+    work(other);
+  } finally {
+    other.close();
+  }
+}
+
+export function existingLink(namespace: OpenNamespace, name: string): FoundLink {
+  const link = namespace.link(name);
+  if (link === undefined) throw new Error(`Cannot find device "${name}"`);
+  return link;
+}
+
+export function putLink(
+  namespace: OpenNamespace,
+  link: Link,
+  { found, replaces }: Change,
+  open: Open,
+): void {
+  const { socket } = namespace;
+  const { name, mtu, gsoMaxBytes } = link;
+  if (replaces) socket.run(deleteLink(name));
+  if (replaces || found === undefined) createLink(namespace, link, open);
+  // The MTU is set again: a bridge keeps only one that was set after its creation, and otherwise follows its ports.
+  socket.run(setLink(name, { mtu, gsoMaxBytes, group: linkGroup }), withoutLinkLocal(name));
+  if (link.type !== 'bridge') return;
+  const mac = existingLink(namespace, name).mac === link.mac ? undefined : link.mac;
+  socket.run(setLink(name, { mac, isUp: link.isUp }));
+}
+
+function createLink(namespace: OpenNamespace, link: Link, open: Open): void {
+  switch (link.type) {
+    case 'bridge':
+      return namespace.socket.run(addBridge(link.name, link.mac));
+    case 'vxlan':
+      return within(open, hostNetns, (host) => host.socket.run(addVxlan(link, namespace.file)));
+    case 'veth':
+      return createVeth(namespace, link, open);
+    case 'other':
+      throw new Error(`${link.name} has a type that Skein does not create`);
+  }
+}
+
+function createVeth(namespace: OpenNamespace, veth: Veth, open: Open): void {
+  const { peer } = veth;
+  if (peer === undefined) throw new Error(`${veth.name} has no other end`);
+  within(open, peer.netns, (other) => {
+    // Not if the veth exists: then this may be its other end, which an engine is about to take.
+    const mayBeLeft = peer.netns === hostNetns && namespace.link(veth.name) === undefined;
+    if (mayBeLeft) other.socket.run(deleteLink(peer.name));
+    namespace.socket.run(addVeth(veth, peer, other.file));
+    if (peer.netns === veth.netns) other.socket.run(withoutLinkLocal(peer.name));
+  });
+}
+
+/** Returns the errors by position. Invariant (P1): a link that stays is a fault, because its endpoint may still be reachable. */
+export function removeLinks(
+  { socket }: OpenNamespace,
+  names: readonly string[],
+): Map<number, Error> {
+  // The kernel waits some 15 ms after each deletion, but only once for a group. What this leaves is tried again below.
+  if (names.length > 1) {
+    const marks = names.map((name) => setLink(name, { group: doomedGroup }));
+    socket.tryAll([...marks, deleteGroup(doomedGroup)]);
+  }
+  return socket.tryAll(names.map(deleteLink));
+}
+
+export function putPort(namespace: OpenNamespace, port: Port): void {
+  const { socket } = namespace;
+  const { device, bridge, isUp } = port;
+  // One after the other, so that a port is not up unless its flags are set.
+  socket.run(setLink(device, { bridgeIndex: existingLink(namespace, bridge).index }));
+  socket.run(setPortFlags(port));
+  socket.run(setLink(device, { isUp }));
+  // A bridge forwards through a port once the kernel has processed its link event. For a veth whose two ends have the same index this is
+  // delayed by up to a second, and the container's first frames are lost. Requesting the link makes the kernel process the event first
+  // (Linux 6.8, `rtnl_getlink`).
+  namespace.link(device);
+}
+
+/** Changes only the other end of the veth: the sandbox may have interfaces of other programs, with any name. */
+export function putInterface(namespace: OpenNamespace, wanted: PeerInterface, open: Open): void {
+  const { device, sandbox, mac, mtu, gsoMaxBytes, isUp, isOptional } = wanted;
+  if (sandbox === null) return;
+  try {
+    within(open, sandbox, (other) => {
+      const peer = namespace.peerOf(existingLink(namespace, device), other);
+      if (peer === undefined && isOptional) return;
+      if (peer === undefined) throw new Error(`The other end of ${device} is not in ${sandbox}`);
+      const { index } = peer;
+      // Down first, so that the link-local address follows the MAC.
+      const newMac = [setLink(index, { isUp: false }), setLink(index, { mac })];
+      other.socket.run(
+        ...(peer.mac === mac ? [] : newMac),
+        setLink(index, { mtu, gsoMaxBytes }),
+        setLink(loopbackIndex, { isUp: true }),
+        ...wanted.addresses.map((address) => putAddress(index, address)),
+        setLink(index, { isUp }),
+        ...wanted.routes.map((route) => addRoute(index, route)),
+      );
+    });
+  } catch (thrown) {
+    if (!(isOptional && thrown instanceof SandboxNotFound)) throw thrown;
+  }
+}

@@ -1,0 +1,86 @@
+// The requests for addresses, routes, neighbor entries and forwarding rows. They need no answer, so many are sent at once.
+
+import type { Change, ForwardingRow, ObjectOf } from '@skein/kernel';
+import { addRoute, deleteAddress, deleteRoute, putAddress } from './address-messages';
+import type { Request } from './codec';
+import {
+  appendFloodRow,
+  deleteNeighbor,
+  deleteRow,
+  floodMac,
+  NTF,
+  putNeighbor,
+  putRow,
+} from './row-messages';
+
+export type Row = ObjectOf<'address' | 'route' | 'neighbor' | 'fdb' | 'flood'>;
+
+/** Undefined if there is no such device. */
+type IndexOf = (device: string) => number | undefined;
+
+export function rowRequests(change: Change, indexOf: IndexOf): Request[] {
+  const row = change.object as Row;
+  if (change.action === 'remove') return removalsOf(row, indexOf);
+  const existing = (device: string): number => {
+    const index = indexOf(device);
+    if (index === undefined) throw new Error(`Cannot find device "${device}"`);
+    return index;
+  };
+  switch (row.kind) {
+    case 'address':
+      return [putAddress(existing(row.device), row.address)];
+    case 'route':
+      return [addRoute(existing(row.device), row)];
+    case 'neighbor':
+      return [putNeighbor(existing(row.device), row.address, row.mac)];
+    case 'flood':
+      return [appendFloodRow(existing(row.device), row.destination)];
+    case 'fdb': {
+      // A tunnel's row stays if the MAC moves to a local port, and one with a nexthop group can't be changed in place.
+      const old = change.replaces ? ((change.found ?? row) as ForwardingRow) : undefined;
+      const removals = old === undefined ? [] : removalsOf({ ...old, port: null }, indexOf);
+      return [...removals, ...forwardingPuts(row, existing)];
+    }
+  }
+}
+
+function forwardingPuts(
+  { mac, port, tunnel }: ForwardingRow,
+  indexOf: (device: string) => number,
+): Request[] {
+  if (tunnel?.device === port) {
+    return [putRow(indexOf(port), NTF.SELF | NTF.MASTER, mac, tunnel.destination)];
+  }
+  return [
+    ...(tunnel === undefined
+      ? []
+      : [putRow(indexOf(tunnel.device), NTF.SELF, mac, tunnel.destination)]),
+    ...(port === null ? [] : [putRow(indexOf(port), NTF.MASTER, mac)]),
+  ];
+}
+
+function removalsOf(row: Row, indexOf: IndexOf): Request[] {
+  /** Rows go with their device. */
+  const on = (
+    device: string | null | undefined,
+    request: (index: number) => Request,
+  ): Request[] => {
+    const index = typeof device === 'string' ? indexOf(device) : undefined;
+    return index === undefined ? [] : [request(index)];
+  };
+  switch (row.kind) {
+    case 'address':
+      return on(row.device, (index) => deleteAddress(index, row.address));
+    case 'route':
+      return on(row.device, (index) => deleteRoute(index, row.prefix));
+    case 'neighbor':
+      return on(row.device, (index) => deleteNeighbor(index, row.address));
+    case 'flood':
+      return on(row.device, (index) => deleteRow(index, NTF.SELF, floodMac, row.destination));
+    case 'fdb':
+      return [
+        ...on(row.port, (index) => deleteRow(index, NTF.MASTER, row.mac)),
+        ...on(row.tunnel?.device, (index) => deleteRow(index, NTF.SELF, row.mac)),
+      ];
+  }
+}
