@@ -47,7 +47,7 @@ import {
   type KeyValue,
   type Store,
 } from '@skein/store-client';
-import { replyOrThrow } from '@skein/address-service';
+import { demandHostFeatures, replyOrThrow } from '@skein/address-service';
 import { findSharedContainers } from './shared-containers';
 
 /** Attempts to commit a change that conflicts with other changes. */
@@ -149,9 +149,10 @@ export class NetworkCatalog {
         reading,
       );
       const common = { keys, pools: this.pools, cause, sharedContainers };
-      return this.decide(options, (directory) =>
+      const plan = await this.decide(options, (directory) =>
         planSubnetAddition(subnet, network, { ...common, directory }),
       );
+      return demandHostFeatures(network.record, plan, { ...reading, field: 'subnet.cidr' });
     });
     return { network: reply, revision };
   }

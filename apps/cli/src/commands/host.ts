@@ -39,6 +39,7 @@ export async function show({ api, out }: Session, host: string) {
       ['gossip', found.gossip],
       ['udp blocked', blockedText(found.udpBlockedFrom)],
       ['underlay mtu', found.underlayMtu],
+      ['features', featuresText(found)],
       ['peers report', opinionsText(found.opinions)],
       ['lease', leaseText(found.lease, found.epoch)],
       ['boot', `${found.bootId} (epoch ${found.epoch})`],
@@ -54,6 +55,11 @@ export async function show({ api, out }: Session, host: string) {
       ]),
     ]),
   );
+}
+
+function featuresText({ features, areFeaturesAssumed }: HostView): string | undefined {
+  const text = features?.length === 0 ? 'none' : features?.join(', ');
+  return areFeaturesAssumed === true ? `${text} (assumed: its agent reports none)` : text;
 }
 
 /** What the host failed to program, and why. */

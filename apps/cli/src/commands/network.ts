@@ -145,7 +145,7 @@ function describe(network: NetworkView): string {
     ['vni', network.vni],
     ['subnets', cidrs(network)],
     ['gateways', network.subnets.map((subnet) => subnet.gateway).join(', ')],
-    ['mtu', network.mtu],
+    ['mtu', mtuText(network)],
     ['internal', network.internal],
     ['multicast', network.multicast === true ? 'between hosts' : 'within a host only'],
     ['on host loss', network.onHostLoss],
@@ -154,6 +154,12 @@ function describe(network: NetworkView): string {
     ['created', `${time(network.created.at)} by ${network.created.request}`],
     ['revision', network.revision],
   ]);
+}
+
+function mtuText({ mtu, effectiveMtu }: NetworkView): string | number {
+  if (mtu !== undefined) return mtu;
+  const origin = 'the largest that all its hosts support';
+  return effectiveMtu === undefined ? origin : `${effectiveMtu}, ${origin}`;
 }
 
 function cidrs(network: NetworkView): string {

@@ -49,6 +49,7 @@ const attachErrors: readonly ErrorCode[] = [
   'host_not_found',
   'host_not_up',
   'host_draining',
+  'feature_missing',
   'endpoint_name_taken',
   'address_taken',
   'address_reserved',

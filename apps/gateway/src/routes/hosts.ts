@@ -32,6 +32,7 @@ const hostExample = {
   state: 'up',
   since: 1_795_000_000_000,
   labels: {},
+  features: ['fencing', 'ipv6', 'multicast'],
   revision: 12,
   programmed: 21,
   networks: 1,

@@ -184,6 +184,7 @@ const addSubnet = defineRoute({
     'subnet_routed',
     'address_outside_subnet',
     'address_reserved',
+    'feature_missing',
     'precondition_failed',
   ],
   handle: async ({ params: { network }, body }, { ask, precondition }) => {

@@ -7,3 +7,4 @@ export {
   type ActorService,
   type AddressRouterOptions,
 } from './address-router';
+export { demandHostFeatures } from './host-features';

@@ -29,6 +29,7 @@ export {
   planNetwork,
   planNetworkDeletion,
   planSubnetAddition,
+  unwrittenSince,
   type SharedContainers,
   type NetworkRequest,
 } from './network-plan';

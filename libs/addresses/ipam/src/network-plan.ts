@@ -191,7 +191,7 @@ export function planNetworkDeletion(
 }
 
 /** Succeeds if no key with this prefix was written after `revision`. Deletions since then do not matter. */
-function unwrittenSince(key: string, revision: number): Transaction['compare'][number] {
+export function unwrittenSince(key: string, revision: number): Transaction['compare'][number] {
   return { key, prefix: true, target: 'modRevision', operator: '<', value: revision + 1 };
 }
 

@@ -17,7 +17,7 @@ import { page, pageReply } from './page';
 import { ifRevisionsSchema } from './precondition';
 import { reachabilitySchema } from './reachability';
 import { digestSchema } from './share';
-import { hostRecordSchema } from './state';
+import { featuresSchema, hostRecordSchema } from './state';
 
 const service = 'registry';
 
@@ -30,6 +30,8 @@ const droppedSchema = z.object({
 
 export const hostViewSchema = hostRecordSchema.extend({
   revision: revisionSchema,
+  /** Its agent has reported no features, so `features` has those of the releases that report none. */
+  areFeaturesAssumed: z.literal(true).optional(),
   /** The store revision that its agent last reported as programmed. */
   programmed: revisionSchema,
   networks: z.int(),
@@ -96,6 +98,8 @@ export const registerHostContract = defineContract({
     labels: labelsSchema.default({}),
     /** Prefixes that the host routes, except its default route. No network may use them. Absent: unchanged. */
     routes: z.array(cidrSchema).max(256).optional(),
+    /** What its release and its kernel can do. Older registries refuse the field. */
+    features: featuresSchema.optional(),
   }),
   speaker: 'id',
   reply: z.object({
@@ -143,6 +147,8 @@ export const heartbeatContract = defineContract({
     leaseMs: z.int().min(1).optional(),
     /** The enrolment has changed since the one that the host has. */
     isEnrolmentNew: z.literal(true).optional(),
+    /** The host's record has no features, for example because an older registry wrote it. An agent that has some registers again. */
+    wantsFeatures: z.literal(true).optional(),
   }),
   idempotent: true,
 });

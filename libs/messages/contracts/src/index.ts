@@ -18,6 +18,7 @@ export * from './consensus';
 export * from './store-upkeep';
 export * from './replica';
 export * from './state';
+export * from './features';
 export * from './idempotency';
 export * from './ipam';
 export * from './share';

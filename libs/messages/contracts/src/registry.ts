@@ -30,6 +30,8 @@ export const networkViewSchema = networkRecordSchema.extend({
   endpoints: z.int(),
   /** Ids of the hosts with endpoints in the network. */
   hosts: z.array(idSchema),
+  /** The MTU of its interfaces: `mtu`, or the largest that all its hosts support. Absent: it has neither `mtu` nor hosts. */
+  effectiveMtu: z.int().optional(),
 });
 export type NetworkView = z.output<typeof networkViewSchema>;
 

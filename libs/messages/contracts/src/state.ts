@@ -194,6 +194,9 @@ export const subnetTableSchema = z.object({
 });
 export type SubnetTable = z.output<typeof subnetTableSchema>;
 
+/** Any names, since a newer agent may know more features than the registry. */
+export const featuresSchema = z.array(z.string().regex(/^[a-z][a-z0-9-]{0,31}$/)).max(64);
+
 export const hostRecordSchema = z.object({
   /** The host's stable id, also a token of its subjects. */
   id: idSchema,
@@ -213,6 +216,8 @@ export const hostRecordSchema = z.object({
   labels: labelsSchema,
   /** Prefixes that the host routes, except its default route. */
   routes: z.array(cidrSchema).max(256).optional(),
+  /** What its release and its kernel can do. Absent: not reported; see `featuresOf`. */
+  features: featuresSchema.optional(),
   /** It accepts no new endpoints. */
   isDraining: z.literal(true).optional(),
   /** How often it went down recently. Decreases while it stays up. */

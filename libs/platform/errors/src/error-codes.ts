@@ -98,6 +98,7 @@ export const errorCodes = {
   host_not_up: entry(409, 'conflict', 'Host is not up'),
   host_in_use: entry(409, 'conflict', 'Host still has endpoints'),
   host_draining: entry(409, 'conflict', 'Host is drained'),
+  feature_missing: entry(409, 'conflict', 'Host lacks a feature that the network needs'),
   host_removed: entry(409, 'conflict', 'Host was removed'),
   boot_unconfirmed: entry(409, 'conflict', 'Host is registered with another boot id'),
   boot_replaced: entry(409, 'conflict', 'Host has registered again after a later boot'),

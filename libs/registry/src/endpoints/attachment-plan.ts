@@ -2,9 +2,12 @@
 
 import {
   demandWithin,
+  featureMissing,
   jsonBytes,
   keys,
+  lackedBy,
   SkeinError,
+  unmetNeeds,
   type AllocationRequest,
   type EndpointRecord,
   type EndpointSpec,
@@ -58,6 +61,8 @@ export function demandPossible(
     const host = view.state.host(plan.host.id);
     if (host?.state !== 'up') throw hostNotUp(plan);
     if (host.isDraining === true) throw hostDraining(plan);
+    const [need] = unmetNeeds(network, host);
+    if (need) throw featureMissing(network, need, [host], `endpoints.${plan.index}.host`);
     refuseOverlapInSandbox(view, network, plan);
   }
 }
@@ -134,8 +139,11 @@ function possibleOverlaps(
   });
 }
 
-/** Conditions that keep overlapping networks out of a sandbox, since one of them may get another subnet before the commit. */
-function noOverlapConditions(
+/**
+ * Conditions against changes of networks before the commit. A new subnet may overlap another network of the sandbox, and a new option may
+ * need a feature that a host lacks.
+ */
+function networkConditions(
   view: FreshView,
   network: NetworkEntry,
   plans: readonly Planned[],
@@ -143,7 +151,8 @@ function noOverlapConditions(
   const others = plans
     .filter(({ spec }) => spec.sandbox !== undefined)
     .flatMap((plan) => possibleOverlaps(view, network, plan));
-  const networks = others.length === 0 ? [] : [...new Set([network, ...others])];
+  const isAtRisk = others.length > 0 || plans.some(({ host }) => lackedBy(host).length > 0);
+  const networks = isAtRisk ? [...new Set([network, ...others])] : [];
   return networks.map(({ id, revision }) => ({ key: keys.network(id), revision }));
 }
 
@@ -165,7 +174,7 @@ export function attachCommand(
   const hosts = new Map(plans.map(({ host }) => [host.id, host]));
   const conditions = [
     ...[...hosts].map(([id, { revision }]) => ({ key: keys.host(id), revision })),
-    ...noOverlapConditions(view, network, plans),
+    ...networkConditions(view, network, plans),
     // Invariant: of two requests with the same key, at most one attaches an endpoint.
     ...(once === undefined
       ? []

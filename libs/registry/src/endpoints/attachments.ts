@@ -93,7 +93,7 @@ export class Attachments {
 
   /** Attaches all endpoints at one revision, or none. Repeating it with the same ids returns the same endpoints. */
   async attach(
-    network: NetworkEntry,
+    found: NetworkEntry,
     plans: readonly Planned[],
     context: CommandContext,
     once?: Once,
@@ -102,6 +102,7 @@ export class Attachments {
     if (view.isRestored) await restore.demandMerged(context);
     const cause = { request: context.requestId, at: time.wallMs() };
     for (let attempt = 1; ; attempt += 1) {
+      const network = view.state.network(found.id) ?? found;
       const current = plans.map((plan) => ({
         ...plan,
         host: view.state.host(plan.host.id) ?? plan.host,

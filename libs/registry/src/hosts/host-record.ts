@@ -41,6 +41,7 @@ export function registered(
   };
 }
 
+/** Not the features: an agent that reports none may be an older one than before. */
 function carriedOver({ isDraining, flaps, routes }: HostEntry): Partial<HostRecord> {
   return {
     ...(isDraining === undefined ? {} : { isDraining }),

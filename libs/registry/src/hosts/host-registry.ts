@@ -108,7 +108,8 @@ export class HostRegistry {
     roster.heartbeat(heartbeat, time.monotonicMs());
     const { programmed, digest, faults } = heartbeat;
     feeds.feed(heartbeat.host)?.heartbeat({ revision: programmed, digest }, faults);
-    const reply = { revision, registerAgain: false };
+    const wanted = known.features === undefined ? { wantsFeatures: true as const } : {};
+    const reply = { revision, registerAgain: false, ...wanted };
     if (!this.#mayGrantLease(heartbeat)) return reply;
     roster.granted(heartbeat.host, time.monotonicMs());
     return { ...reply, leaseMs: this.#options.leaseMs };

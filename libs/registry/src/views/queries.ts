@@ -1,8 +1,11 @@
 // Answers requests for hosts, networks and endpoints from the view and the roster.
 
 import {
+  featureMissing,
+  featuresOf,
   maxListedFaults,
   pageOf,
+  unmetNeeds,
   type AgentFault,
   type EndpointView,
   type HostFault,
@@ -12,6 +15,7 @@ import {
   type ReplyOf,
   type hostNetworksContract,
 } from '@skein/contracts';
+import { networkMtu } from '@skein/share';
 import type { Time } from '@skein/basics';
 import type { Feeds } from '../feeds/feeds';
 import type { HostRegistry } from '../hosts/host-registry';
@@ -83,10 +87,16 @@ export class Queries {
     const lease = this.#lease(host);
     const udpBlockedFrom = [...(blocked.get(host.id) ?? [])].sort();
     const brokenPathsTo = this.#brokenPathsFrom(host);
-    const all = [...this.#options.restore.faultsOf(host), ...this.#faultsOf(host.id)];
+    const all = [
+      ...this.#options.restore.faultsOf(host),
+      ...this.#missingFeatures(host),
+      ...this.#faultsOf(host.id),
+    ];
     const faults = all.slice(0, maxListedFaults);
     return {
       ...host,
+      features: [...featuresOf(host)],
+      ...(host.features === undefined ? { areFeaturesAssumed: true } : {}),
       programmed,
       networks: networks.size,
       endpoints,
@@ -116,10 +126,14 @@ export class Queries {
 
   network(network: NetworkEntry): NetworkView {
     const { state } = this.#view;
+    const ids = [...state.participantsOf(network.id).keys()].sort();
+    const hosts = ids.flatMap((id) => state.host(id) ?? []);
+    const hasMtu = network.mtu !== undefined || hosts.length > 0;
     return {
       ...network,
       endpoints: state.endpointsOf(network.id).size,
-      hosts: [...state.participantsOf(network.id).keys()].sort(),
+      hosts: ids,
+      ...(hasMtu ? { effectiveMtu: networkMtu(network, hosts) } : {}),
     };
   }
 
@@ -147,6 +161,18 @@ export class Queries {
       .filter((path) => path.state !== 'ok' && this.#view.state.host(path.host)?.state === 'up')
       .map(({ host }) => host)
       .sort();
+  }
+
+  /** A host can lose a feature while it has endpoints: its agent may go back to an older release. */
+  #missingFeatures(host: HostEntry): AgentFault[] {
+    const { state } = this.#view;
+    const networks = [...state.networksOf(host.id)].flatMap((id) => state.network(id) ?? []);
+    return networks.flatMap((network) =>
+      unmetNeeds(network, host).map((need) => {
+        const { code, message } = featureMissing(network, need, [host]);
+        return { vni: network.vni, code, message };
+      }),
+    );
   }
 
   #faultsOf(hostId: string): readonly AgentFault[] {

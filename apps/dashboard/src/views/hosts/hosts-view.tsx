@@ -102,6 +102,7 @@ function HostTable(props: {
           <th scope="col">Peers report</th>
           <th scope="col">Lease</th>
           <th scope="col">Address</th>
+          <th scope="col">Features</th>
           <th scope="col" className="number">
             Networks
           </th>
@@ -133,6 +134,10 @@ function HostTable(props: {
               <Lease lease={host.lease} />
             </td>
             <td className="mono">{host.vtep ?? '–'}</td>
+            <td className="soft">
+              {host.features?.join(', ') ?? '–'}{' '}
+              {host.areFeaturesAssumed ? <span className="tag">assumed</span> : null}
+            </td>
             <td className="number">{host.networks ?? '–'}</td>
             <td className="number">{host.endpoints ?? '–'}</td>
             <td className="number" title={`latest revision: ${newest}`}>

@@ -1,0 +1,82 @@
+// What hosts can do, and which options of a network need it. An agent drops fields of its share that it does not know, so it would confirm
+// an option that it does not enforce. Therefore a network takes endpoints only on hosts that report the features of its options.
+
+import { SkeinError } from '@skein/errors';
+import type { HostRecord, NetworkRecord } from './state';
+
+type NetworkOptions = Pick<NetworkRecord, 'onHostLoss' | 'multicast' | 'subnets'>;
+type Network = NetworkOptions & Pick<NetworkRecord, 'name'>;
+type Host = Pick<HostRecord, 'id' | 'name' | 'features'>;
+
+export interface FeatureNeed {
+  readonly feature: string;
+  /** The option, as users know it. */
+  readonly option: string;
+  readonly isNeededBy: (network: NetworkOptions) => boolean;
+  /** What gives a host the feature. */
+  readonly remedy: string;
+}
+
+export const featureNeeds = [
+  {
+    feature: 'fencing',
+    option: '--on-host-loss fence',
+    isNeededBy: ({ onHostLoss }) => onHostLoss === 'fence',
+    remedy: 'use Linux 5.4 or newer with nftables for bridges, and restart the agent',
+  },
+  {
+    feature: 'ipv6',
+    option: 'an IPv6 subnet',
+    isNeededBy: ({ subnets }) => subnets.some(({ cidr }) => cidr.includes(':')),
+    remedy: 'boot the kernel with IPv6 (without ipv6.disable=1)',
+  },
+  {
+    feature: 'multicast',
+    option: '--multicast',
+    isNeededBy: ({ multicast }) => multicast,
+    remedy: 'upgrade the agent',
+  },
+] as const satisfies readonly FeatureNeed[];
+
+/** The features that this release knows. No option needs `big-tcp`: it only makes a host faster. */
+export type Feature = (typeof featureNeeds)[number]['feature'] | 'big-tcp';
+
+/** Agents of the releases that report no features implement these. Never add to this list. */
+const assumedFeatures: readonly Feature[] = ['fencing', 'ipv6', 'multicast'];
+
+/** May contain names of later releases. */
+export function featuresOf({ features }: Pick<HostRecord, 'features'>): readonly string[] {
+  return features ?? assumedFeatures;
+}
+
+/** The rows of `featureNeeds` whose feature the host does not have. */
+export function lackedBy(host: Pick<HostRecord, 'features'>): FeatureNeed[] {
+  const features = featuresOf(host);
+  return featureNeeds.filter(({ feature }) => !features.includes(feature));
+}
+
+/** The features that the network needs and the host does not have. */
+export function unmetNeeds(network: NetworkOptions, host: Host): FeatureNeed[] {
+  return lackedBy(host).filter(({ isNeededBy }) => isNeededBy(network));
+}
+
+const maxHostsInMessage = 10;
+
+/** The error for hosts that all lack the feature of `need`. */
+export function featureMissing(
+  network: Network,
+  { feature, option, remedy }: FeatureNeed,
+  hosts: readonly Host[],
+  field?: string,
+): SkeinError {
+  const names = hosts.slice(0, maxHostsInMessage).map(({ name }) => name);
+  const more = hosts.length > names.length ? ` and ${hosts.length - names.length} more` : '';
+  const who =
+    hosts.length === 1 ? `Host ${names.join()} lacks` : `Hosts ${names.join(', ')}${more} lack`;
+  const message = `${who} the feature ${feature}, which network ${network.name} needs for ${option}: ${remedy}`;
+  const facts = { network: network.name, feature, hosts: hosts.map(({ id }) => id) };
+  return new SkeinError('feature_missing', message, {
+    ...(field === undefined ? {} : { field }),
+    facts,
+  });
+}
