@@ -11,6 +11,7 @@ import { checkEngines } from './engine-checks';
 import type { Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
+import { mtuFindings } from './mtu-checks';
 
 const marks = { ok: colors.green('✔'), warning: colors.yellow('!'), broken: colors.red('✘') };
 
@@ -148,7 +149,8 @@ function upText(up: number, of: number): string {
 /** A host must have programmed the newest endpoint of each of its networks. */
 async function networks(api: Api): Promise<Finding[]> {
   return examined('networks', async () => {
-    const up = (await api.list('/v1/hosts', 'hosts')).filter((host) => host.state === 'up');
+    const everyHost = await api.list('/v1/hosts', 'hosts');
+    const up = everyHost.filter((host) => host.state === 'up');
     const findings: Finding[] = [];
     const known = await api.list('/v1/networks', 'networks');
     for (const { id, name, hosts: taking } of known) {
@@ -162,12 +164,13 @@ async function networks(api: Api): Promise<Finding[]> {
         findings.push(finding(`host ${host.name}`, 'warning', `is behind: it ${detail}`));
       }
     }
-    if (findings.length > 0) return findings;
+    const ofMtus = mtuFindings(known, everyHost);
+    if (findings.length > 0) return [...findings, ...ofMtus];
     const text = all(known.length, {
       one: 'is programmed on all of its hosts',
       many: 'are programmed on all of their hosts',
     });
-    return [finding('networks', 'ok', text)];
+    return [finding('networks', 'ok', text), ...ofMtus];
   });
 }
 

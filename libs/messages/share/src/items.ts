@@ -18,7 +18,7 @@ export const overheadBytes = { ipv4: 50, ipv6: 70 } as const;
 export const defaultOverlayMtu = 1_450;
 
 /** Largest packet that a host can send in the overlay. */
-export function overlayMtuOf(host: HostFact): number {
+export function overlayMtuOf(host: Pick<HostFact, 'underlayMtu' | 'vtep'>): number {
   return host.underlayMtu - (host.vtep.includes(':') ? overheadBytes.ipv6 : overheadBytes.ipv4);
 }
 

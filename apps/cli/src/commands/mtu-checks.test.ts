@@ -1,0 +1,33 @@
+import { expect, it } from '@jest/globals';
+import { mtuFindings } from './mtu-checks';
+
+function findingsOf(mtu: number | undefined, underlays: number[]): string[] {
+  const hosts = underlays.map((underlayMtu, at) => ({
+    ...{ id: `id${at}`, name: `h${at}`, vtep: '192.0.2.1', underlayMtu },
+  }));
+  const outside = { id: 'x', name: 'x', vtep: '192.0.2.2', underlayMtu: 576 };
+  const network = { name: 'web', mtu, hosts: hosts.map(({ id }) => id) };
+  return mtuFindings([network], [...hosts, outside]).map((one) => `${one.state}: ${one.detail}`);
+}
+
+it.each([
+  [undefined, []],
+  [undefined, [9_000, 9_000]],
+  [1_450, [9_000, 1_500]],
+  [8_950, []],
+])('finds nothing for the MTU %s over underlays of %j', (mtu, underlays) => {
+  expect(findingsOf(mtu, underlays)).toEqual([]);
+});
+
+it.each([
+  [undefined, [9_000, 1_500], /^warning: has an MTU of 1450 because of .* h1; .* support 8950$/],
+  [8_950, [9_000, 1_500], /^broken: .* of h1 supports only 1450, .* lost: .*--mtu 1450$/],
+  [1_500, [1_500, 1_500], /^warning: .* of h0, h1 supports only 1450/],
+])('names the hosts that limit the MTU %s over underlays of %j', (mtu, underlays, text) => {
+  expect(findingsOf(mtu, underlays)).toEqual([expect.stringMatching(text)]);
+});
+
+it('names five of 10,000 hosts', () => {
+  const underlays = [9_000, ...Array<number>(10_000).fill(1_500)];
+  expect(findingsOf(undefined, underlays).join()).toContain('h1, h2, h3, h4, h5 and 9995 more;');
+});
