@@ -67,10 +67,7 @@ export function missingRow(
     const unknown = unknownAddress(kernel, { netns, mac, addresses });
     if (unknown !== undefined) return `the neighbor ${unknown} in ${netns}`;
   }
-  const absent = networks.find(
-    ({ vni }) => !kernel.networks.includes(`${settings.netnsPrefix}${vni}`),
-  );
-  return absent === undefined ? null : `the namespace of ${absent.id}`;
+  return null;
 }
 
 function unknownAddress(

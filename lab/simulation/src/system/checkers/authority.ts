@@ -51,7 +51,11 @@ export class Authority {
     if (committed === undefined || isHarmed) return;
     const refused = new Set(faults.map(({ vni }) => vni));
     const networks = committed.share.networks.filter(({ vni }) => !refused.has(vni));
-    const missing = missingRow(host, { ...committed.share, networks }, committed.share.endpoints);
+    const absent = networks
+      .map(({ vni }) => `${netnsPrefix}${vni}`)
+      .find((netns) => !host.kernel.networks.includes(netns));
+    const missing =
+      absent ?? missingRow(host, { ...committed.share, networks }, committed.share.endpoints);
     if (missing !== null)
       this.violations.report('P2', `${host.id} confirms ${revision} without ${missing}`);
   }
