@@ -163,11 +163,8 @@ export default tseslint.config(
     rules: { 'skein/one-reader': 'error', 'skein/one-writer': 'error' },
   },
   {
-    // The reader itself, and libraries that read only binary files of their own.
-    files: [
-      'libs/platform/machine/src/files/*.ts',
-      'libs/{code-cache,consensus/raft-sqlite}/src/**/*.ts',
-    ],
+    // The reader itself, and a library that reads only its own binary files.
+    files: ['libs/platform/machine/src/files/*.ts', 'libs/consensus/raft-sqlite/src/**/*.ts'],
     rules: { 'skein/one-reader': 'off' },
   },
   {

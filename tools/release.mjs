@@ -40,8 +40,7 @@ const copy = (place, wanted = () => true) => {
 // The same files as in the npm package.
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const left = new Set(readFileSync(join(root, 'dist/chunks/.npmignore'), 'utf8').trim().split('\n'));
-const isLeft = (name) =>
-  ['.npmignore', 'code-cache'].includes(name) || left.has(name) || name.endsWith('.map');
+const isLeft = (name) => name === '.npmignore' || left.has(name) || name.endsWith('.map');
 const places = manifest.files.filter((place) => !place.startsWith('!'));
 for (const place of [...places, 'LICENSE']) copy(place, (file) => !isLeft(basename(file)));
 for (const [name, files] of Object.entries(packages)) {

@@ -13,7 +13,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { withLock } from './setup/lock.mjs';
-import { installPackages } from './setup/packages.mjs';
 import { onPath, root, run, SetupError, setupFolder, step } from './setup/process.mjs';
 import { programs, provide } from './setup/programs.mjs';
 
@@ -50,7 +49,12 @@ async function installDependencies() {
   const marker = join(root, 'node_modules', '.skein-lock');
   const isCurrent = existsSync(marker) && readFileSync(marker, 'utf8') === lock;
   if (isCurrent && hasDevTools() === wantsDevTools) return;
-  await step('install dependencies from the lock file', () => installPackages(wantsDevTools));
+  const quiet = ['--no-audit', '--no-fund', '--loglevel=error'];
+  const retries = ['--fetch-retry-mintimeout=1000', '--fetch-retry-maxtimeout=5000'];
+  const scope = wantsDevTools ? [] : ['--workspaces=false'];
+  await step('install dependencies from the lock file', async () => {
+    await run('npm', ['ci', '--ignore-scripts', ...scope, ...quiet, ...retries]);
+  });
   writeFileSync(marker, lock);
 }
 

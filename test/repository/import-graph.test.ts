@@ -13,11 +13,9 @@ import {
 
 const repository = new URL('../..', import.meta.url).pathname;
 const projects = readProjects(repository);
-/** What tools/build.mjs starts from, and what it puts into each program. */
+/** What tools/build.mjs starts from. */
 const isProgram = (file: string): boolean =>
-  /[/-](main\.tsx?|log-worker\.ts|crash-report\/install\.ts|code-cache\/src\/index\.ts)$/.test(
-    file,
-  );
+  /[/-](main\.tsx?|log-worker\.ts|crash-report\/install\.ts)$/.test(file);
 
 describe('the real import graph', () => {
   it.each(projects.map((project) => [project.root, project] as const))(

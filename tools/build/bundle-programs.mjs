@@ -1,7 +1,6 @@
 // Bundles programs with the packages that they use. Code that several of them use, or that is loaded on demand, goes into chunks.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { build } from 'rolldown';
-import { trimPackages, unusedPackages, withoutSideEffects } from './trim-packages.mjs';
 import { buildInfo } from '../setup/build-info.mjs';
 
 const root = new URL('../..', import.meta.url).pathname;
@@ -10,12 +9,13 @@ const manifest = JSON.parse(readFileSync(`${root}package.json`, 'utf8'));
 const crashReport = `${root}libs/service/telemetry/src/crash-report/install.ts`;
 
 function introOf({ isEntry, name }) {
-  if (!isEntry) return '';
-  const loader = "require = require('./code-cache.js').requireOf(__filename, require);";
   // Errors of a worker are reported to the thread that started it.
-  const hasReport = name !== 'crash-report' && !name.endsWith('-worker');
-  return hasReport ? `${loader}require('./crash-report.js');` : loader;
+  const hasReport = isEntry && name !== 'crash-report' && !name.endsWith('-worker');
+  return hasReport ? "require('./crash-report.js');" : '';
 }
+
+/** Nest imports its optional peers only when an application uses them, so those that are not installed stay imports. */
+const isOptionalPeer = ({ id }) => id.includes('node_modules/@nestjs/');
 
 /**
  * Stay packages, and are the dependencies of the npm package: native addons; what loads files of its own at run time; and
@@ -29,13 +29,11 @@ export async function bundlePrograms(entryPoints, folder) {
     cwd: root,
     input: { ...entryPoints, 'crash-report': crashReport },
     platform: 'node',
-    external: [...external, ...unusedPackages],
-    plugins: [trimPackages(root)],
-    treeshake: { moduleSideEffects: [{ test: withoutSideEffects, sideEffects: false }] },
+    external,
     tsconfig: 'tsconfig.json',
     transform: { target: 'node20', define: { skeinBuild: JSON.stringify(buildInfo()) } },
     onLog: (level, log, print) => {
-      if (log.code === 'UNRESOLVED_IMPORT') print('error', log);
+      if (log.code === 'UNRESOLVED_IMPORT' && !isOptionalPeer(log)) print('error', log);
     },
     output: {
       dir: folder,
@@ -53,19 +51,5 @@ export async function bundlePrograms(entryPoints, folder) {
     },
   });
   writeFileSync(`${folder}/package.json`, '{ "type": "commonjs" }\n');
-  await bundleCodeCache(folder);
   return output.filter(({ type }) => type === 'chunk');
-}
-
-/** Bundled by itself: it loads the chunks, so it can't have any. */
-async function bundleCodeCache(folder) {
-  await build({
-    cwd: root,
-    input: `${root}libs/code-cache/src/index.ts`,
-    platform: 'node',
-    transform: { target: 'node20' },
-    output: { file: `${folder}/code-cache.js`, format: 'cjs', strict: true, comments: false },
-  });
-  // Releases leave this folder out, so that no program changes an installation.
-  mkdirSync(`${folder}/code-cache`, { recursive: true });
 }

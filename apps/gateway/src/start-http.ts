@@ -45,6 +45,10 @@ export async function startHttp(
     // Requests that arrive on open connections during a shutdown are answered.
     return503OnClosing: false,
     genReqId: (request: IncomingMessage) => requestId(request.headers['x-request-id']),
+    // Routes are validated with Zod. Without compilers of our own, Fastify loads Ajv, which costs time and memory.
+    schemaController: {
+      compilersFactory: { buildValidator: noJsonSchemas, buildSerializer: noJsonSchemas },
+    },
     routerOptions: { maxParamLength: 256, ignoreTrailingSlash: false },
     // A URL that can't be decoded is answered before any hook runs.
     frameworkErrors: (thrown: Error, request: FastifyRequest, reply: FastifyReply) => {
@@ -109,4 +113,8 @@ function listen(server: Server, options: ListenOptions): Promise<void> {
 
 function requestId(given: string | string[] | undefined): string {
   return typeof given === 'string' && requestIdPattern.test(given) ? given : randomUUID();
+}
+
+function noJsonSchemas(): never {
+  throw new Error('routes are validated with Zod and must not have a JSON schema');
 }

@@ -61,7 +61,11 @@ export class ServiceProcess {
     const [command, ...args] = [...enter, ...spec.command] as [string, ...string[]];
     const log = openSync(join(options.logDir, `${spec.name}.log`), 'a', fileMode);
     const child = spawn(command, args, {
-      env: { PATH: process.env['PATH'] ?? '', ...spec.env },
+      env: {
+        PATH: process.env['PATH'] ?? '',
+        NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+        ...spec.env,
+      },
       stdio: [
         'ignore',
         log,
