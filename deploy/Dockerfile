@@ -9,7 +9,7 @@ WORKDIR /source
 COPY . .
 RUN set -eu; \
     if [ -d prepared ]; then mv prepared /release; exit 0; fi; \
-    npm ci --workspaces=false --no-audit --no-fund; \
+    npm ci --workspaces=false --legacy-peer-deps --no-audit --no-fund; \
     node tools/build.mjs; \
     node tools/release.mjs /release
 

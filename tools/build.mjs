@@ -11,9 +11,10 @@ for (const app of readdirSync(`${root}apps`)) {
   const main = `${root}apps/${app}/src/main.ts`;
   if (existsSync(main)) entryPoints[app] = main;
 }
-// The worker thread of the Raft log; the supervisor of a local cluster and the relay for its traces; the relay that holds Docker's
+// The worker threads of the Raft log and the history; the supervisor of a local cluster and the relay for its traces; the relay that holds Docker's
 // plugin calls while the agent restarts; the DNS resolver, which outlives the agent too.
 entryPoints['raft-log-worker'] = `${root}libs/consensus/raft-sqlite/src/log-worker.ts`;
+entryPoints['history-worker'] = `${root}apps/registry/src/history/history-worker.ts`;
 entryPoints['local-supervisor'] = `${root}libs/local-cluster/src/supervisor-main.ts`;
 entryPoints['plugin-relay'] = `${root}apps/host-agent/src/docker/plugin-relay-main.ts`;
 entryPoints['resolver'] = `${root}apps/host-agent/src/names/resolver-main.ts`;

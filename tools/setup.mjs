@@ -51,7 +51,8 @@ async function installDependencies() {
   if (isCurrent && hasDevTools() === wantsDevTools) return;
   const quiet = ['--no-audit', '--no-fund', '--loglevel=error'];
   const retries = ['--fetch-retry-mintimeout=1000', '--fetch-retry-maxtimeout=5000'];
-  const scope = wantsDevTools ? [] : ['--workspaces=false'];
+  // The Prisma CLI and TypeScript are optional peers of Prisma's client, so npm would install them even without the workspace.
+  const scope = wantsDevTools ? [] : ['--workspaces=false', '--legacy-peer-deps'];
   await step('install dependencies from the lock file', async () => {
     await run('npm', ['ci', '--ignore-scripts', ...scope, ...quiet, ...retries]);
   });

@@ -18,7 +18,7 @@ const pages = [
 ];
 
 /** A path from the repository's root; patterns and places in a cluster's own folders are none. */
-const path = /`((?:apps|deploy|docs|lab|libs|test|tools)\/[\w./-]+)`/g;
+const path = /`((?:apps|deploy|docs|lab|libs|prisma|test|tools)\/[\w./-]+)`/g;
 const link = /\]\((?!https?:|#)([^)#]+)(?:#[^)]*)?\)/g;
 
 describe.each(pages)('%s', (page) => {

@@ -15,7 +15,7 @@ const repository = new URL('../..', import.meta.url).pathname;
 const projects = readProjects(repository);
 /** What tools/build.mjs starts from. */
 const isProgram = (file: string): boolean =>
-  /[/-](main\.tsx?|log-worker\.ts|crash-report\/install\.ts)$/.test(file);
+  /[/-](main\.tsx?|worker\.ts|crash-report\/install\.ts)$/.test(file);
 
 describe('the real import graph', () => {
   it.each(projects.map((project) => [project.root, project] as const))(

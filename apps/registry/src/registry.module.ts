@@ -41,7 +41,7 @@ export class RegistryModule implements OnApplicationBootstrap, OnApplicationShut
     const time = systemTime;
     const { dataDir, replicaId, activationTtlMs: ttlMs } = config;
     const historyLimits = { maxAgeMs: config.historyMaxAgeMs, maxBytes: config.historyMaxBytes };
-    const replica = Replica.open({ store, messenger, time, logger, dataDir, historyLimits });
+    const replica = await Replica.open({ store, messenger, time, logger, dataDir, historyLimits });
     const service = {
       config,
       messenger,

@@ -3,13 +3,15 @@
 
 import { join } from 'node:path';
 import { mkdirSync } from 'node:fs';
+import type { MessagePort, Worker } from 'node:worker_threads';
 import { settingsContract, type KeyValue, type RevisionEvents } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { FreshView, StoreFollower } from '@skein/registry';
 import type { Store } from '@skein/store-client';
 import { diskFault } from './history/disk-fault';
 import { EventPublisher } from './history/event-publisher';
-import { HistoryStore } from './history/history-store';
+import type { HistoryStore } from './history/history-store';
+import { connectHistory, startHistoryThread } from './history/history-thread';
 import { HistoryTrimmer, type HistoryLimits } from './history/history-trimmer';
 import { HistoryWriter } from './history/history-writer';
 import type { Time } from '@skein/basics';
@@ -21,6 +23,7 @@ export interface ReplicaOptions {
   readonly logger: Logger;
   readonly dataDir: string;
   readonly historyLimits: HistoryLimits;
+  readonly historyThread?: (path: string) => Worker | MessagePort;
 }
 
 export class Replica {
@@ -52,12 +55,12 @@ export class Replica {
     this.#follower = new StoreFollower({ store, time, logger }, this.#following());
   }
 
-  static open(options: ReplicaOptions): Replica {
-    const { store, time, logger, dataDir } = options;
+  static async open(options: ReplicaOptions): Promise<Replica> {
+    const { store, time, logger, dataDir, historyThread = startHistoryThread } = options;
     mkdirSync(dataDir, { recursive: true });
     const view = new FreshView({ store, time, logger });
     let replica: Replica | undefined = undefined;
-    const history = HistoryStore.open(join(dataDir, 'registry.db'), (reason) => {
+    const history = connectHistory(historyThread(join(dataDir, 'registry.db')), (reason) => {
       logger.error({ reason }, 'registry.db is damaged: rebuilding the history from the store');
       replica?.writer.startOver();
       void replica?.reload();
@@ -65,7 +68,8 @@ export class Replica {
     const networkName = (id: string): string | undefined => view.state.network(id)?.name;
     const endpointName = (id: string): string | undefined => view.state.endpoint(id)?.name;
     const names = { networkName, endpointName };
-    const writer = HistoryWriter.open({ store: history, logger, ...names });
+    const writer = new HistoryWriter({ store: history, logger, ...names });
+    await writer.open();
     replica = new Replica(options, { view, history, writer });
     return replica;
   }
@@ -89,11 +93,11 @@ export class Replica {
     this.#follower.stop();
     this.trimmer.stop();
     await this.writer.close();
-    this.history.close();
+    await this.history.close();
   }
 
   #following() {
-    const { view, history, writer, publisher } = this;
+    const { view, writer, publisher } = this;
     return {
       onState: (revision: number, kvs: KeyValue[]) => view.reset(revision, kvs),
       onEvents: (revisions: RevisionEvents[]) => {
@@ -107,7 +111,7 @@ export class Replica {
         writer.progress(revision);
       },
       resumeAt: () => writer.resumeAt,
-      wantsAddresses: () => !history.isComplete,
+      wantsAddresses: () => !writer.isComplete,
       onAddresses: (revision: number, addresses: KeyValue[]) =>
         writer.compareWith({ revision, at: this.#time.wallMs(), addresses }),
       onGap: (revision: number, addresses: KeyValue[]) =>

@@ -1,5 +1,4 @@
-# Writes src/generated. From the root of the repository:
-# npx --package ts-proto@2.23.11 --package @bufbuild/buf@1.76.0 buf generate --template libs/store/etcd-protocol/buf.gen.yaml libs/store/etcd-protocol/proto
+# `npm run protocol` writes src/generated with this template.
 version: v2
 plugins:
   - local: protoc-gen-ts_proto

@@ -9,7 +9,9 @@ import { FreshView } from '@skein/registry';
 import { createMemoryStore } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
 import { AddressHistory } from './address-history';
-import { HistoryStore } from './history-store';
+import type { HistoryStore } from './history-store';
+import { connectHistory } from './history-thread';
+import { sameThread } from './testing/same-thread';
 
 let folder: string;
 let store: HistoryStore;
@@ -20,10 +22,10 @@ const context = { deadline: Deadline.after(1_000) } as RequestContext;
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'skein-history-'));
-  store = HistoryStore.open(join(folder, 'history.db'));
+  store = connectHistory(sameThread(join(folder, 'history.db')), () => undefined);
 });
 afterEach(async () => {
-  store.close();
+  await store.close();
   rmSync(folder, { recursive: true, force: true });
 });
 

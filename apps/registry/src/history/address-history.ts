@@ -45,9 +45,13 @@ export class AddressHistory {
     }
     const networkId = await this.#networkIdOf(request.network, context);
     await this.#demandWritten(view.revision, context.deadline);
-    const missing = store.gaps().filter((gap) => hasBegun(gap, request));
+    // Asked together, so that both come from the same file.
+    const [gaps, rows] = await Promise.all([
+      store.gaps(),
+      store.holdings({ ...request, sortable, networkId }),
+    ]);
+    const missing = gaps.filter((gap) => hasBegun(gap, request));
     const gap = missing.findLast((each) => isInside(each, request));
-    const rows = store.holdings({ ...request, sortable, networkId });
     const past = rows.filter((row) => hasEnded(row, request));
     // A holding that ended somewhere in the gap may have ended before that moment.
     const holders = rows.filter(
@@ -90,7 +94,7 @@ export class AddressHistory {
   ): Promise<string | undefined> {
     if (reference === undefined) return undefined;
     const { view, store } = this.#options;
-    const known = view.network(reference)?.id ?? store.networkIdOf(reference);
+    const known = view.network(reference)?.id ?? (await store.networkIdOf(reference));
     return known ?? (await view.findNetwork(reference, context.deadline)).id;
   }
 }

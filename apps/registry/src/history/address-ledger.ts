@@ -4,6 +4,7 @@ import {
   keys,
   parseStateKey,
   type AddressRecord,
+  type Holding,
   type RevisionEvents,
   type StoreEvent,
 } from '@skein/contracts';
@@ -24,15 +25,7 @@ export interface OpenHolding extends HoldingKey {
   readonly holder: string;
 }
 
-export interface Opened extends HoldingKey {
-  readonly address: string;
-  readonly kind: string;
-  readonly endpointId: string | null;
-  readonly endpointName: string | null;
-  readonly host: string | null;
-  readonly request: string;
-  readonly since: number;
-}
+export type Opened = HoldingKey & Omit<Holding, 'network' | 'until' | 'untilRevision'>;
 
 export interface Closed extends HoldingKey {
   readonly until: number;
@@ -97,7 +90,7 @@ export class AddressLedger {
       this.#close(place, moment, entries);
       return;
     }
-    const holder = holderOf(record);
+    const holder = record.endpointId ?? record.reservedAs ?? '';
     const known = this.#open.get(place);
     if (known?.holder === holder && known.kind === record.kind) return;
     this.#close(place, moment, entries);
@@ -125,13 +118,6 @@ export class AddressLedger {
     const { networkId, sortable, sinceRevision } = known;
     entries.closed.push({ networkId, sortable, sinceRevision, until: at, untilRevision: revision });
   }
-}
-
-export function holderOf(record: {
-  endpointId?: string | undefined;
-  reservedAs?: string | undefined;
-}): string {
-  return record.endpointId ?? record.reservedAs ?? '';
 }
 
 function keyOf(place: { networkId: string; sortable: string }): string {

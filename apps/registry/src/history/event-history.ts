@@ -25,6 +25,6 @@ export class EventHistory {
   ): Promise<ReplyOf<typeof eventsContract>> {
     await this.#writer.reached(this.#view.revision, catchUpMs);
     const revision = this.#writer.written;
-    return { events: this.#store.events(request), revision };
+    return { events: await this.#store.events(request), revision };
   }
 }

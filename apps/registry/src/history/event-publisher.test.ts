@@ -8,6 +8,7 @@ import { createMemoryStore } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
 import { hostRecord, settled } from '../../../../libs/registry/src/testing/records';
 import { Replica } from '../replica';
+import { sameThread } from './testing/same-thread';
 
 let dataDir: string;
 beforeEach(() => {
@@ -24,7 +25,8 @@ it('publishes committed changes as events while the replica is active', async ()
   } as unknown as Messenger;
   const historyLimits = { maxAgeMs: Infinity, maxBytes: Infinity };
   const logger = silentLogger;
-  const replica = Replica.open({
+  const replica = await Replica.open({
+    historyThread: sameThread,
     store,
     messenger,
     time: systemTime,

@@ -33,10 +33,6 @@ export interface Fact {
 
 type FactContent = Pick<Fact, 'event' | 'subject'> & { readonly facts: Record<string, unknown> };
 
-export function typeOf(fact: Fact): string {
-  return `${fact.event.noun}.${fact.event.verb}`;
-}
-
 const cachedFacts = new WeakMap<RevisionEvents, readonly Fact[]>();
 
 /** Cached, because both the history and the event publisher need them. */

@@ -1,4 +1,4 @@
-// Opens the history's database. A damaged file is replaced by an empty one: the store is the authority, and the history says what it lacks.
+// Opens the history's database, and moves a damaged one out of the way.
 
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { openDatabase, type Connection } from '@skein/machine';
@@ -7,8 +7,11 @@ import { migrate } from './migrations';
 /** SQLite's default. */
 const pageBytes = 4_096;
 
-/** Creates the database or migrates it. Throws if a migration does not match. */
+/** Creates the database or migrates it. Throws if a migration does not match or the file is damaged. */
 export function openHistoryFile(path: string): Connection {
+  if (endsInsidePage(path)) {
+    throw Object.assign(new Error('the file is truncated'), { sqliteCodeName: 'SQLITE_CORRUPT' });
+  }
   const database = openDatabase(path);
   try {
     // Has an effect only on a new file. Older ones reuse their free pages, but do not shrink.
@@ -26,7 +29,7 @@ export function openHistoryFile(path: string): Connection {
 }
 
 /** Without a write-ahead log, a file consists of whole pages. SQLite would read zeros for the missing part of the last one. */
-export function endsInsidePage(path: string): boolean {
+function endsInsidePage(path: string): boolean {
   const sizeOf = (each: string): number => statSync(each, { throwIfNoEntry: false })?.size ?? 0;
   return sizeOf(`${path}-wal`) === 0 && sizeOf(path) % pageBytes !== 0;
 }

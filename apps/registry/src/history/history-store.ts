@@ -1,268 +1,204 @@
-// The history in SQLite: the holders of each address, and events. Each batch is written in one transaction.
+// The queries of the history: the holders of each address, and events. The tables are in prisma/schema.prisma.
+// Runs in the history's thread, one method at a time. Other threads can call each public method (history-thread.ts).
 
-import { SkeinError, type HistoryEvent, type HistoryGap, type Holding } from '@skein/contracts';
-import { isDamage, type Connection } from '@skein/machine';
-import type { Closed, HoldingKey, Moment, OpenHolding, Opened } from './address-ledger';
-import { endsInsidePage, openHistoryFile, setAside } from './history-file';
-
-export interface HistoryBatch {
-  /** Last revision that the batch covers. */
-  readonly through: number;
-  readonly opened: readonly (Opened & { readonly network: string })[];
-  readonly closed: readonly Closed[];
-  /** Names of endpoints whose addresses were stored before the name was known. */
-  readonly named: readonly Named[];
-  readonly events: readonly HistoryEvent[];
-  /** True if the holdings were compared with all addresses in the store. */
-  readonly isComplete?: boolean;
-}
-
-export interface Named extends Omit<HoldingKey, 'sinceRevision'> {
-  readonly endpointId: string;
-  readonly name: string;
-}
+import type { HistoryEvent, HistoryGap, Holding } from '@skein/contracts';
+import type { Connection } from '@skein/machine';
+import type { Moment, OpenHolding } from './address-ledger';
+import { PrismaClient, type Prisma } from './generated/client';
+import { gapEvent, gapType, type HistoryBatch } from './history-batch';
+import { sqliteAdapter } from './sqlite-adapter';
 
 export interface HoldingQuery {
   readonly sortable: string;
-  readonly networkId?: string | undefined;
-  readonly atTime?: number | undefined;
-  readonly atRevision?: number | undefined;
+  readonly networkId?: string;
+  readonly atTime?: number;
+  readonly atRevision?: number;
 }
 
 export interface EventQuery {
   readonly from: number;
   /** Prefix of the event types. */
-  readonly prefix?: string | undefined;
+  readonly prefix?: string;
   readonly limit: number;
 }
 
-interface HoldingRow extends Omit<Holding, 'until' | 'untilRevision'> {
-  readonly until: number | null;
-  readonly untilRevision: number | null;
-}
-
-interface EventRow extends Omit<HistoryEvent, 'body'> {
-  readonly body: string;
-}
-
-interface GapRow extends Omit<HistoryGap, 'since'> {
-  readonly since: number | null;
-}
-
-/** Called when a damaged file has been replaced by an empty one. */
-type OnReplaced = (reason: string) => void;
+/** SQLite's `user_version` of databases whose holdings were compared with the store's addresses. */
+const completeVersion = 1;
+/** Maximum number of holdings in an answer. */
+const maxHoldings = 1_000;
+/** Old rows are removed in steps, so that other calls wait only a few milliseconds. */
+const rowsPerStep = 500;
+/** Prisma's default of 5 s would fail a large batch on a slow disk again and again. */
+const transactionOptions = { timeout: 3_600_000 };
 
 export class HistoryStore {
-  readonly #path: string;
-  #database: Connection;
-  #write: (batch: HistoryBatch) => void;
-  readonly #onReplaced: OnReplaced;
+  readonly #database: Connection;
+  readonly #prisma: PrismaClient;
 
-  private constructor(path: string, onReplaced: OnReplaced) {
-    this.#onReplaced = onReplaced;
-    this.#path = path;
-    this.#database = openHistoryFile(path);
-    this.#write = batchWriter(this.#database);
+  constructor(database: Connection) {
+    this.#database = database;
+    this.#prisma = new PrismaClient({ adapter: sqliteAdapter(database), transactionOptions });
   }
 
-  /** Throws if a migration does not match. */
-  static open(path: string, onReplaced: OnReplaced = () => undefined): HistoryStore {
-    let reason = 'the file is truncated';
-    try {
-      if (!endsInsidePage(path)) return new HistoryStore(path, onReplaced);
-    } catch (thrown) {
-      if (!isDamage(thrown)) throw thrown;
-      reason = String(thrown);
-    }
-    setAside(path);
-    onReplaced(reason);
-    return new HistoryStore(path, onReplaced);
-  }
-
-  close(): void {
+  async close(): Promise<void> {
+    await this.#prisma.$disconnect();
     this.#database.close();
   }
 
-  /** Atomic. Writing a batch again changes nothing. */
-  write(batch: HistoryBatch): void {
-    this.#use(() => this.#write(batch));
+  /** Atomic. Writing a batch again changes nothing. Uses SQL, since `createMany` is eight times slower and can't skip duplicates. */
+  async write(batches: readonly HistoryBatch[]): Promise<void> {
+    const prisma = this.#prisma;
+    const json = (list: 'opened' | 'closed' | 'named'): string =>
+      JSON.stringify(batches.flatMap<object>((batch) => batch[list]));
+    const isComplete = batches.some((batch) => batch.isComplete);
+    await prisma.$transaction([
+      prisma.$executeRaw`
+        INSERT OR IGNORE INTO Holding
+          (networkId, sortable, sinceRevision, address, network, kind, endpointId, endpointName, host, request, since)
+        SELECT value ->> 'networkId', value ->> 'sortable', value ->> 'sinceRevision', value ->> 'address', value ->> 'network',
+          value ->> 'kind', value ->> 'endpointId', value ->> 'endpointName', value ->> 'host', value ->> 'request', value ->> 'since'
+        FROM jsonb_each(${json('opened')})`,
+      prisma.$executeRaw`
+        UPDATE Holding SET until = value ->> 'until', untilRevision = value ->> 'untilRevision' FROM jsonb_each(${json('closed')})
+        WHERE networkId = value ->> 'networkId' AND sortable = value ->> 'sortable' AND sinceRevision = value ->> 'sinceRevision'`,
+      prisma.$executeRaw`
+        UPDATE Holding SET endpointName = value ->> 'name' FROM jsonb_each(${json('named')})
+        WHERE networkId = value ->> 'networkId' AND sortable = value ->> 'sortable' AND endpointId = value ->> 'endpointId'`,
+      this.#insertEvents(batches.flatMap((batch) => batch.events)),
+      prisma.$executeRaw`
+        INSERT INTO Progress (id, revision) VALUES (1, ${batches.at(-1)?.through ?? 0})
+        ON CONFLICT (id) DO UPDATE SET revision = max(revision, excluded.revision)`,
+      ...(isComplete ? [prisma.$executeRawUnsafe(`PRAGMA user_version = ${completeVersion}`)] : []),
+    ]);
   }
 
   /** Last revision written, or 0. */
-  progress(): number {
-    const [row] = this.#rows<{ revision: number }>('SELECT "revision" FROM "Progress"');
-    return row?.revision ?? 0;
+  async progress(): Promise<number> {
+    return (await this.#prisma.progress.findFirst())?.revision ?? 0;
   }
 
   /** All current holdings, one for each address in use. */
-  openHoldings(): OpenHolding[] {
-    return this.#rows(selectOpen);
+  async openHoldings(): Promise<OpenHolding[]> {
+    const rows = await this.#prisma.holding.findMany({
+      where: { untilRevision: null },
+      omit: { address: true, network: true, host: true, request: true, since: true, until: true },
+    });
+    return rows.map(({ networkId, sortable, sinceRevision, kind, endpointId, endpointName }) => {
+      return { networkId, sortable, sinceRevision, kind, holder: endpointId ?? endpointName ?? '' };
+    });
   }
 
   /** False for a database of version 0.1. It may lack holdings, since that version did not read large commits completely. */
-  get isComplete(): boolean {
+  async isComplete(): Promise<boolean> {
     return this.#pragma('user_version') >= completeVersion;
   }
 
   /** The holdings of the address that had begun at that time or revision, latest first. */
-  holdings({ sortable, networkId, atTime, atRevision }: HoldingQuery): Holding[] {
-    const network = networkId ?? null;
-    const latest = [atRevision, atTime].map((each) => each ?? Number.MAX_SAFE_INTEGER);
-    const rows = this.#rows<HoldingRow>(selectHoldings, sortable, network, network, ...latest);
+  async holdings({ sortable, networkId, atTime, atRevision }: HoldingQuery): Promise<Holding[]> {
+    const rows = await this.#prisma.holding.findMany({
+      where: { sortable, networkId, sinceRevision: { lte: atRevision }, since: { lte: atTime } },
+      omit: { sortable: true },
+      orderBy: { sinceRevision: 'desc' },
+      take: maxHoldings,
+    });
     return rows.map(({ until, untilRevision, ...row }) => ({
       ...row,
-      ...(until === null ? {} : { until }),
-      ...(untilRevision === null ? {} : { untilRevision }),
+      kind: row.kind as Holding['kind'],
+      since: Number(row.since),
+      ...(untilRevision === null ? {} : { until: Number(until), untilRevision }),
     }));
   }
 
   /** Id of a deleted network, by its id or its last name. */
-  networkIdOf(reference: string): string | undefined {
-    return this.#rows<{ networkId: string }>(selectNetwork, reference, reference)[0]?.networkId;
+  async networkIdOf(reference: string): Promise<string | undefined> {
+    const latest = await this.#prisma.holding.findFirst({
+      where: { OR: [{ networkId: reference }, { network: reference }] },
+      orderBy: { sinceRevision: 'desc' },
+    });
+    return latest?.networkId;
   }
 
-  events({ from, prefix = '', limit }: EventQuery): HistoryEvent[] {
-    return this.#rows<EventRow>(selectEvents, from, prefix, prefix, limit).map((row) => ({
-      ...row,
-      body: JSON.parse(row.body) as Record<string, unknown>,
-    }));
+  async events({ from, prefix = '', limit }: EventQuery): Promise<HistoryEvent[]> {
+    // No type has other characters. `startsWith` would ignore case, and take % and _ as wildcards.
+    if (!/^[a-z.]*$/.test(prefix)) return [];
+    const rows = await this.#prisma.historyEvent.findMany({
+      where: { revision: { gte: from }, type: { startsWith: prefix } },
+      orderBy: [{ revision: 'asc' }, { position: 'asc' }],
+      take: limit,
+    });
+    return rows.map((row) => ({ ...row, at: Number(row.at), body: JSON.parse(row.body) }));
   }
 
-  /** The parts that were never recorded or have been removed, oldest first. */
-  gaps(): HistoryGap[] {
-    return this.#rows<GapRow>(selectGaps).map(({ since, ...gap }) =>
-      since === null ? gap : { ...gap, since },
+  /** The parts that were never recorded or have been removed, oldest first. A gap has begun after the last event before it. */
+  async gaps(): Promise<HistoryGap[]> {
+    const { historyEvent } = this.#prisma;
+    const rows = await historyEvent.findMany({
+      where: { type: gapType },
+      orderBy: { revision: 'asc' },
+    });
+    return Promise.all(
+      rows.map(async ({ revision, at, body }) => {
+        const { from } = JSON.parse(body) as { from: number };
+        const where = { revision: { lt: from } };
+        const before = await historyEvent.findFirst({ where, orderBy: { revision: 'desc' } });
+        const gap = { fromRevision: from, throughRevision: revision, until: Number(at) };
+        return before === null ? gap : { ...gap, since: Number(before.at) };
+      }),
     );
   }
 
   /** Without the file's free pages. */
-  bytes(): number {
+  async bytes(): Promise<number> {
     const pages = this.#pragma('page_count') - this.#pragma('freelist_count');
     return pages * this.#pragma('page_size');
   }
 
+  /** Replaces the oldest events and ended holdings by a gap, if they are too old or the file is too large. False if there are none. */
+  async removeOldest(keptFromMs: number, maxBytes: number): Promise<boolean> {
+    const prisma = this.#prisma;
+    const oldest = await this.#oldest();
+    const kept =
+      (await this.bytes()) > maxBytes ? -1 : oldest.findIndex(({ at }) => at >= keptFromMs);
+    const removed = kept === -1 ? oldest : oldest.slice(0, kept);
+    const revision = removed.at(-1)?.revision;
+    if (revision === undefined) return false;
+    await prisma.$transaction([
+      prisma.holding.deleteMany({ where: { untilRevision: { lte: revision } } }),
+      prisma.historyEvent.deleteMany({ where: { revision: { lte: revision } } }),
+      this.#insertEvents([gapEvent(1, { revision, at: Math.max(...removed.map(({ at }) => at)) })]),
+    ]);
+    this.#database.exec('PRAGMA incremental_vacuum');
+    return true;
+  }
+
   /** When the oldest events happened and the oldest holdings ended, in the order of revisions. */
-  oldest(limit: number): Moment[] {
-    return this.#rows(selectOldest, limit, limit, limit);
+  async #oldest(): Promise<Moment[]> {
+    const events = await this.#prisma.historyEvent.findMany({
+      select: { revision: true, at: true },
+      where: { type: { not: gapType } },
+      orderBy: { revision: 'asc' },
+      take: rowsPerStep,
+    });
+    const ended = await this.#prisma.holding.findMany({
+      select: { untilRevision: true, until: true },
+      where: { untilRevision: { not: null } },
+      orderBy: { untilRevision: 'asc' },
+      take: rowsPerStep,
+    });
+    return [...events, ...ended.map((row) => ({ revision: row.untilRevision, at: row.until }))]
+      .map(({ revision, at }) => ({ revision: Number(revision), at: Number(at) }))
+      .sort((one, other) => one.revision - other.revision)
+      .slice(0, rowsPerStep);
   }
 
-  /** Removes events and ended holdings up to this moment, and leaves a gap in their place. */
-  removeThrough(end: Moment): void {
-    const remove = (database: Connection): void => {
-      database.prepare('DELETE FROM "Holding" WHERE "untilRevision" <= ?').run(end.revision);
-      database.prepare('DELETE FROM "HistoryEvent" WHERE "revision" <= ?').run(end.revision);
-      database.prepare(insertEvent).run(...eventValues(gapEvent(1, end)));
-      database.exec('PRAGMA incremental_vacuum');
-    };
-    this.#use((database) => database.transaction(remove)(database));
-  }
-
-  #rows<Row>(sql: string, ...values: (string | number | null)[]): Row[] {
-    return this.#use((database) => database.prepare(sql).all(...values) as Row[]);
+  #insertEvents(events: readonly HistoryEvent[]): Prisma.PrismaPromise<number> {
+    return this.#prisma.$executeRaw`
+      INSERT OR IGNORE INTO HistoryEvent (revision, position, at, type, subject, body)
+      SELECT value ->> 'revision', value ->> 'position', value ->> 'at', value ->> 'type', value ->> 'subject', value -> 'body'
+      FROM jsonb_each(${JSON.stringify(events)})`;
   }
 
   #pragma(name: string): number {
-    return this.#use((database) => database.pragma(name, { simple: true }) as number);
+    return this.#database.pragma(name, { simple: true }) as number;
   }
-
-  /** SQLite finds most damage only when it reads the page. */
-  #use<Result>(work: (database: Connection) => Result): Result {
-    try {
-      return work(this.#database);
-    } catch (thrown) {
-      if (!isDamage(thrown)) throw thrown;
-      this.#database.close();
-      setAside(this.#path);
-      this.#database = openHistoryFile(this.#path);
-      this.#write = batchWriter(this.#database);
-      this.#onReplaced(String(thrown));
-      throw new SkeinError('unavailable', 'The history was damaged and is being rebuilt', {
-        cause: thrown,
-      });
-    }
-  }
-}
-
-/** The event which says that the history lacks the revisions from `from` to `end`. The holders at `end` are known. */
-export function gapEvent(from: number, { revision, at }: Moment): HistoryEvent {
-  const body = { from, through: revision };
-  return { revision, position: 0, at, type: gapType, subject: 'history', body };
-}
-
-const gapType = 'history.gap';
-
-/** SQLite's `user_version` of databases whose holdings were compared with the store's addresses. */
-const completeVersion = 1;
-
-/** Maximum number of holdings in an answer. */
-const maxHoldings = 1_000;
-
-const insertHolding = `
-  INSERT OR IGNORE INTO "Holding" ("networkId", "sortable", "sinceRevision", "address", "network", "kind",
-    "endpointId", "endpointName", "host", "request", "since")
-  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`;
-const closeHolding = `
-  UPDATE "Holding" SET "until" = ?, "untilRevision" = ?
-  WHERE "networkId" = ? AND "sortable" = ? AND "sinceRevision" = ?`;
-const nameHoldings = `
-  UPDATE "Holding" SET "endpointName" = ?
-  WHERE "networkId" = ? AND "sortable" = ? AND "endpointId" = ?`;
-const insertEvent = `
-  INSERT OR IGNORE INTO "HistoryEvent" ("revision", "position", "at", "type", "subject", "body")
-  VALUES (?, ?, ?, ?, ?, ?)`;
-const selectOpen = `
-  SELECT "networkId", "sortable", "sinceRevision", "kind", coalesce("endpointId", "endpointName", '') AS "holder"
-  FROM "Holding" WHERE "untilRevision" IS NULL`;
-const selectHoldings = `
-  SELECT "address", "networkId", "network", "kind", "endpointId", "endpointName", "host", "request", "since", "sinceRevision",
-    "until", "untilRevision"
-  FROM "Holding" WHERE "sortable" = ? AND (? IS NULL OR "networkId" = ?) AND "sinceRevision" <= ? AND "since" <= ?
-  ORDER BY "sinceRevision" DESC LIMIT ${maxHoldings}`;
-const selectNetwork = `
-  SELECT "networkId" FROM "Holding" WHERE "networkId" = ? OR "network" = ?
-  ORDER BY "sinceRevision" DESC LIMIT 1`;
-const selectEvents = `
-  SELECT "revision", "position", "at", "type", "subject", "body" FROM "HistoryEvent"
-  WHERE "revision" >= ? AND substr("type", 1, length(?)) = ?
-  ORDER BY "revision", "position" LIMIT ?`;
-/** A gap has begun after the last event before it. */
-const selectGaps = `
-  SELECT "body" ->> 'from' AS "fromRevision", "revision" AS "throughRevision", "at" AS "until",
-    (SELECT "at" FROM "HistoryEvent" WHERE "revision" < gap."body" ->> 'from' ORDER BY "revision" DESC LIMIT 1) AS "since"
-  FROM "HistoryEvent" AS gap WHERE "type" = '${gapType}' ORDER BY "revision"`;
-const selectOldest = `
-  SELECT * FROM (SELECT "revision", "at" FROM "HistoryEvent" WHERE "type" <> '${gapType}' ORDER BY "revision" LIMIT ?)
-  UNION ALL
-  SELECT * FROM (SELECT "untilRevision", "until" FROM "Holding" WHERE "untilRevision" IS NOT NULL ORDER BY "untilRevision" LIMIT ?)
-  ORDER BY "revision" LIMIT ?`;
-const setProgress = `
-  INSERT INTO "Progress" ("id", "revision") VALUES (1, ?)
-  ON CONFLICT ("id") DO UPDATE SET "revision" = max("revision", excluded."revision")`;
-
-function batchWriter(database: Connection): (batch: HistoryBatch) => void {
-  const open = database.prepare(insertHolding);
-  const end = database.prepare(closeHolding);
-  const name = database.prepare(nameHoldings);
-  const tell = database.prepare(insertEvent);
-  const progress = database.prepare(setProgress);
-  return database.transaction((batch: HistoryBatch) => {
-    for (const row of batch.opened) open.run(...valuesOf(row));
-    for (const { until, untilRevision, networkId, sortable, sinceRevision } of batch.closed) {
-      end.run(until, untilRevision, networkId, sortable, sinceRevision);
-    }
-    for (const row of batch.named) name.run(row.name, row.networkId, row.sortable, row.endpointId);
-    for (const event of batch.events) tell.run(...eventValues(event));
-    progress.run(batch.through);
-    if (batch.isComplete === true) database.pragma(`user_version = ${completeVersion}`);
-  });
-}
-
-function eventValues({ revision, position, at, type, subject, body }: HistoryEvent): unknown[] {
-  return [revision, position, at, type, subject, JSON.stringify(body)];
-}
-
-function valuesOf(row: HistoryBatch['opened'][number]): unknown[] {
-  const { networkId, sortable, sinceRevision, address, network, kind } = row;
-  const place = [networkId, sortable, sinceRevision, address, network, kind];
-  return [...place, row.endpointId, row.endpointName, row.host, row.request, row.since];
 }

@@ -1,7 +1,7 @@
 // Keeps the history within its limits of age and size by removing its oldest part. Current holders always stay.
 
 import type { Logger } from '@skein/messaging';
-import { elapsed, every, type Time } from '@skein/basics';
+import { every, type Time } from '@skein/basics';
 import type { HistoryStore } from './history-store';
 
 export interface HistoryLimits {
@@ -18,8 +18,6 @@ export interface HistoryTrimmerOptions extends HistoryLimits {
 }
 
 const intervalMs = 10_000;
-/** A step blocks the process for a few milliseconds. */
-const rowsPerStep = 500;
 
 export class HistoryTrimmer {
   readonly #options: HistoryTrimmerOptions;
@@ -43,30 +41,20 @@ export class HistoryTrimmer {
 
   /** Never rejects. */
   async trim(): Promise<void> {
-    const { maxAgeMs, clusterMaxAgeMs, time, logger } = this.#options;
+    const { store, maxAgeMs, maxBytes, clusterMaxAgeMs, time, logger } = this.#options;
     if (this.#isTrimming) return;
     this.#isTrimming = true;
     try {
       // An external etcd has no such setting, and a store without a leader is asked again next time.
       const ofCluster = await clusterMaxAgeMs().catch(() => 0);
       const keptFrom = time.wallMs() - Math.min(maxAgeMs, ofCluster || Infinity);
-      while (!this.#isStopped && this.#step(keptFrom)) await elapsed(time, 0);
+      let hasRemoved = true;
+      while (hasRemoved && !this.#isStopped)
+        hasRemoved = await store.removeOldest(keptFrom, maxBytes);
     } catch (thrown) {
       logger.error({ error: String(thrown) }, 'failed to remove old history');
     } finally {
       this.#isTrimming = false;
     }
-  }
-
-  /** False if nothing had to be removed. */
-  #step(keptFrom: number): boolean {
-    const { store, maxBytes } = this.#options;
-    const oldest = store.oldest(rowsPerStep);
-    const kept = store.bytes() > maxBytes ? -1 : oldest.findIndex(({ at }) => at >= keptFrom);
-    const removed = kept === -1 ? oldest : oldest.slice(0, kept);
-    const last = removed.at(-1);
-    if (last === undefined) return false;
-    store.removeThrough({ ...last, at: Math.max(...removed.map(({ at }) => at)) });
-    return true;
   }
 }

@@ -11,8 +11,9 @@ import {
 import { parseAddress, sortableAddress } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { AddressLedger } from './address-ledger';
-import { factsOf, typeOf, type Fact } from './facts';
-import { gapEvent, type HistoryBatch, type HistoryStore, type Named } from './history-store';
+import { factsOf, type Fact } from './facts';
+import { gapEvent, type HistoryBatch, type Named } from './history-batch';
+import type { HistoryStore } from './history-store';
 
 export interface HistoryWriterOptions {
   readonly store: HistoryStore;
@@ -46,42 +47,39 @@ interface WaitingReader {
 
 export class HistoryWriter {
   readonly #options: HistoryWriterOptions;
-  #ledger: AddressLedger;
-  readonly #batches: HistoryBatch[] = [];
+  #ledger = new AddressLedger();
+  #batches: HistoryBatch[] = [];
   readonly #readers = new Set<WaitingReader>();
   readonly #networkNames = new Map<string, string>();
-  #taken: number;
-  #written: number;
+  #taken = 0;
+  #written = 0;
   /** Last revision in the database. */
-  #persisted: number;
+  #persisted = 0;
   #writing: Promise<void> | undefined;
   /** Addresses to compare the holdings with when these have reached the same revision. */
   #comparison: AddressesAt | undefined;
   /** The error of the latest write, if it failed. */
   failure: string | undefined;
+  /** Whether the holdings in the database have ever been compared with the store's addresses. */
+  isComplete = false;
   #stopped = false;
   #isClosing = false;
   /** Starts the next write without waiting for more revisions. */
   #writeNow: () => void = () => undefined;
 
-  private constructor(options: HistoryWriterOptions, ledger: AddressLedger, progress: number) {
+  constructor(options: HistoryWriterOptions) {
     this.#options = options;
-    this.#ledger = ledger;
-    this.#taken = progress;
-    this.#written = progress;
-    this.#persisted = progress;
   }
 
-  static open(options: HistoryWriterOptions): HistoryWriter {
-    const { store } = options;
-    const read = (): HistoryWriter =>
-      new HistoryWriter(options, new AddressLedger(store.openHoldings()), store.progress());
-    try {
-      return read();
-    } catch {
-      // If the file was damaged, it is empty now.
-      return read();
-    }
+  /** Reads where the database ends. Throws if a migration does not match. */
+  async open(): Promise<void> {
+    const { store } = this.#options;
+    const read = () => Promise.all([store.openHoldings(), store.progress(), store.isComplete()]);
+    // If the file was damaged, it is empty now.
+    const [holdings, progress, isComplete] = await read().catch(read);
+    this.#ledger = new AddressLedger(holdings);
+    this.#taken = this.#written = this.#persisted = progress;
+    this.isComplete = isComplete;
   }
 
   /** First revision to read. */
@@ -140,7 +138,8 @@ export class HistoryWriter {
   /** The database is empty again. The caller must then watch the store from `resumeAt`. */
   startOver(): void {
     this.#ledger = new AddressLedger();
-    this.#batches.length = 0;
+    this.#batches = [];
+    this.isComplete = false;
     this.#comparison = undefined;
     this.#taken = this.#written = this.#persisted = 0;
   }
@@ -207,19 +206,20 @@ export class HistoryWriter {
     this.#learnNames(facts);
     const { opened, closed } = this.#ledger.follow(revisions);
     this.#taken = revisions.at(-1)?.revision ?? this.#taken;
+    // New rows get their names here: an update would read all earlier holdings of the address.
+    const named = facts.flatMap(namedBy);
+    const names = new Map<string | null, string>(named.map((row) => [row.endpointId, row.name]));
+    const begun = new Set(opened.map((row) => row.endpointId));
     return {
       through: this.#taken,
-      opened: opened.map((row) => ({ ...row, network: this.#nameOf(row.networkId) })),
-      closed,
-      named: facts.flatMap(namedBy),
-      events: facts.map((fact) => ({
-        revision: fact.revision,
-        position: fact.position,
-        at: fact.at,
-        type: typeOf(fact),
-        subject: fact.subject,
-        body: fact.body,
+      opened: opened.map((row) => ({
+        ...row,
+        network: this.#nameOf(row.networkId),
+        endpointName: names.get(row.endpointId) ?? row.endpointName,
       })),
+      closed,
+      named: named.filter(({ endpointId }) => !begun.has(endpointId)),
+      events: facts.map(({ event, ...row }) => ({ ...row, type: `${event.noun}.${event.verb}` })),
     };
   }
 
@@ -246,7 +246,8 @@ export class HistoryWriter {
       await this.#gather();
       const taken = this.#batches.slice(0, maxMergedBatches);
       try {
-        this.#options.store.write(merged(taken));
+        await this.#options.store.write(taken);
+        this.isComplete ||= taken.some((batch) => batch.isComplete);
         this.failure = undefined;
         this.#batches.splice(0, taken.length);
         this.#persisted = taken.at(-1)?.through ?? this.#persisted;
@@ -261,7 +262,8 @@ export class HistoryWriter {
   }
 
   async #gather(): Promise<void> {
-    if (this.#readers.size > 0 || this.#isClosing) return;
+    const isFull = this.#batches.length >= maxMergedBatches;
+    if (isFull || this.#readers.size > 0 || this.#isClosing) return;
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, gatherMs);
       this.#writeNow = () => {
@@ -289,27 +291,4 @@ function namedBy({ event, subject: endpointId, body }: Fact): Named[] {
     if (!parsed.ok) return [];
     return [{ networkId, sortable: sortableAddress(parsed.value), endpointId, name }];
   });
-}
-
-/** Joins batches. If an endpoint's addresses and its name are both in them, the new rows get the name immediately. */
-function merged(batches: readonly HistoryBatch[]): HistoryBatch {
-  const named = batches.flatMap((batch) => batch.named);
-  const names = new Map(named.map(({ endpointId, name }) => [endpointId, name]));
-  const begun = new Set<string>();
-  const opened = batches.flatMap((batch) =>
-    batch.opened.map((row) => {
-      const endpointName = row.endpointId === null ? undefined : names.get(row.endpointId);
-      if (row.endpointId === null || endpointName === undefined) return row;
-      begun.add(row.endpointId);
-      return { ...row, endpointName };
-    }),
-  );
-  return {
-    through: batches.at(-1)?.through ?? 0,
-    opened,
-    closed: batches.flatMap((batch) => batch.closed),
-    named: named.filter(({ endpointId }) => !begun.has(endpointId)),
-    events: batches.flatMap((batch) => batch.events),
-    isComplete: batches.some(({ isComplete }) => isComplete === true),
-  };
 }

@@ -11,28 +11,31 @@ import {
   hostRecord,
   networkRecord,
 } from '../../../../libs/registry/src/testing/records';
-import { HistoryStore } from './history-store';
+import type { HistoryStore } from './history-store';
+import { connectHistory } from './history-thread';
 import { HistoryWriter } from './history-writer';
+import { sameThread } from './testing/same-thread';
 
 const sortable = '4-0a010002';
 let folder: string;
 let store: HistoryStore;
 let writer: HistoryWriter;
 
-function open(): void {
-  store = HistoryStore.open(join(folder, 'history.db'));
+async function open(): Promise<void> {
+  store = connectHistory(sameThread(join(folder, 'history.db')), () => undefined);
   const networkName = (): string => 'web';
   const endpointName = (id: string): string => `name-of-${id}`;
-  writer = HistoryWriter.open({ store, logger: silentLogger, networkName, endpointName });
+  writer = new HistoryWriter({ store, logger: silentLogger, networkName, endpointName });
+  await writer.open();
 }
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-history-'));
-  open();
+  await open();
 });
 afterEach(async () => {
   await writer.close();
-  store.close();
+  await store.close();
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -82,7 +85,7 @@ describe('history of addresses', () => {
       put(2, addressKey, held('e1', { state: 'resting' })),
       put(5, addressKey, held('e2')),
     );
-    const [now, before] = store.holdings({ sortable });
+    const [now, before] = await store.holdings({ sortable });
     expect(now).toEqual({
       address: '10.1.0.2',
       networkId: 'n1',
@@ -105,12 +108,12 @@ describe('history of addresses', () => {
 
   it('ignores a new record of the same holder', async () => {
     await write(put(1, addressKey, held('e1')), put(2, addressKey, held('e1', { bootId: 'b2' })));
-    expect(store.holdings({ sortable })).toHaveLength(1);
+    expect(await store.holdings({ sortable })).toHaveLength(1);
   });
 
   it('ends a holding when another endpoint gets the address directly', async () => {
     await write(put(1, addressKey, held('e1')), put(2, addressKey, held('e2')));
-    const holdings = store.holdings({ sortable });
+    const holdings = await store.holdings({ sortable });
     expect(holdings.map((each) => [each.endpointId, each.untilRevision])).toEqual([
       ['e2', undefined],
       ['e1', 2],
@@ -120,19 +123,36 @@ describe('history of addresses', () => {
   it('adds the endpoint’s name when it is attached', async () => {
     const endpoint = endpointRecord('e1', 'n1', 'h1', { name: 'front' });
     await write(put(1, addressKey, held('e1')), put(2, keys.endpoint('n1', 'e1'), endpoint));
-    expect(store.holdings({ sortable })[0]?.endpointName).toBe('front');
+    expect((await store.holdings({ sortable }))[0]?.endpointName).toBe('front');
+  });
+
+  it('adds the name to a holding that is written already', async () => {
+    await write(put(1, addressKey, held('e1')));
+    await write(
+      put(2, keys.endpoint('n1', 'e1'), endpointRecord('e1', 'n1', 'h1', { name: 'front' })),
+    );
+    expect((await store.holdings({ sortable }))[0]?.endpointName).toBe('front');
+  });
+
+  it('keeps revisions above 32 bits', async () => {
+    const first = 2 ** 40;
+    await write(put(first, addressKey, held('e1')), put(first + 1, addressKey, held('e2')));
+    expect(await store.holdings({ sortable, atRevision: first })).toMatchObject([
+      { sinceRevision: first, since: first * 1_000, untilRevision: first + 1 },
+    ]);
+    expect(await store.progress()).toBe(first + 1);
   });
 
   it('continues after a restart, and writes nothing twice', async () => {
     const all = [put(1, addressKey, held('e1')), put(3, addressKey, null)];
     await write(all[0]!);
     await writer.close();
-    store.close();
-    open();
+    await store.close();
+    await open();
     expect(writer.resumeAt).toBe(2);
     await write(...all);
     await write(...all);
-    const holdings = store.holdings({ sortable });
+    const holdings = await store.holdings({ sortable });
     expect(holdings).toHaveLength(1);
     expect(holdings[0]?.untilRevision).toBe(3);
   });
@@ -142,9 +162,9 @@ describe('history of addresses', () => {
     const other = keys.address('n1', '4-0a010003');
     writer.gap(9, 9_000, [kvOf(other, held('e7', { address: '10.1.0.3' }), 7)]);
     await writer.reached(9, 2_000);
-    expect(store.holdings({ sortable })[0]?.untilRevision).toBe(9);
-    expect(store.holdings({ sortable: '4-0a010003' })[0]?.endpointId).toBe('e7');
-    expect(store.events({ from: 1, prefix: 'history.', limit: 10 })[0]?.body).toEqual({
+    expect((await store.holdings({ sortable }))[0]?.untilRevision).toBe(9);
+    expect((await store.holdings({ sortable: '4-0a010003' }))[0]?.endpointId).toBe('e7');
+    expect((await store.events({ from: 1, prefix: 'history.', limit: 10 }))[0]?.body).toEqual({
       from: 2,
       through: 9,
     });
@@ -158,12 +178,12 @@ describe('holdings that an earlier release did not record', () => {
 
   it('are added once, at the revision of the comparison', async () => {
     await write(put(1, addressKey, held('e1')));
-    expect(store.isComplete).toBe(false);
+    expect(await store.isComplete()).toBe(false);
     writer.compareWith({ revision: 3, at: 3_000, addresses });
     // Revision 3 ends the recorded holding. Revision 4 is newer than the comparison.
     await write(put(3, addressKey, null), put(4, missed, held('e8', { address: '10.1.0.3' })));
-    expect(store.holdings({ sortable })[0]).toMatchObject({ untilRevision: 3 });
-    const [now, before] = store.holdings({ sortable: '4-0a010003' });
+    expect((await store.holdings({ sortable }))[0]).toMatchObject({ untilRevision: 3 });
+    const [now, before] = await store.holdings({ sortable: '4-0a010003' });
     expect(now).toMatchObject({ endpointId: 'e8', sinceRevision: 4 });
     expect(before).toMatchObject({
       endpointId: 'e7',
@@ -171,7 +191,7 @@ describe('holdings that an earlier release did not record', () => {
       sinceRevision: 2,
       untilRevision: 4,
     });
-    expect(store.isComplete).toBe(true);
+    expect(await store.isComplete()).toBe(true);
   });
 
   it('are added even if there are no further events', async () => {
@@ -179,8 +199,8 @@ describe('holdings that an earlier release did not record', () => {
     writer.compareWith({ revision: 5, at: 5_000, addresses });
     writer.progress(5);
     await writer.reached(5, 2_000);
-    expect(store.holdings({ sortable })[0]).toMatchObject({ untilRevision: 5 });
-    expect(store.holdings({ sortable: '4-0a010003' })).toHaveLength(1);
+    expect((await store.holdings({ sortable }))[0]).toMatchObject({ untilRevision: 5 });
+    expect(await store.holdings({ sortable: '4-0a010003' })).toHaveLength(1);
   });
 });
 
@@ -188,10 +208,10 @@ describe('progress without events', () => {
   it('is written occasionally', async () => {
     writer.progress(999);
     await writer.reached(999, 1_000);
-    expect(store.progress()).toBe(0);
+    expect(await store.progress()).toBe(0);
     writer.progress(1_000);
     await writer.reached(1_000, 1_000);
-    expect(store.progress()).toBe(1_000);
+    expect(await store.progress()).toBe(1_000);
     expect(writer.resumeAt).toBe(1_001);
   });
 });
@@ -211,7 +231,7 @@ describe('history of events', () => {
       put(7, keys.host('h1'), null, hostRecord('h1')),
       put(8, keys.network('n1'), null, network),
     );
-    const events = store.events({ from: 1, limit: 100 });
+    const events = await store.events({ from: 1, limit: 100 });
     expect(events.map((event) => `${event.revision} ${event.type} ${event.subject}`)).toEqual([
       '1 network.created n1',
       '2 host.up h1',
@@ -223,13 +243,18 @@ describe('history of events', () => {
       '8 network.deleted n1',
     ]);
     expect(events[3]?.body).toEqual({ revision: 4, at: 4_000, hostId: 'h1', reason: 'silent' });
-    const hosts = store.events({ from: 4, prefix: 'host.', limit: 2 });
+    const hosts = await store.events({ from: 4, prefix: 'host.', limit: 2 });
     expect(hosts.map((event) => event.revision)).toEqual([4, 5]);
+  });
+
+  it.each(['HOST.', 'h_st.', '%'])('takes the prefix %s literally', async (prefix) => {
+    await write(put(1, keys.host('h1'), hostRecord('h1')));
+    expect(await store.events({ from: 1, prefix, limit: 10 })).toEqual([]);
   });
 
   it('ignores a record that is written again without changes', async () => {
     await write(put(1, keys.host('h1'), hostRecord('h1'), hostRecord('h1')));
-    expect(store.events({ from: 1, limit: 10 })).toEqual([]);
-    expect(store.progress()).toBe(1);
+    expect(await store.events({ from: 1, limit: 10 })).toEqual([]);
+    expect(await store.progress()).toBe(1);
   });
 });

@@ -21,6 +21,7 @@ import { endpointRecord } from '../../../../libs/registry/src/testing/records';
 import { Replica } from '../replica';
 import { AddressHistory } from './address-history';
 import type { HistoryLimits } from './history-trimmer';
+import { sameThread } from './testing/same-thread';
 
 const address = '10.1.0.2';
 const addressKey = keys.address('n1', '4-0a010002');
@@ -50,7 +51,8 @@ async function start(limits: Partial<HistoryLimits> = {}): Promise<void> {
     if (clusterHistoryMs === undefined) throw new SkeinError('unavailable', 'No manager answers');
     return { historyMs: clusterHistoryMs };
   };
-  replica = Replica.open({
+  replica = await Replica.open({
+    historyThread: sameThread,
     ...{ store, dataDir, logger: silentLogger, time: { ...systemTime, wallMs: () => now } },
     messenger: { request, publishEvent: () => undefined } as unknown as Messenger,
     historyLimits: { maxAgeMs: 365 * dayMs, maxBytes: 2 ** 30, ...limits },
@@ -123,7 +125,7 @@ describe('limits', () => {
     await expect(show({ address: '10.1.0.3' })).rejects.toMatchObject({
       ...{ code: 'address_not_found', message: expect.stringContaining('holders are unknown') },
     });
-    expect(replica.history.events({ from: 1, limit: 2 })).toMatchObject([
+    expect(await replica.history.events({ from: 1, limit: 2 })).toMatchObject([
       { type: 'history.gap', revision: 20 },
       { type: 'endpoint.attached', subject: 'e11' },
     ]);
@@ -151,7 +153,7 @@ describe('limits', () => {
     await written();
     // More holders have followed than an answer lists.
     expect(await holderOn(5)).toBe('e5');
-    expect(replica.history.bytes()).toBeGreaterThan(4 * maxBytes);
+    expect(await replica.history.bytes()).toBeGreaterThan(4 * maxBytes);
     await replica.trimmer.trim();
     expect([await holderOn(5), await holderOn(9_500)]).toEqual(['revision_compacted', 'e9500']);
     await replica.close();

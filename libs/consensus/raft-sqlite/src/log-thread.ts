@@ -1,7 +1,6 @@
 // Runs the log's database in a worker thread, so that an fsync never delays heartbeats, or in the caller's thread if no worker is
 // given. Both do one operation at a time, in order.
 
-import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import type { LogDatabase } from './log-database';
 import { openLogDatabase, type OpenLocation, type RestoredLog } from './open-database';
@@ -38,16 +37,6 @@ export type FromLogThread =
   | { readonly type: 'done'; readonly answer: unknown }
   | { readonly type: 'refused'; readonly fault: RaftLogFault }
   | { readonly type: 'failed'; readonly fault: RaftLogFault };
-
-/** The build puts the worker beside the app, or one folder above the chunk with this code. */
-export function logWorkerUrl(): URL {
-  const places = ['./raft-log-worker.js', '../raft-log-worker.js'].map(
-    (path) => new URL(path, import.meta.url),
-  );
-  const found = places.find((url) => existsSync(url));
-  if (found === undefined) throw new Error(`raft log: no worker at ${String(places[0])}`);
-  return found;
-}
 
 /** Calls the requested method and throws its errors. */
 export function obey(database: LogDatabase, verb: LogVerb, args: readonly unknown[]): unknown {

@@ -2,11 +2,11 @@
 // snapshots that replace the start of the log.
 
 import { crc32 } from 'node:zlib';
+import { workerUrl } from '@skein/machine';
 import type { Configuration, LogWrite, RestoredState, SnapshotHeader } from '@skein/raft';
 import type { LogSize } from './log-database';
 import { LogLanes } from './log-lanes';
 import {
-  logWorkerUrl,
   openInThread,
   openInWorker,
   type LogAnswer,
@@ -87,7 +87,7 @@ export class RaftLog {
   /** Throws a RaftLogError that says what is wrong and what to do. */
   static async open(options: RaftLogOptions): Promise<RaftLog> {
     const { directory, clusterId, replicaId, epoch = 0, encryption } = options;
-    const { worker = logWorkerUrl() } = options;
+    const { worker = workerUrl('raft-log-worker') } = options;
     const location = { directory, clusterId, replicaId, epoch, key: encryption?.key ?? null };
     const thread = await (worker === null
       ? openInThread(location)

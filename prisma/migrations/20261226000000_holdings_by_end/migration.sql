@@ -1,0 +1,2 @@
+-- The holdings that ended first are removed first.
+CREATE INDEX "Holding_untilRevision_idx" ON "Holding"("untilRevision") WHERE "untilRevision" IS NOT NULL;
