@@ -80,7 +80,8 @@ export default tseslint.config(
       '@nx/enforce-module-boundaries': [
         'error',
         {
-          allow: [],
+          // The lab runs the controllers of apps, and `single` their services. test/repository checks that no other project does.
+          allow: ['/apps/.+\\.controller$', '^\\.\\./\\.\\./[a-z-]+/src/service$'],
           depConstraints: [
             ...Object.entries(groups).map(([group, imported]) => ({
               sourceTag: `group:${group}`,
@@ -120,6 +121,7 @@ export default tseslint.config(
                 'type:contract',
                 'type:adapter',
                 'type:domain',
+                'type:platform',
               ],
             },
             {

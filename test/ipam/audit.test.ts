@@ -22,6 +22,7 @@ import { beliefDigests, entriesOfBucket, type BeliefEntry } from '@skein/ipam';
 import { Messenger } from '@skein/messaging';
 import { createLogger, startModule } from '@skein/service-boot';
 import { createMemoryStore } from '@skein/store-client';
+import { silentMeter } from '@skein/telemetry';
 import { probePrefix } from '@skein/vxlan';
 import { ipamConfigSchema } from '../../apps/ipam/src/ipam.config';
 import { IpamModule } from '../../apps/ipam/src/ipam.module';
@@ -42,7 +43,7 @@ async function startReplica(replicaId: string): Promise<void> {
   const messenger = await Messenger.connect({ servers: [server.url], name: replicaId });
   const config = ipamConfigSchema.parse({ replicaId, ipamExcluded: '172.16.0.0/12' });
   const module = IpamModule.of({ config, messenger, logger, store });
-  const running = await startModule(module, logger);
+  const running = await startModule(module, { config, messenger, logger, meter: silentMeter });
   closers.push(async () => {
     await running.close();
     await messenger.drain();

@@ -13,6 +13,7 @@ import {
 import { Messenger } from '@skein/messaging';
 import { createLogger, startModule } from '@skein/service-boot';
 import { createMemoryStore } from '@skein/store-client';
+import { silentMeter } from '@skein/telemetry';
 import { ipamConfigSchema } from '../../apps/ipam/src/ipam.config';
 import { IpamModule } from '../../apps/ipam/src/ipam.module';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
@@ -31,7 +32,7 @@ async function startReplica(replicaId: string): Promise<() => Promise<void>> {
   });
   const config = ipamConfigSchema.parse({ replicaId });
   const module = IpamModule.of({ config, messenger, logger, store });
-  const running = await startModule(module, logger);
+  const running = await startModule(module, { config, messenger, logger, meter: silentMeter });
   await messenger.flush();
   const close = async (): Promise<void> => {
     await running.close();

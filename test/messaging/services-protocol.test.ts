@@ -71,7 +71,7 @@ describe('the services protocol of NATS, with its official client', () => {
     expect(await all(client().ping('ledger', 'ledger-1') as never)).toHaveLength(1);
   });
 
-  it('lists endpoints with their schemas, as they are added and removed', async () => {
+  it('lists endpoints with their schemas, also while they are not served', async () => {
     const serving = messenger.serve(enter, () => ({}));
     const instances = ['a', 'b'].map((instance) =>
       messenger.serve(holder, () => ({}), { instance }),
@@ -105,7 +105,10 @@ describe('the services protocol of NATS, with its official client', () => {
     await instances[0]?.stop();
     expect((await info())[1]?.subject).toBe('skein.v1.ledger.b.holder');
     await Promise.all([serving, ...instances].map((each) => each.stop()));
-    expect(await info()).toEqual([]);
+    expect((await info()).map(({ subject }) => subject)).toEqual([
+      'skein.v1.ledger.enter',
+      'skein.v1.ledger.*.holder',
+    ]);
   });
 
   it('counts requests, errors and processing time, also after a restart of the endpoint', async () => {

@@ -15,7 +15,7 @@ const allowed: Readonly<Record<Tag, readonly Tag[]>> = {
   adapter: ['core', 'contract', 'adapter'],
   domain: ['core', 'contract', 'adapter', 'domain'],
   platform: ['core', 'contract', 'adapter', 'platform'],
-  simulation: ['core', 'contract', 'adapter', 'domain', 'simulation'],
+  simulation: ['core', 'contract', 'adapter', 'domain', 'platform', 'simulation'],
   proof: ['core', 'contract', 'adapter', 'domain', 'platform', 'simulation'],
   page: ['core', 'contract'],
   app: ['core', 'contract', 'adapter', 'domain', 'platform', 'simulation', 'proof'],
@@ -97,10 +97,17 @@ export function violations(
     if (target === null || target === project.root) return [];
     const found = projects.find(({ root }) => root === target);
     if (found === undefined) return [`${file}: ${specifier} is no project`];
-    return allowed[project.tag].includes(found.tag)
+    return allowed[project.tag].includes(found.tag) || mayRunApp(project, found, specifier)
       ? []
       : [`${file}: ${project.tag} ${project.root} imports ${found.tag} ${found.root}`];
   });
+}
+
+/** The lab runs the controllers of apps, and `single` their services. */
+function mayRunApp({ root }: Project, { tag }: Project, specifier: string): boolean {
+  if (tag !== 'app') return false;
+  if (root === 'apps/single') return specifier.endsWith('/service');
+  return root.startsWith('lab/') && specifier.endsWith('.controller');
 }
 
 /** Cycles between projects or files, each as a path. */

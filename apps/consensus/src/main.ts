@@ -1,13 +1,5 @@
-// Starts one replica of the cluster: a Raft member with its log, which serves the store while it is the leader.
+// Runs the service in a process of its own.
 
-import { service } from '@skein/service-boot';
-import { consensusSchema } from './consensus.config';
-import { ConsensusModule } from './consensus.module';
+import { consensus } from './service';
 
-export const start = service(import.meta.url, {
-  name: 'consensus',
-  description: 'Replicated key-value store on Raft.',
-  configSchema: consensusSchema,
-  module: (config, parts) => ConsensusModule.of(config, parts),
-  instanceId: ({ replicaId }) => replicaId,
-});
+void consensus.run();

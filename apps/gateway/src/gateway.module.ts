@@ -18,7 +18,7 @@ import {
   parseErrorHelp,
   subjectPrefix,
 } from '@skein/contracts';
-import { readOwnFile, systemTime } from '@skein/machine';
+import { builtFile, readOwnFile, systemTime } from '@skein/machine';
 import { RequestBatcher, type Messenger } from '@skein/messaging';
 import type { PrometheusMeter } from '@skein/telemetry';
 import type { OpenedStore, ServiceLogger } from '@skein/service-boot';
@@ -118,7 +118,7 @@ function makeParts(config: GatewayConfig, parts: GatewayParts): EdgeParts {
 /** docs/errors.md is beside dist/, in a checkout and in an image. Without it, the error page shows only the codes. */
 function readErrorHelp() {
   try {
-    return parseErrorHelp(readOwnFile(new URL('../docs/errors.md', import.meta.url)));
+    return parseErrorHelp(readOwnFile(builtFile('../docs/errors.md')));
   } catch {
     return [];
   }

@@ -1,35 +1,27 @@
-// Composition root of the agent: creates, starts and stops it.
+// The module of the agent. `Runtimes`, `NameFeed` and `UnsavedFiles` come from service.ts, since they start before NATS is reachable.
 
-import {
-  Inject,
-  Module,
-  type DynamicModule,
-  type OnApplicationBootstrap,
-  type OnModuleDestroy,
-} from '@nestjs/common';
+import { Inject, Module } from '@nestjs/common';
+import { Programmer } from '@skein/agent';
+import { METER } from '@skein/service-boot';
 import type { Meter } from '@skein/telemetry';
-import type { HostAgentConfig } from './host-agent.config';
-import { HostAgent, type AgentParts } from './host-agent';
 import { measureAgent } from './agent-metrics';
+import { HostAgent } from './host-agent';
+import { ShareController } from './share.controller';
+import { StatusController } from './status.controller';
 
-@Module({})
-export class HostAgentModule implements OnApplicationBootstrap, OnModuleDestroy {
-  constructor(@Inject(HostAgent) private readonly agent: HostAgent) {}
-
-  static of(
-    config: HostAgentConfig,
-    { meter, ...parts }: AgentParts & { readonly meter: Meter },
-  ): DynamicModule {
-    const agent = new HostAgent(config, parts);
+@Module({
+  controllers: [ShareController, StatusController],
+  providers: [
+    HostAgent,
+    {
+      provide: Programmer,
+      inject: [HostAgent],
+      useFactory: (agent: HostAgent) => agent.programmer,
+    },
+  ],
+})
+export class HostAgentModule {
+  constructor(@Inject(METER) meter: Meter, @Inject(HostAgent) agent: HostAgent) {
     measureAgent(meter, agent);
-    return { module: HostAgentModule, providers: [{ provide: HostAgent, useValue: agent }] };
-  }
-
-  onApplicationBootstrap(): Promise<void> {
-    return this.agent.start();
-  }
-
-  onModuleDestroy(): Promise<void> {
-    return this.agent.stop();
   }
 }

@@ -1,6 +1,12 @@
 // The agent of one host: connects gossip, heartbeats, kernel, names and container runtimes, and starts and stops them in order.
 
 import {
+  Inject,
+  Injectable,
+  type OnApplicationBootstrap,
+  type OnModuleDestroy,
+} from '@nestjs/common';
+import {
   EndpointLedger,
   HeartbeatLoop,
   LeaseGuard,
@@ -10,51 +16,39 @@ import {
   Reconciler,
   statusRows,
   type Names,
-  type ProgramReply,
-  type ProgramRequest,
 } from '@skein/agent';
 import {
-  agentStatusContract,
-  agentTrafficContract,
   kernelRepairedEvent,
-  programContract,
-  reportEndpointsContract,
+  type agentStatusContract,
+  type agentTrafficContract,
   type ParsedRequestOf,
   type ReplyOf,
   type ShareNetwork,
   type SkeinError,
   type AgentFault,
 } from '@skein/contracts';
-import { stopServing, type Logger, type Messenger, type Serving } from '@skein/messaging';
+import { Messenger, type Logger } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
 import { systemTime } from '@skein/machine';
+import { CONFIG, LOGGER } from '@skein/service-boot';
 import { memberParts, type Repair } from '@skein/vxlan';
 import { isNamespace } from '@skein/vxlan-iproute';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
 import { LedgerFile } from './ledger-file';
 import { Gossip } from './membership/gossip';
-import type { NameFeed } from './names/name-feed';
+import { NameFeed } from './names/name-feed';
 import { NetlinkWatch } from './netlink-watch';
 import { hasIpv6, probeSockets } from './overlay-probes';
-import { isOfRuntime, type Runtimes } from './runtimes/runtimes';
+import { isOfRuntime, Runtimes } from './runtimes/runtimes';
 import { serveStatus } from './status-socket';
 import { tunnelCheck, Underlay } from './underlay';
-import type { UnsavedFiles } from './unsaved-files';
+import { UnsavedFiles } from './unsaved-files';
 
 export type AgentStatus = ReplyOf<typeof agentStatusContract>;
 
-export interface AgentParts {
-  readonly messenger: Messenger;
-  readonly logger: Logger;
-  /** Already started. */
-  readonly runtimes: Runtimes;
-  /** Already started. */
-  readonly names: NameFeed;
-  readonly unsaved: UnsavedFiles;
-}
-
-export class HostAgent {
+@Injectable()
+export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #config: HostAgentConfig;
   readonly #messenger: Messenger;
   readonly #logger: Logger;
@@ -68,15 +62,16 @@ export class HostAgent {
   readonly #guard: LeaseGuard;
   readonly #prober: Prober;
   readonly #underlay: Underlay;
-  /** Why the registry has refused this host; null while the host belongs to the cluster. */
-  #dismissal: SkeinError | null = null;
-  #servings: readonly Serving[] = [];
   #closeStatus: (() => void) | undefined;
   readonly #runtimes: Runtimes;
 
   constructor(
-    config: HostAgentConfig,
-    { messenger, logger, runtimes, names, unsaved }: AgentParts,
+    @Inject(CONFIG) config: HostAgentConfig,
+    @Inject(Messenger) messenger: Messenger,
+    @Inject(LOGGER) logger: Logger,
+    @Inject(Runtimes) runtimes: Runtimes,
+    @Inject(NameFeed) names: NameFeed,
+    @Inject(UnsavedFiles) unsaved: UnsavedFiles,
   ) {
     const { hostId, bootId, vtep, vxlanPort, netnsPrefix, netnsDir, identityDir } = config;
     this.#config = config;
@@ -155,26 +150,26 @@ export class HostAgent {
     this.#heartbeats = this.#makeHeartbeatLoop();
   }
 
-  async start(): Promise<void> {
+  async onApplicationBootstrap(): Promise<void> {
     await Promise.all([this.#underlay.start(), this.#watch.start()]);
     await this.#gossip.start();
-    this.#servings = this.#serve();
-    this.#prober.start();
-    this.#heartbeats.start();
     const { hostId, identityDir } = this.#config;
-    if (identityDir === undefined) return;
-    const parts = {
-      programmer: this.#programmer,
-      heartbeats: this.#heartbeats,
-      prober: this.#prober,
-    };
-    this.#closeStatus = await serveStatus(identityDir, { hostId, ...parts }, this.#logger);
+    if (identityDir !== undefined) {
+      const parts = {
+        programmer: this.#programmer,
+        heartbeats: this.#heartbeats,
+        prober: this.#prober,
+      };
+      this.#closeStatus = await serveStatus(identityDir, { hostId, ...parts }, this.#logger);
+    }
+    this.#prober.start();
+    // Last: the transport subscribes right after this hook, before the registry can answer the registration with a push.
+    this.#heartbeats.start();
   }
 
   /** Leaves the kernel as it is, since the data plane outlives the agent (P4). */
-  async stop(): Promise<void> {
+  async onModuleDestroy(): Promise<void> {
     this.#closeStatus?.();
-    await stopServing(this.#servings);
     await Promise.all([this.#runtimes.stop(), this.#heartbeats.announceStop()]);
     this.#underlay.stop();
     this.#programmer.stop();
@@ -184,21 +179,12 @@ export class HostAgent {
     await this.#gossip.stop();
   }
 
-  /** Serves requests on subjects with this host's id. */
-  #serve(): Serving[] {
-    const messenger = this.#messenger;
-    const own = { instance: this.#config.hostId };
-    return [
-      messenger.serve(programContract, (push) => this.#program(push), own),
-      messenger.serve(agentTrafficContract, () => this.#traffic(), own),
-      messenger.serve(reportEndpointsContract, (page) => this.#ledger.report(page), own),
-      messenger.serve(agentStatusContract, (asked) => this.status(asked), own),
-    ];
+  get programmer(): Programmer {
+    return this.#programmer;
   }
 
-  #program(push: ProgramRequest): Promise<ProgramReply> {
-    if (this.#dismissal !== null) return Promise.reject(this.#dismissal);
-    return this.#programmer.program(push);
+  get ledger(): EndpointLedger {
+    return this.#ledger;
   }
 
   async status(asked: ParsedRequestOf<typeof agentStatusContract>): Promise<AgentStatus> {
@@ -258,7 +244,7 @@ export class HostAgent {
   }
 
   /** Received traffic by host and network, from the kernel's counters by VTEP and VNI. */
-  async #traffic(): Promise<ReplyOf<typeof agentTrafficContract>> {
+  async traffic(): Promise<ReplyOf<typeof agentTrafficContract>> {
     const { share } = this.#programmer;
     const hosts = new Map(share.hosts.map(({ id, vtep }) => [vtep, id]));
     const networks = new Map(share.networks.map(({ id, vni }) => [vni, id]));
@@ -343,7 +329,6 @@ export class HostAgent {
       onEnrolment: () => this.#runtimes.followEnrolment(),
       onRegistered: ({ peers, minRevision }) => {
         this.#programmer.registered(minRevision);
-        this.#dismissal = null;
         this.#gossip.join(peers.map(({ gossip }) => gossip));
         this.#connectRuntimes();
       },
@@ -370,10 +355,9 @@ export class HostAgent {
   }
 
   #withdraw(refusal: SkeinError): void {
-    this.#dismissal = refusal;
     // Lets the engine's calls fail with the reason, instead of a timeout.
     this.#connectRuntimes();
-    this.#programmer.withdraw().catch((thrown: unknown) => {
+    this.#programmer.withdraw(refusal).catch((thrown: unknown) => {
       this.#logger.error({ fault: String(thrown) }, 'failed to remove the networks of this host');
     });
   }

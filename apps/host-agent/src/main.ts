@@ -1,26 +1,5 @@
-// Runs on every host, in its network namespace: programs the kernel with the state that the registry sends, and reports the result.
+// Runs the service in a process of its own.
 
-import { service, tellSystemd } from '@skein/service-boot';
-import { systemTime } from '@skein/machine';
-import { hostAgentConfigSchema } from './host-agent.config';
-import { HostAgentModule } from './host-agent.module';
-import { identify } from './identity/identify';
-import { NameFeed } from './names/name-feed';
-import { Runtimes } from './runtimes/runtimes';
-import { UnsavedFiles } from './unsaved-files';
+import { hostAgent } from './service';
 
-export const start = service(import.meta.url, {
-  name: 'host-agent',
-  description: 'Programs one host: networks, rows and names.',
-  configSchema: hostAgentConfigSchema,
-  instanceId: (config) => config.hostId,
-  // Before the cluster is reached, so that a Docker engine that starts after this unit always finds its plugin.
-  prepare: async (config, logger) => {
-    const names = new NameFeed(config, logger);
-    const [runtimes] = await Promise.all([Runtimes.start(config, logger, names), names.start()]);
-    await tellSystemd(logger);
-    return { runtimes, names, unsaved: new UnsavedFiles(systemTime, logger) };
-  },
-  identify,
-  module: (config, parts, prepared) => HostAgentModule.of(config, { ...parts, ...prepared }),
-});
+void hostAgent.run();

@@ -1,17 +1,5 @@
-// Allocates subnets and addresses. One actor decides for each network, and requests are answered after the commit.
+// Runs the service in a process of its own.
 
-import { openStore, service } from '@skein/service-boot';
-import { ipamConfigSchema } from './ipam.config';
-import { IpamModule } from './ipam.module';
+import { ipam } from './service';
 
-export const start = service(import.meta.url, {
-  name: 'ipam',
-  description: 'Subnets and addresses of networks.',
-  configSchema: ipamConfigSchema,
-  instanceId: (config) => config.replicaId,
-  module: async (config, parts) => {
-    const { messenger, logger } = parts;
-    const { store } = await openStore(parts);
-    return IpamModule.of({ config, messenger, logger, store });
-  },
-});
+void ipam.run();

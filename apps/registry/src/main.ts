@@ -1,16 +1,5 @@
-// Hosts, networks and endpoints. Sends each agent its share of the committed state and records the history.
+// Runs the service in a process of its own.
 
-import { openStore, service } from '@skein/service-boot';
-import { registryConfigSchema } from './registry.config';
-import { RegistryModule } from './registry.module';
+import { registry } from './service';
 
-export const start = service(import.meta.url, {
-  name: 'registry',
-  description: 'Hosts, networks and endpoints, and their history.',
-  configSchema: registryConfigSchema,
-  instanceId: (config) => config.replicaId,
-  module: async (config, parts) => {
-    const { store } = await openStore(parts);
-    return RegistryModule.of({ config, ...parts, store });
-  },
-});
+void registry.run();

@@ -5,7 +5,6 @@ import * as z from 'zod';
 
 /** Each depends on those before it. They stop in reverse order. */
 export const partNames = ['consensus', 'ipam', 'registry', 'gateway', 'host-agent'] as const;
-export type PartName = (typeof partNames)[number];
 
 const environmentSchema = z.record(z.string(), z.string());
 

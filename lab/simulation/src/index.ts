@@ -21,3 +21,4 @@ export { fullScale, lifeguardRuns, quickScale, runLifeguard } from './swim/lifeg
 export type { LifeguardOutcome, LifeguardRun, LifeguardScale } from './swim/lifeguard-paper';
 export { lifeguardGoals, lifeguardReport } from './swim/lifeguard-report';
 export type { LifeguardRow, Percentiles } from './swim/lifeguard-report';
+export { serveControllers } from './serve-controllers';

@@ -2,7 +2,7 @@
 
 import { inspect } from 'node:util';
 import { errorCodes, parseErrorHelp, SkeinError } from '@skein/errors';
-import { readOwnFile, stderr } from '@skein/machine';
+import { builtFile, readOwnFile, stderr } from '@skein/machine';
 import { withSources } from '@skein/telemetry';
 import { colors } from './colors';
 import { time } from './table';
@@ -52,15 +52,12 @@ function factText(name: string, value: unknown): string {
   return isTime ? (time(value) ?? '') : String(value);
 }
 
-/** docs/errors.md is beside dist/, which contains this code directly or in a folder. Without the page there is no hint. */
+/** Without the page there is no hint. */
 function remedyOf(code: string): string | undefined {
-  for (const place of ['../docs/errors.md', '../../docs/errors.md']) {
-    try {
-      const markdown = readOwnFile(new URL(place, import.meta.url));
-      return parseErrorHelp(markdown).find((help) => help.code === code)?.remedy;
-    } catch {
-      continue;
-    }
+  try {
+    const markdown = readOwnFile(builtFile('../docs/errors.md'));
+    return parseErrorHelp(markdown).find((help) => help.code === code)?.remedy;
+  } catch {
+    return undefined;
   }
-  return undefined;
 }

@@ -6,7 +6,7 @@ import { createReadStream, existsSync, readdirSync } from 'node:fs';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { SkeinError } from '@skein/contracts';
-import { readOwnFile } from '@skein/machine';
+import { builtFile, readOwnFile } from '@skein/machine';
 import type { FastifyInstance } from 'fastify';
 import { preferred } from './preference';
 
@@ -33,7 +33,7 @@ const headers = {
 
 /** Folder of the built page; undefined if it has not been built. */
 export function dashboardFolder(): string | undefined {
-  const folder = fileURLToPath(new URL('./dashboard', import.meta.url));
+  const folder = fileURLToPath(builtFile('dashboard'));
   return existsSync(`${folder}/index.html`) ? folder : undefined;
 }
 

@@ -1,10 +1,10 @@
 // Keeps a relay for the plugin's calls running: uses the one that an earlier agent has started, or starts a new one.
 
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { builtFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { connected } from './local-socket';
 
@@ -52,7 +52,8 @@ export class RelayKeeper {
 
   #startRelay(): void {
     const { engineSocket, agentSocket, logger } = this.#options;
-    const args = [...nodeFlags, relayProgram(), engineSocket, agentSocket];
+    const program = fileURLToPath(builtFile('plugin-relay.js'));
+    const args = [...nodeFlags, program, engineSocket, agentSocket];
     const relay = spawn(process.execPath, args, {
       cwd: '/',
       env: {},
@@ -68,12 +69,4 @@ export class RelayKeeper {
       'started the relay for Docker plugin calls',
     );
   }
-}
-
-/** Bundled beside the app, or one folder above the chunk that holds this code. */
-function relayProgram(): string {
-  const places = ['./plugin-relay.js', '../plugin-relay.js'].map((path) =>
-    fileURLToPath(new URL(path, import.meta.url)),
-  );
-  return places.find((path) => existsSync(path)) ?? String(places[0]);
 }

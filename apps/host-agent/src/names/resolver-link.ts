@@ -3,12 +3,11 @@
 
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { readOwnFile } from '@skein/machine';
+import { builtFile, readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import type { ResolverStatus } from '@skein/names';
 import { connected } from '../docker/local-socket';
@@ -31,7 +30,7 @@ const nodeFlags = ['--no-warnings', '--v8-pool-size=1', '--max-semi-space-size=1
 
 export class ResolverLink {
   readonly #options: ResolverLinkOptions;
-  readonly #program = resolverProgram();
+  readonly #program = fileURLToPath(builtFile('resolver.js'));
   readonly #version: string;
   #connection: Socket | null = null;
   /** To the process of another version, which serves until this is closed. */
@@ -166,12 +165,4 @@ export class ResolverLink {
     child.unref();
     logger.info({ resolver: child.pid, socket: settings.socket }, 'started the resolver process');
   }
-}
-
-/** Bundled beside the app, or one folder above the chunk that holds this code. */
-function resolverProgram(): string {
-  const places = ['./resolver.js', '../resolver.js'].map((path) =>
-    fileURLToPath(new URL(path, import.meta.url)),
-  );
-  return places.find((path) => existsSync(path)) ?? String(places[0]);
 }

@@ -4,7 +4,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { Worker, type MessagePort } from 'node:worker_threads';
 import { SkeinError } from '@skein/contracts';
-import { workerUrl } from '@skein/machine';
+import { builtFile } from '@skein/machine';
 import type { HistoryStore } from './history-store';
 
 export interface Call {
@@ -20,7 +20,7 @@ export function startHistoryThread(path: string): Worker {
   // Prisma's query compiler is WebAssembly. Optimizing it would take 11 MiB and gain nothing.
   setFlagsFromString('--liftoff-only');
   const resourceLimits = { maxYoungGenerationSizeMb: 4 };
-  return new Worker(workerUrl('history-worker'), { workerData: path, resourceLimits });
+  return new Worker(builtFile('history-worker.js'), { workerData: path, resourceLimits });
 }
 
 /** `onReplaced` is called when a damaged file has been replaced by an empty one. */

@@ -10,9 +10,11 @@ import {
   type ProgramReply,
   type ProgramRequest,
 } from '@skein/agent';
-import { programContract } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
+import { ServiceTransport } from '@skein/service-boot';
+import { serveControllers } from '@skein/simulation';
+import { ShareController } from '../../../../apps/host-agent/src/share.controller';
 
 /** One in this many hosts keeps its share and checks the digests. The shares of all hosts would not fit into one process. */
 const checkingEvery = 20;
@@ -49,7 +51,8 @@ export class SimulatedHost {
     // From the range that is reserved for benchmarks. Nothing is sent there.
     const vtep = `198.18.${(index + 1) >> 8}.${(index + 1) & 255}`;
     const registration = { id, name: id, vtep, gossip: `${vtep}:7946`, underlayMtu: 1_500, bootId };
-    messenger.serve(programContract, (request) => this.#program(request), { instance: id });
+    const shares = new ShareController({ program: async (push) => this.#program(push) });
+    serveControllers(new ServiceTransport(messenger, id), [shares]);
     return new Promise((resolve) => {
       this.#heartbeats = new HeartbeatLoop({
         messenger,

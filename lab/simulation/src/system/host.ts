@@ -10,14 +10,17 @@ import {
   type ProgramReply,
   type ProgramRequest,
 } from '@skein/agent';
-import { programContract, type Opinion } from '@skein/contracts';
+import type { Opinion } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
+import { ServiceTransport } from '@skein/service-boot';
 import { createSwim, seededRandom, swimConfig } from '@skein/swim';
 import type { Change } from '@skein/vxlan';
+import { ShareController } from '../../../../apps/host-agent/src/share.controller';
 import type { EventQueue } from '../event-queue';
 import { GossipMember, type GossipPacket } from '../gossip-member';
 import type { SimulatedNetwork } from '../network';
 import type { Random } from '../random';
+import { serveControllers } from '../serve-controllers';
 import type { SimulatedNats } from './simulated-nats';
 import { simulatedConversations } from './simulated-transport';
 import { SimulatedKernel, type KernelConditions } from './kernel';
@@ -140,9 +143,8 @@ export class Host implements KernelPlace {
       logger: silentLogger,
     });
     this.programmer = programmer;
-    messenger.serve(programContract, (push) => this.program(programmer, push), {
-      instance: hostId,
-    });
+    const shares = new ShareController({ program: (push) => this.program(programmer, push) });
+    serveControllers(new ServiceTransport(messenger, hostId), [shares]);
     this.startGossip();
     const heartbeats = new HeartbeatLoop({
       messenger,
@@ -166,7 +168,7 @@ export class Host implements KernelPlace {
         opinions: this.opinions(),
       }),
       onLease: (sentAt, leaseMs) => void guard.granted(sentAt, leaseMs),
-      onDismissed: () => void programmer.withdraw().catch(() => undefined),
+      onDismissed: (refusal) => void programmer.withdraw(refusal).catch(() => undefined),
       onRegistered: ({ peers, minRevision }) => {
         programmer.registered(minRevision);
         this.join(peers.map(({ gossip }) => gossip));

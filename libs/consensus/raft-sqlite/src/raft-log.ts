@@ -2,7 +2,7 @@
 // snapshots that replace the start of the log.
 
 import { crc32 } from 'node:zlib';
-import { workerUrl } from '@skein/machine';
+import { builtFile } from '@skein/machine';
 import type { Configuration, LogWrite, RestoredState, SnapshotHeader } from '@skein/raft';
 import type { LogSize } from './log-database';
 import { LogLanes } from './log-lanes';
@@ -87,7 +87,7 @@ export class RaftLog {
   /** Throws a RaftLogError that says what is wrong and what to do. */
   static async open(options: RaftLogOptions): Promise<RaftLog> {
     const { directory, clusterId, replicaId, epoch = 0, encryption } = options;
-    const { worker = workerUrl('raft-log-worker') } = options;
+    const { worker = builtFile('raft-log-worker.js') } = options;
     const location = { directory, clusterId, replicaId, epoch, key: encryption?.key ?? null };
     const thread = await (worker === null
       ? openInThread(location)

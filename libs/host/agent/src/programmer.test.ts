@@ -116,8 +116,16 @@ describe('a restarted agent', () => {
   });
 
   it('withdraws its endpoints without a registration', async () => {
-    await Promise.all([programmer.withdraw(), pass(1)]);
+    await Promise.all([programmer.withdraw(new Error('removed')), pass(1)]);
     expect(programmed).toBe(1);
+  });
+
+  it('refuses pushes after a dismissal, until it has registered again', async () => {
+    await Promise.all([programmer.withdraw(new Error('removed')), pass(1)]);
+    await expect(push()).rejects.toThrow('removed');
+    programmer.registered();
+    const [reply] = await Promise.all([push(), pass(1)]);
+    expect(reply.snapshotWanted).toBe(false);
   });
 });
 

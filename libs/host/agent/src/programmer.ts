@@ -80,6 +80,8 @@ export class Programmer {
   /** Checks in a row whose result was outdated by a push. */
   #discarded = 0;
   #cancelLook: (() => void) | undefined;
+  /** Why the registry has refused this host. */
+  #dismissal: Error | undefined;
   #isStopped = false;
   #programmed = { revision: 0, digest: '' };
   /** Undefined until this process has registered. */
@@ -136,11 +138,13 @@ export class Programmer {
    */
   registered(minRevision = 0): void {
     this.#minRevision = Math.max(this.#minRevision ?? 0, minRevision);
+    this.#dismissal = undefined;
     for (const resume of this.#awaitingRegistration) resume();
   }
 
   /** A part of a push is answered at once. The last part is answered when the whole push is programmed. */
   program(request: ProgramRequest): Promise<ProgramReply> {
+    if (this.#dismissal !== undefined) return Promise.reject(this.#dismissal);
     if (this.#minRevision === undefined) return this.#programWhenRegistered(request);
     const push = request.revision < this.#minRevision ? null : this.#parts.take(request);
     if (push === null) return Promise.resolve(this.#reply({ snapshotWanted: true }));
@@ -148,8 +152,9 @@ export class Programmer {
     return this.#enqueue(push);
   }
 
-  /** Removes everything: this host no longer has endpoints. */
-  async withdraw(): Promise<void> {
+  /** Removes everything: this host no longer has endpoints. Pushes are refused until it has registered again. */
+  async withdraw(dismissal: Error): Promise<void> {
+    this.#dismissal = dismissal;
     const share: Share = { hosts: [], networks: [], endpoints: [] };
     const { revision } = this.#intake;
     await this.#enqueue({ kind: 'snapshot', revision, digest: digestOf(share), share });

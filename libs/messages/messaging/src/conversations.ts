@@ -123,6 +123,11 @@ export class Conversations {
     return this.listService(contract.service).serve(contract, handler, options);
   }
 
+  /** Makes `nats micro info` show a contract, even while this process does not serve it. */
+  listEndpoint(contract: Contract, queue?: ServeOptions['queue']): void {
+    this.listService(contract.service).list(contract, queue);
+  }
+
   /** Makes `nats micro ls` show a service of this process, even while it serves no contract. */
   listService(name: string): ServiceEndpoints {
     const known = this.services.find(({ definition }) => definition.name === name);

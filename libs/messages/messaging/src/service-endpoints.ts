@@ -1,5 +1,5 @@
-// A service with the contracts that this process currently serves. Endpoints are added and removed at run time, for example when a replica
-// becomes leader or an actor active. The service stays listed. All instances of a contract are reported as one endpoint.
+// A service with its contracts. Subjects are subscribed and unsubscribed at run time, for example when a replica becomes leader or an actor
+// active. The service and its endpoints stay listed. All instances of a contract are reported as one endpoint.
 
 import { subjectPrefix, type Contract } from '@skein/contracts';
 import { EndpointStats } from './endpoint-stats';
@@ -73,7 +73,7 @@ export class ServiceEndpoints implements ReportedService {
   serve<C extends Contract>(contract: C, handler: Handler<C>, options: ServeOptions = {}): Serving {
     if (this.#stopped !== undefined) throw new Error(`service ${this.definition.name} has stopped`);
     const subject = contract.servedSubject(options.instance);
-    const endpoint = this.#endpoint(contract, options);
+    const endpoint = this.list(contract, options.queue);
     if (endpoint.subjects.has(subject)) throw new Error(`'${subject}' is already served`);
     const served = new ServedSubject({
       transport: this.#transport,
@@ -101,24 +101,30 @@ export class ServiceEndpoints implements ReportedService {
     return serving;
   }
 
-  /** Number of received requests without a reply. */
-  get pending(): number {
-    const servings = [...this.#endpoints.values()].flatMap(({ subjects }) => [
-      ...subjects.values(),
-    ]);
-    return servings.reduce((sum, { pending }) => sum + pending, 0);
+  /** Adds the contract to the listed endpoints. Its counts continue when it is served again. */
+  list(contract: Contract, queue: ServeOptions['queue'] = defaultQueue): Endpoint {
+    const endpoint = this.#endpoints.get(contract) ?? {
+      contract,
+      queue: queue ?? undefined,
+      stats: new EndpointStats(),
+      subjects: new Map<string, Serving>(),
+    };
+    this.#endpoints.set(contract, endpoint);
+    return endpoint;
   }
 
-  /** The current endpoints. The counts of a contract continue when it is served again. */
+  /** Number of received requests without a reply. */
+  get pending(): number {
+    return this.#servings().reduce((sum, { pending }) => sum + pending, 0);
+  }
+
   endpoints(): ReportedEndpoint[] {
-    return [...this.#endpoints.values()]
-      .filter(({ subjects }) => subjects.size > 0)
-      .map(({ contract, queue, stats, subjects }) => ({
-        contract,
-        queue,
-        counts: stats.counts(),
-        subject: reportedSubject(contract, [...subjects.keys()]),
-      }));
+    return [...this.#endpoints.values()].map(({ contract, queue, stats, subjects }) => ({
+      contract,
+      queue,
+      counts: stats.counts(),
+      subject: reportedSubject(contract, [...subjects.keys()]),
+    }));
   }
 
   /** Unsubscribes from all subjects, answers the received requests, and removes the service from the list. */
@@ -128,30 +134,18 @@ export class ServiceEndpoints implements ReportedService {
   }
 
   async #stop(): Promise<void> {
-    const servings = [...this.#endpoints.values()].flatMap(({ subjects }) => [
-      ...subjects.values(),
-    ]);
-    await Promise.all(servings.map((serving) => serving.stop()));
+    await Promise.all(this.#servings().map((serving) => serving.stop()));
     await Promise.all(this.#reporting.map((subscription) => subscription.drain()));
   }
 
-  #endpoint(contract: Contract, options: ServeOptions): Endpoint {
-    const known = this.#endpoints.get(contract);
-    if (known !== undefined) return known;
-    const queue = options.queue === null ? undefined : (options.queue ?? defaultQueue);
-    const made = {
-      contract,
-      queue,
-      stats: new EndpointStats(),
-      subjects: new Map<string, Serving>(),
-    };
-    this.#endpoints.set(contract, made);
-    return made;
+  #servings(): Serving[] {
+    return [...this.#endpoints.values()].flatMap(({ subjects }) => [...subjects.values()]);
   }
 }
 
 /** The subject itself, or a pattern that covers all instances of the contract. */
 function reportedSubject(contract: Contract, subjects: readonly string[]): string {
+  if (contract.perInstance !== true) return contract.servedSubject();
   const [only] = subjects;
   if (subjects.length === 1 && only !== undefined) return only;
   return `${subjectPrefix}.${contract.service}.*.${contract.verb}`;

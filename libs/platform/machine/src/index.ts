@@ -1,5 +1,6 @@
 // The machine that a program runs on: its files, terminal and clock, SQLite, and the installed copy of Skein.
 
+export * from './built-file';
 export * from './files';
 export * from './installation';
 export * from './sqlite';

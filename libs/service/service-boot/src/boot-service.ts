@@ -1,11 +1,9 @@
 // How every service starts: configuration, logger, NATS, the Nest application, readiness and clean shutdown. Each
-// app's main.ts calls `service`.
+// app's service.ts calls `service`.
 
 import 'reflect-metadata';
-import { realpathSync, writeSync } from 'node:fs';
-import { pathToFileURL } from 'node:url';
+import { writeSync } from 'node:fs';
 import type { DynamicModule } from '@nestjs/common';
-import { NestFactory } from '@nestjs/core';
 import { buildInfo, stderr } from '@skein/machine';
 import { endOnCrash, runMain, withSources, type Meter } from '@skein/telemetry';
 import {
@@ -25,14 +23,10 @@ import {
 } from './configuration';
 import { keepHealthFile } from './health-file';
 import { startMetrics } from './metrics';
-import { createLogger, nestLogger, type ServiceLogger } from './logging';
+import { createLogger, type ServiceLogger } from './logging';
 import { stopOnSignals } from './shutdown';
+import { startModule, type RunningApplication } from './start-module';
 import { startTraces } from './traces';
-
-/** A Nest application, or anything else that runs until it is closed. */
-export interface RunningApplication {
-  close(): Promise<void>;
-}
 
 /** What every app is started with. */
 export interface ServiceParts {
@@ -56,12 +50,11 @@ export interface BootOptions<S extends z.ZodObject, Prepared = undefined> {
   /** Name of the app in logs and in the connection list of NATS. */
   readonly name: string;
   readonly description: string;
-  readonly version?: string;
   /** The app's own settings. Field `dataDir` is read from SKEIN_DATA_DIR. */
   readonly configSchema: S;
   /** Starts what must run before NATS is reachable. The result is passed to `module`. */
   readonly prepare?: (config: Readonly<z.output<S>>, logger: ServiceLogger) => Promise<Prepared>;
-  /** Creates the app's Nest module. Its lifecycle hooks start and stop the app. */
+  /** The app's Nest module, with the providers that only this function can make. */
   readonly module: (
     config: Readonly<z.output<S>>,
     parts: ServiceParts,
@@ -86,52 +79,34 @@ export interface BootOptions<S extends z.ZodObject, Prepared = undefined> {
   ) => Promise<RunningApplication>;
 }
 
-/** A service running in a process that may contain several. */
-export interface StartedService {
-  /** Closes everything in reverse order of starting. */
-  stop(): Promise<void>;
+export interface Service {
+  /** Runs the service as this process. Resolves when it is ready. Exits with code 1 if it can't start. */
+  run(): Promise<void>;
+  /** Prepares the service as one of several in a process. Throws a `ConfigurationError` that lists all errors. */
+  configure(environment: Environment): ProcessParts;
 }
 
-export type StartService = (environment: Environment) => Promise<StartedService>;
-
-/**
- * Every app's main module exports the result as `start`: a function that starts the service as part of another
- * process. If Node was started with the module at `url`, the service also starts at once.
- */
 export function service<S extends z.ZodObject, Prepared = undefined>(
-  url: string,
   options: BootOptions<S, Prepared>,
-): StartService {
-  if (isProgram(url)) void bootService(options);
-  return async (environment) => {
-    const { common, config } = readConfiguration(options.configSchema, environment);
+): Service {
+  const configure = (environment: Environment): ProcessParts => {
+    parseConfiguration(commonSchema.extend(options.configSchema.shape), environment);
+    const common = parseConfiguration(commonSchema, environment);
+    const config = parseConfiguration(options.configSchema, environment);
     const logger = createLogger(options.name, common.logLevel);
-    warnOfIgnored(environment, logger);
+    for (const setting of ignoredSettings(commonSchema, environment))
+      logger.warn({ setting }, 'setting ignored');
     const closers: Closer[] = [];
-    await startAll(options, { common, config, logger, closers });
-    return { stop: () => closeAll(closers) };
+    return {
+      logger,
+      common,
+      start: () => startAll(options, { common, config, logger, closers }),
+      stop: async () => {
+        for (const close of closers.toReversed()) await close();
+      },
+    };
   };
-}
-
-function isProgram(url: string): boolean {
-  const [, program] = process.argv;
-  return program !== undefined && url === pathToFileURL(realpathSync(program)).href;
-}
-
-/** Resolves when the service is ready. Exits with code 1 if it can't start. */
-export async function bootService<S extends z.ZodObject, Prepared = undefined>(
-  options: BootOptions<S, Prepared>,
-): Promise<void> {
-  const { common, config } = readConfigurationOrEnd(options.configSchema);
-  const logger = createLogger(options.name, common.logLevel);
-  warnOfIgnored(process.env, logger);
-  const closers: Closer[] = [];
-  await runProcess({
-    logger,
-    common,
-    start: () => startAll(options, { common, config, logger, closers }),
-    stop: () => closeAll(closers),
-  });
+  return { configure, run: () => runProcess(configure) };
 }
 
 export interface ProcessParts {
@@ -142,7 +117,8 @@ export interface ProcessParts {
 }
 
 /** Reports when the process is ready, shuts down cleanly on a signal, and exits at once on an unhandled error. */
-export async function runProcess({ logger, common, start, stop }: ProcessParts): Promise<void> {
+export async function runProcess(configure: Service['configure']): Promise<void> {
+  const { logger, common, start, stop } = configureOrExit(configure);
   // Files, databases and sockets of a service are readable only by its own user.
   process.umask(0o077);
   endOnCrash((err, kind) => logger.fatal({ err, kind }, 'unhandled fault'));
@@ -156,11 +132,17 @@ export async function runProcess({ logger, common, start, stop }: ProcessParts):
   announceReady(logger, common);
 }
 
-type Closer = () => Promise<void>;
-
-async function closeAll(closers: readonly Closer[]): Promise<void> {
-  for (const close of closers.toReversed()) await close();
+function configureOrExit(configure: Service['configure']): ProcessParts {
+  try {
+    return configure(process.env);
+  } catch (thrown) {
+    if (!(thrown instanceof ConfigurationError)) throw thrown;
+    stderr.line(thrown.message);
+    process.exit(2);
+  }
 }
+
+type Closer = () => Promise<void>;
 
 interface Starting<Config> {
   readonly common: CommonConfiguration;
@@ -176,7 +158,7 @@ async function startAll<S extends z.ZodObject, Prepared>(
 ): Promise<void> {
   const prepared = (await options.prepare?.(config, logger)) as Prepared;
   const identity = await options.identify?.(config, common, logger, prepared);
-  const version = options.version ?? buildInfo.version;
+  const { version } = buildInfo;
   const instanceId = options.instanceId?.(config);
   const listing = { version, description: options.description, instanceId };
   const messenger = await connect({ name: options.name, common, identity, listing }, logger);
@@ -191,7 +173,8 @@ async function startAll<S extends z.ZodObject, Prepared>(
   const atStop = (closer: Closer): void => void closers.push(closer);
   const parts = { common, messenger, logger, meter, atStop };
   const module = await options.module(config, parts, prepared);
-  const application = await (options.start ?? startModule)(module, logger, config);
+  const application = await (options.start?.(module, logger, config) ??
+    startModule(module, { ...parts, config, instanceId }));
   closers.push(() => application.close());
   // Wait for NATS to register all subscriptions: clients may send requests as soon as the service is ready.
   await messenger.flush();
@@ -199,47 +182,6 @@ async function startAll<S extends z.ZodObject, Prepared>(
   if (healthFile === undefined) return;
   const end = keepHealthFile(healthFile, () => messenger.connected);
   closers.push(async () => end());
-}
-
-/** Resolves when the module's `onApplicationBootstrap` has; closing runs its shutdown hooks. */
-export function startModule(
-  module: DynamicModule,
-  logger: ServiceLogger,
-): Promise<RunningApplication> {
-  const options = { logger: nestLogger(logger), abortOnError: false };
-  return NestFactory.createApplicationContext(module, options);
-}
-
-interface ReadConfiguration<S extends z.ZodObject> {
-  readonly common: CommonConfiguration;
-  readonly config: Readonly<z.output<S>>;
-}
-
-/** Throws a `ConfigurationError` that lists all errors. */
-function readConfiguration<S extends z.ZodObject>(
-  schema: S,
-  environment: Environment,
-): ReadConfiguration<S> {
-  parseConfiguration(commonSchema.extend(schema.shape), environment);
-  return {
-    common: parseConfiguration(commonSchema, environment),
-    config: parseConfiguration(schema, environment),
-  };
-}
-
-function warnOfIgnored(environment: Environment, logger: ServiceLogger): void {
-  for (const setting of ignoredSettings(commonSchema, environment))
-    logger.warn({ setting }, 'setting ignored');
-}
-
-function readConfigurationOrEnd<S extends z.ZodObject>(schema: S): ReadConfiguration<S> {
-  try {
-    return readConfiguration(schema, process.env);
-  } catch (thrown) {
-    if (!(thrown instanceof ConfigurationError)) throw thrown;
-    stderr.line(thrown.message);
-    process.exit(2);
-  }
 }
 
 interface Connecting {

@@ -1,16 +1,10 @@
-// Starts services: configuration, logging, metrics, traces, NATS and shutdown.
+// Starts services: configuration, logging, metrics, traces, NATS, Nest's transport and shutdown.
 
 export {
-  bootService,
   credentialsOf,
   runProcess,
   service,
-  startModule,
-  type BootOptions,
   type Identity,
-  type RunningApplication,
-  type StartedService,
-  type StartService,
   type ServiceParts,
 } from './boot-service';
 export {
@@ -25,7 +19,10 @@ export {
   type CommonConfiguration,
   type Environment,
 } from './configuration';
-export { openStore, type OpenedStore } from './open-store';
+export { openStore, withStore, type OpenedStore } from './open-store';
 export { createLogger, nestLogger, type ServiceLogger } from './logging';
+export { Serve } from './serve';
+export { ServiceTransport, type EndRole } from './service-transport';
 export { stopLimitMs } from './shutdown';
+export { CONFIG, LOGGER, METER, startModule, STORE, type RunningApplication } from './start-module';
 export { tellSystemd } from './systemd';

@@ -1,8 +1,10 @@
 // Opens the store that the settings select: Skein's managers, or an external etcd.
 
+import type { DynamicModule, Type } from '@nestjs/common';
 import type { Messenger } from '@skein/messaging';
 import { StoreClient, UserRequests, type Store } from '@skein/store-client';
 import type { ServiceParts } from './boot-service';
+import { STORE } from './start-module';
 
 export interface OpenedStore {
   readonly store: Store;
@@ -31,4 +33,10 @@ export async function openStore({
   });
   atStop(() => store.close());
   return { store, requests: new EtcdRequests(store, messenger), isExternal: true };
+}
+
+/** Opens the store and provides it to the module as `STORE`. */
+export async function withStore(module: Type, parts: ServiceParts): Promise<DynamicModule> {
+  const { store } = await openStore(parts);
+  return { module, providers: [{ provide: STORE, useValue: store }] };
 }

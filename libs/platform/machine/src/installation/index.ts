@@ -24,12 +24,6 @@ export function stateFolder(home: string, environment: Environment = process.env
   return join(isAbsolute(given) ? given : join(homedir(), '.local', 'state'), 'skein');
 }
 
-/** The program of a worker thread. The build puts it beside the apps, and this code into one of them or a folder below. */
-export function workerUrl(name: string): URL {
-  const beside = new URL(`./${name}.js`, import.meta.url);
-  return existsSync(beside) ? beside : new URL(`../${name}.js`, import.meta.url);
-}
-
 const isClone = (home: string): boolean => existsSync(join(home, 'tools', 'setup.mjs'));
 
 /** How people start this copy: `./skein` in a clone, otherwise `skein`. */

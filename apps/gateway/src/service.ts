@@ -1,0 +1,19 @@
+// The HTTP API of the cluster: translates REST requests to messages for the services, which make all decisions.
+
+import { openPrometheusMeter } from '@skein/telemetry';
+import { openStore, service } from '@skein/service-boot';
+import { gatewayConfigSchema } from './gateway.config';
+import { GatewayModule } from './gateway.module';
+import { startHttp } from './start-http';
+
+const meter = openPrometheusMeter('gateway');
+
+export const gateway = service({
+  name: 'gateway',
+  description: 'HTTP API: REST, event stream, metrics.',
+  configSchema: gatewayConfigSchema,
+  meter: () => meter,
+  module: async (config, parts) =>
+    GatewayModule.of(config, { ...parts, ...(await openStore(parts)), meter: await meter }),
+  start: (module, logger, config) => startHttp(module, config, logger),
+});

@@ -1,0 +1,31 @@
+// Tells what this host has programmed, received and attached.
+
+import { Controller, Inject } from '@nestjs/common';
+import {
+  agentStatusContract,
+  agentTrafficContract,
+  reportEndpointsContract,
+  type ParsedRequestOf,
+} from '@skein/contracts';
+import { Serve } from '@skein/service-boot';
+import { HostAgent } from './host-agent';
+
+@Controller()
+export class StatusController {
+  constructor(@Inject(HostAgent) private readonly agent: HostAgent) {}
+
+  @Serve(agentStatusContract)
+  status(request: ParsedRequestOf<typeof agentStatusContract>) {
+    return this.agent.status(request);
+  }
+
+  @Serve(agentTrafficContract)
+  traffic() {
+    return this.agent.traffic();
+  }
+
+  @Serve(reportEndpointsContract)
+  reportEndpoints(page: ParsedRequestOf<typeof reportEndpointsContract>) {
+    return this.agent.ledger.report(page);
+  }
+}

@@ -1,0 +1,17 @@
+// Allocates subnets and addresses. One actor decides for each network, and requests are answered after the commit.
+
+import { openStore, service } from '@skein/service-boot';
+import { ipamConfigSchema } from './ipam.config';
+import { IpamModule } from './ipam.module';
+
+export const ipam = service({
+  name: 'ipam',
+  description: 'Subnets and addresses of networks.',
+  configSchema: ipamConfigSchema,
+  instanceId: (config) => config.replicaId,
+  module: async (config, parts) => {
+    const { messenger, logger } = parts;
+    const { store } = await openStore(parts);
+    return IpamModule.of({ config, messenger, logger, store });
+  },
+});
