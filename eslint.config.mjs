@@ -2,7 +2,7 @@ import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import inputOutput from './tools/lint/input-output.mjs';
 
-// A pure core takes time, chance and the outside world from its input, never by itself.
+// A pure core takes time, randomness and the outside world from its input, never by itself.
 const cores = [
   'basics',
   'ip',
@@ -17,7 +17,7 @@ const cores = [
   'actor',
 ];
 
-// A domain may await, but on a clock and chance that it is given.
+// A domain may await, but on the clock and the randomness that it is given.
 const domains = ['registry', 'store-server', 'address-service', 'agent'];
 
 // A domain inside an app, with the same rules.
@@ -33,6 +33,25 @@ const groups = {
   service: ['platform', 'messages', 'store'],
   addresses: ['platform', 'messages', 'store', 'host'],
   registry: ['platform', 'messages', 'store', 'host', 'addresses'],
+  'local-cluster': ['platform', 'messages', 'host'],
+};
+
+// The types of projects, and the types that each may import.
+const base = ['core', 'contract', 'adapter'];
+const types = {
+  core: ['core'],
+  contract: ['core', 'contract'],
+  adapter: base,
+  platform: [...base, 'platform'],
+  domain: [...base, 'domain'],
+  // The web page runs in a browser.
+  page: ['core', 'contract'],
+  // Of the lab, only its commands, which the command line loads on demand.
+  app: [...base, 'platform', 'domain', 'commands'],
+  // The lab: simulations, runs of real clusters, and the commands that start them.
+  simulation: [...base, 'platform', 'domain'],
+  proof: [...base, 'platform', 'domain', 'simulation'],
+  commands: [...base, 'platform', 'domain', 'simulation', 'proof'],
 };
 
 // Browsers offer these only to pages served over HTTPS or from the browser's own machine.
@@ -87,72 +106,10 @@ export default tseslint.config(
               sourceTag: `group:${group}`,
               onlyDependOnLibsWithTags: [group, ...imported].map((name) => `group:${name}`),
             })),
-            { sourceTag: 'type:core', onlyDependOnLibsWithTags: ['type:core'] },
-            {
-              sourceTag: 'type:contract',
-              onlyDependOnLibsWithTags: ['type:core', 'type:contract'],
-            },
-            {
-              sourceTag: 'type:adapter',
-              onlyDependOnLibsWithTags: ['type:core', 'type:contract', 'type:adapter'],
-            },
-            {
-              sourceTag: 'type:platform',
-              onlyDependOnLibsWithTags: [
-                'type:core',
-                'type:contract',
-                'type:adapter',
-                'type:platform',
-              ],
-            },
-            {
-              sourceTag: 'type:domain',
-              onlyDependOnLibsWithTags: [
-                'type:core',
-                'type:contract',
-                'type:adapter',
-                'type:domain',
-              ],
-            },
-            {
-              sourceTag: 'type:simulation',
-              onlyDependOnLibsWithTags: [
-                'type:core',
-                'type:contract',
-                'type:adapter',
-                'type:domain',
-                'type:platform',
-              ],
-            },
-            {
-              // Runs a whole cluster and judges it.
-              sourceTag: 'type:proof',
-              onlyDependOnLibsWithTags: [
-                'type:core',
-                'type:contract',
-                'type:adapter',
-                'type:domain',
-                'type:platform',
-                'type:simulation',
-              ],
-            },
-            {
-              // Runs in a browser: no adapter of a server's, and nothing of the machine.
-              sourceTag: 'type:page',
-              onlyDependOnLibsWithTags: ['type:core', 'type:contract'],
-            },
-            {
-              sourceTag: 'type:app',
-              onlyDependOnLibsWithTags: [
-                'type:core',
-                'type:contract',
-                'type:adapter',
-                'type:domain',
-                'type:platform',
-                'type:simulation',
-                'type:proof',
-              ],
-            },
+            ...Object.entries(types).map(([type, imported]) => ({
+              sourceTag: `type:${type}`,
+              onlyDependOnLibsWithTags: imported.map((name) => `type:${name}`),
+            })),
           ],
         },
       ],
@@ -160,7 +117,7 @@ export default tseslint.config(
   },
   {
     files: ['{apps,libs}/**/src/**/*.ts'],
-    ignores: ['**/*.test.ts', '**/testing/**', 'apps/dashboard/**'],
+    ignores: ['**/*.test.ts', 'apps/dashboard/**'],
     plugins: { skein: inputOutput },
     rules: { 'skein/one-reader': 'error', 'skein/one-writer': 'error' },
   },
@@ -171,12 +128,15 @@ export default tseslint.config(
   },
   {
     // The writer itself, which also asks questions.
-    files: ['libs/platform/machine/src/terminal/writer.ts', 'apps/cli/src/output/colors.ts'],
+    files: [
+      'libs/platform/machine/src/terminal/writer.ts',
+      'libs/platform/cli-output/src/colors.ts',
+    ],
     rules: { 'skein/one-reader': 'off', 'skein/one-writer': 'off' },
   },
   {
-    // Tests may borrow the records and played worlds of other projects.
-    files: ['**/*.test.ts'],
+    // Tests may use the fixtures of other projects.
+    files: ['**/*.test.ts', '{apps,libs}/**/test/**/*.ts'],
     rules: { '@nx/enforce-module-boundaries': 'off' },
   },
   {
@@ -217,7 +177,7 @@ export default tseslint.config(
   },
   {
     files: [`libs/**/{${[...cores, ...domains].join(',')}}/src/**/*.ts`, ...domainsInApps],
-    ignores: ['**/*.test.ts', '**/testing/**'],
+    ignores: ['**/*.test.ts'],
     rules: {
       'no-restricted-globals': [
         'error',
@@ -241,7 +201,7 @@ export default tseslint.config(
           patterns: [
             {
               group: ['node:*', 'fs', 'net', 'dgram', 'crypto'],
-              message: 'A pure core or a domain imports none of the machine.',
+              message: 'A pure core or a domain must not import modules of Node.',
             },
           ],
         },

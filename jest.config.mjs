@@ -2,7 +2,10 @@
 import { readFileSync } from 'node:fs';
 
 const tsconfig = JSON.parse(readFileSync(new URL('tsconfig.json', import.meta.url), 'utf8'));
-const libraries = tsconfig.compilerOptions.paths['@skein/*'];
+const aliases = Object.entries(tsconfig.compilerOptions.paths).map(([alias, paths]) => [
+  `^${alias.replace('*', '([a-z-]+)')}$`,
+  paths.map((path) => `<rootDir>/${path.replace('*', '$1')}`),
+]);
 
 const base = {
   rootDir: import.meta.dirname,
@@ -22,9 +25,7 @@ const base = {
       },
     ],
   },
-  moduleNameMapper: {
-    '^@skein/([a-z-]+)$': libraries.map((path) => `<rootDir>/${path.replace('*', '$1')}`),
-  },
+  moduleNameMapper: Object.fromEntries(aliases),
   modulePathIgnorePatterns: ['<rootDir>/dist', '<rootDir>/.skein', '<rootDir>/.nx'],
 };
 

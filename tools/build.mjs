@@ -20,7 +20,7 @@ entryPoints['plugin-relay'] = `${root}apps/host-agent/src/docker/plugin-relay-ma
 entryPoints['resolver'] = `${root}apps/host-agent/src/names/resolver-main.ts`;
 entryPoints['local-trace-relay'] = `${root}libs/local-cluster/src/trace-relay-main.ts`;
 // Commands that need a clone. Releases leave them out, with all that they alone load.
-entryPoints['lab'] = `${root}apps/cli/src/lab/index.ts`;
+entryPoints['lab'] = `${root}lab/commands/src/index.ts`;
 
 // Built beside and moved in place, so that a running cluster never sees half a build.
 const fresh = `${root}dist.${process.pid}`;

@@ -8,14 +8,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
   cgroupJanitor,
-  DockerClient,
   engineAnswers,
   engineCommand,
   enginePaths,
   prepareEngine,
-} from '@skein/docker-engines';
+  Watchdog,
+} from '@skein/local-cluster';
+import { DockerClient } from '@skein/docker-engines';
 import { until } from '@skein/chaos';
-import { Watchdog } from '@skein/local-cluster';
 
 const host = 'lone';
 /** Exits when its standard input is closed, which ends all other processes in the namespaces. */

@@ -6,14 +6,12 @@ import { join } from 'node:path';
 import { until } from '@skein/chaos';
 import {
   DockerClient,
-  type DockerAnswer,
-  enginePaths,
-  hierarchies,
   imageName,
   importImage,
   makeRootFolder,
+  type DockerAnswer,
 } from '@skein/docker-engines';
-import type { StartOptions } from '@skein/local-cluster';
+import { enginePaths, hierarchies, type StartOptions } from '@skein/local-cluster';
 import { Stack } from '../support/stack';
 
 export const hostIds = ['h1', 'h2', 'h3'] as const;

@@ -5,7 +5,8 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { enginePaths, imageName, importImage, makeRootFolder } from '@skein/docker-engines';
+import { enginePaths } from '@skein/local-cluster';
+import { imageName, importImage, makeRootFolder } from '@skein/docker-engines';
 import type { DockerStack } from './docker-stack';
 import {
   buildLookups,

@@ -4,7 +4,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
-import { engineCommand, enginePaths, imageName, lackingForEngines } from '@skein/docker-engines';
+import { engineCommand, enginePaths } from '@skein/local-cluster';
+import { imageName, lackingForEngines } from '@skein/docker-engines';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
 import { chosenEngine, type TestedEngine } from './tested-engine';

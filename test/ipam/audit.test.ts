@@ -21,7 +21,7 @@ import {
 import { beliefDigests, entriesOfBucket, type BeliefEntry } from '@skein/ipam';
 import { Messenger } from '@skein/messaging';
 import { createLogger, startModule } from '@skein/service-boot';
-import { createMemoryStore } from '@skein/store-client';
+import { createMemoryStore } from '@skein/store-client/test';
 import { silentMeter } from '@skein/telemetry';
 import { probePrefix } from '@skein/vxlan';
 import { ipamConfigSchema } from '../../apps/ipam/src/ipam.config';

@@ -12,7 +12,7 @@ import {
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
 import { createLogger, startModule } from '@skein/service-boot';
-import { createMemoryStore } from '@skein/store-client';
+import { createMemoryStore } from '@skein/store-client/test';
 import { silentMeter } from '@skein/telemetry';
 import { ipamConfigSchema } from '../../apps/ipam/src/ipam.config';
 import { IpamModule } from '../../apps/ipam/src/ipam.module';

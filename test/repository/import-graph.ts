@@ -6,7 +6,16 @@ import { join, relative } from 'node:path';
 import ts from 'typescript';
 
 export type Tag =
-  'core' | 'contract' | 'adapter' | 'domain' | 'platform' | 'simulation' | 'proof' | 'page' | 'app';
+  | 'core'
+  | 'contract'
+  | 'adapter'
+  | 'domain'
+  | 'platform'
+  | 'simulation'
+  | 'proof'
+  | 'page'
+  | 'app'
+  | 'commands';
 
 /** What each kind may import, besides itself being what it is. */
 const allowed: Readonly<Record<Tag, readonly Tag[]>> = {
@@ -18,7 +27,8 @@ const allowed: Readonly<Record<Tag, readonly Tag[]>> = {
   simulation: ['core', 'contract', 'adapter', 'domain', 'platform', 'simulation'],
   proof: ['core', 'contract', 'adapter', 'domain', 'platform', 'simulation'],
   page: ['core', 'contract'],
-  app: ['core', 'contract', 'adapter', 'domain', 'platform', 'simulation', 'proof'],
+  app: ['core', 'contract', 'adapter', 'domain', 'platform', 'commands'],
+  commands: ['core', 'contract', 'adapter', 'domain', 'platform', 'simulation', 'proof'],
 };
 
 export interface Project {

@@ -1,8 +1,8 @@
 // Benchmarks of the store, optionally with a peer for comparison, and of whole clusters.
 
 import { Argument, Option, type Command } from 'commander';
+import type { BenchFlags } from '@skein/commands';
 import { commas, count, milliseconds, seconds } from './command-options';
-import type { BenchFlags } from './lab/bench-command';
 import { loadLab } from './load-lab';
 
 const engineReleases: readonly NonNullable<BenchFlags['engine']>[] = ['docker-26', 'docker-28'];

@@ -169,9 +169,8 @@ Examples:
     )
     .action(async (file: string, { json, color: _color, ...options }: Options) => {
       const { restore } = await import('./commands/restore');
-      const { Output } = await import('./output/output');
       const home = homeFolder();
-      await restore(new Output(json === true), home, file, options as unknown as RestoreOptions);
+      await restore(json === true, home, file, options as unknown as RestoreOptions);
     });
   withSession(
     yes(

@@ -2,7 +2,7 @@
 
 import { homeFolder } from '@skein/machine';
 import { Argument, Option, type Command } from 'commander';
-import type { Verifiable, VerifyOptions } from './lab/verify';
+import type { Verifiable, VerifyOptions } from '@skein/commands';
 import { commas, count, repeat } from './command-options';
 import { loadLab } from './load-lab';
 

@@ -2,9 +2,9 @@
 
 import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
+import { Output } from '@skein/cli-output';
 import { Api } from './client/api';
 import { findGateway } from './client/address';
-import { Output } from './output/output';
 
 export interface Session {
   readonly api: Api;

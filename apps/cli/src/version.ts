@@ -2,7 +2,7 @@
 // first word is only the version, for scripts.
 
 import { buildInfo, dataFormat } from '@skein/machine';
-import { Output } from './output/output';
+import { Output } from '@skein/cli-output';
 
 export function printVersion(json: boolean): void {
   const { version, commit, modified } = buildInfo;

@@ -3,10 +3,8 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
+import { colors, Output, time } from '@skein/cli-output';
 import { followEvents } from './client/event-stream';
-import { colors } from './output/colors';
-import { Output } from './output/output';
-import { time } from './output/table';
 import type { Session } from './session';
 
 /** Minimum interval, even with many events. */

@@ -1,10 +1,13 @@
 // The plugin core with a simulated registry, which allocates and releases addresses and refuses those in use. Synchronous.
 
-import type { Action, AttachOrder } from '../actions';
-import { PluginStateJournal, readPluginState } from '../plugin-state-journal';
-import { PluginCore } from '../plugin-core';
-import type { KnownNetwork } from '../networks';
-import { readCall, type Method } from '../protocol';
+import type { Action, AttachOrder } from '../src/docker/plugin-core/actions';
+import {
+  PluginStateJournal,
+  readPluginState,
+} from '../src/docker/plugin-core/plugin-state-journal';
+import { PluginCore } from '../src/docker/plugin-core/plugin-core';
+import type { KnownNetwork } from '../src/docker/plugin-core/networks';
+import { readCall, type Method } from '../src/docker/plugin-core/protocol';
 
 export const web: KnownNetwork = {
   id: 'n1',

@@ -9,7 +9,8 @@ import {
 } from '@skein/contracts';
 import { defaultPools, type SubnetPools } from '@skein/ipam';
 import { Deadline, silentLogger, type RequestContext } from '@skein/messaging';
-import { createMemoryStore, type MemoryStore, type Store } from '@skein/store-client';
+import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
+import type { Store } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
 import { AddressRouter } from '@skein/address-service';
 import { NetworkCatalog } from './network-catalog';

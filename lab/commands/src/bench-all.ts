@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { benchAll, goalGroups, type AllReport, type GoalRow } from '@skein/bench';
 import { SkeinError } from '@skein/errors';
 import { readText, stderr } from '@skein/machine';
-import { Output } from '../output/output';
+import { Output } from '@skein/cli-output';
 import { machineLine, ratioText, spread, type BenchOptions } from './bench';
 import { provided } from './provided';
 

@@ -3,10 +3,12 @@
 import { homeFolder } from '@skein/machine';
 import { SkeinError } from '@skein/errors';
 import { pathWithRelease, type EngineRelease } from '@skein/docker-engines';
-import type { Options } from '../command-options';
 import { provided } from './provided';
 
-export type BenchFlags = Options & { readonly json?: boolean; readonly engine?: EngineRelease };
+export type BenchFlags = Record<string, unknown> & {
+  readonly json?: boolean;
+  readonly engine?: EngineRelease;
+};
 
 export async function bench(
   what: string,

@@ -4,7 +4,7 @@
 import { resolve } from 'node:path';
 import { benchDataplane, dataplaneGroups, type DataplaneReport, tcpPairs } from '@skein/bench';
 import { stderr } from '@skein/machine';
-import { Output } from '../output/output';
+import { Output } from '@skein/cli-output';
 import { machineLine, number, spread, type BenchOptions } from './bench';
 import { demandSwarm, limitTable } from './bench-docker';
 

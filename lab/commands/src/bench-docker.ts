@@ -3,7 +3,7 @@
 import { benchDocker, dockerGroups, type DockerReport, type LimitRow } from '@skein/bench';
 import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
-import { Output } from '../output/output';
+import { Output } from '@skein/cli-output';
 import { cells, machineLine, ratioText, spread, type BenchOptions } from './bench';
 
 export interface BenchDockerOptions extends BenchOptions {

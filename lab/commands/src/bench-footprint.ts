@@ -2,7 +2,7 @@
 
 import { benchFootprint, type FootprintReport } from '@skein/bench';
 import { stderr } from '@skein/machine';
-import { Output } from '../output/output';
+import { Output } from '@skein/cli-output';
 import { machineLine, number, spread, type BenchOptions } from './bench';
 
 export async function benchFootprintCommand(options: BenchOptions): Promise<void> {

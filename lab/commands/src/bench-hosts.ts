@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { hostCountsOf, runInWorld, type HostsReport } from '@skein/bench';
 import { stderr } from '@skein/machine';
-import { Output } from '../output/output';
+import { Output } from '@skein/cli-output';
 import { machineLine, number, type BenchOptions } from './bench';
 
 export interface BenchHostsOptions extends BenchOptions {

@@ -2,7 +2,7 @@
 
 import { benchKills, killTargets, type KillRow, type KillsReport } from '@skein/bench';
 import { stderr } from '@skein/machine';
-import { Output } from '../output/output';
+import { Output } from '@skein/cli-output';
 import { machineLine, number, type BenchOptions } from './bench';
 
 export async function benchKillsCommand(options: BenchOptions): Promise<void> {

@@ -2,7 +2,7 @@
 
 import { benchMembership, type MembershipReport } from '@skein/bench';
 import { stderr } from '@skein/machine';
-import { Output } from '../output/output';
+import { Output } from '@skein/cli-output';
 import { cells, machineLine } from './bench';
 import { provided } from './provided';
 

@@ -2,7 +2,7 @@
 
 import { benchRuntimes, type RuntimesReport } from '@skein/bench';
 import { stderr } from '@skein/machine';
-import { Output } from '../output/output';
+import { Output } from '@skein/cli-output';
 import { cells, machineLine, type BenchOptions } from './bench';
 
 export async function benchRuntimesCommand(options: BenchOptions): Promise<void> {

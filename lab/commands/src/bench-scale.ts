@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { benchScale, sizesOf, type ScaleReport } from '@skein/bench';
 import { stderr } from '@skein/machine';
-import { Output } from '../output/output';
+import { Output } from '@skein/cli-output';
 import { machineLine, number } from './bench';
 
 export interface BenchScaleOptions {

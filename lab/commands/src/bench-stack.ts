@@ -3,8 +3,7 @@
 import { resolve } from 'node:path';
 import { addressGroups, benchAddresses, benchResync, type StackReport } from '@skein/bench';
 import { stderr } from '@skein/machine';
-import { Output } from '../output/output';
-import { counted } from '../output/units';
+import { counted, Output } from '@skein/cli-output';
 import { cells, machineLine, type BenchOptions } from './bench';
 import { pathWithEtcd } from './provided';
 

@@ -11,9 +11,7 @@ import {
 } from '@skein/bench';
 import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
-import { colors } from '../output/colors';
-import { Output } from '../output/output';
-import type { Cell } from '../output/table';
+import { colors, Output, type Cell } from '@skein/cli-output';
 import { provided } from './provided';
 
 export interface BenchOptions {

@@ -1,6 +1,9 @@
 // Commands that need a clone: simulations, fuzzing, benchmarks, verification and sabotage. They are in a separate bundle, which the
 // installed package does not contain, and are loaded on demand.
 
+export type { BenchFlags } from './bench-command';
+export type { Verifiable, VerifyOptions } from './verify';
+
 export const labCommands = {
   bench: () => import('./bench-command'),
   benchWorld: () => import('@skein/bench'),

@@ -19,9 +19,7 @@ import {
   type Percentiles,
 } from '@skein/simulation';
 import { stdout } from '@skein/machine';
-import { colors } from '../output/colors';
-import { Output } from '../output/output';
-import type { Cell } from '../output/table';
+import { colors, Output, type Cell } from '@skein/cli-output';
 
 export interface LifeguardOptions {
   readonly quick?: boolean;

@@ -9,8 +9,7 @@ import { basename, dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { readJson, readOwnFile } from '@skein/machine';
 import * as z from 'zod';
-import { colors } from '../output/colors';
-import { Output } from '../output/output';
+import { colors, Output } from '@skein/cli-output';
 
 const sabotageSchema = z.strictObject({
   id: z.string(),

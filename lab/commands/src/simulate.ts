@@ -7,10 +7,7 @@ import { createInterface } from 'node:readline';
 import { SkeinError } from '@skein/errors';
 import { simulators, type SeedResult, type Simulator } from '@skein/simulation';
 import { stderr, stdout } from '@skein/machine';
-import { colors } from '../output/colors';
-import { Output } from '../output/output';
-import { fields } from '../output/table';
-import { counted } from '../output/units';
+import { colors, counted, fields, Output } from '@skein/cli-output';
 
 export interface SimulateOptions {
   readonly seeds?: number;

@@ -4,8 +4,7 @@
 import { resolve } from 'node:path';
 import { runApplication, stepNames, type ApplicationReport } from '@skein/application';
 import { SkeinError } from '@skein/errors';
-import { colors } from '../output/colors';
-import type { Output } from '../output/output';
+import { colors, type Output } from '@skein/cli-output';
 import { runProof, type ProofOptions } from './verify-run';
 
 interface Choices {

@@ -2,9 +2,7 @@
 // document. The implementation is in lab/fuzz.
 
 import { verifyGateway, type Finding, type GatewayReport, type Proof } from '@skein/fuzz';
-import { colors } from '../output/colors';
-import type { Output } from '../output/output';
-import { counted } from '../output/units';
+import { colors, counted, type Output } from '@skein/cli-output';
 import { runProof, type ProofOptions } from './verify-run';
 
 export function verifyGatewayCommand(options: ProofOptions): Promise<void> {

@@ -5,8 +5,7 @@ import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { searchPath } from '@skein/local-cluster';
 import { stderr } from '@skein/machine';
-import { colors } from '../output/colors';
-import { Output } from '../output/output';
+import { colors, Output } from '@skein/cli-output';
 
 export interface ProofOptions {
   readonly home: string;

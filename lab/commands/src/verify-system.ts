@@ -2,8 +2,7 @@
 // and the report. The implementation is in lab/chaos.
 
 import { runChaos, type ChaosReport, type Proof } from '@skein/chaos';
-import { colors } from '../output/colors';
-import type { Output } from '../output/output';
+import { colors, type Output } from '@skein/cli-output';
 import { pathWithEtcd } from './provided';
 import { runProof, type ProofOptions, type ProofRun } from './verify-run';
 

@@ -7,8 +7,7 @@ import { createInterface } from 'node:readline';
 import { stripVTControlCharacters } from 'node:util';
 import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
-import { colors } from '../output/colors';
-import { Output } from '../output/output';
+import { colors, Output } from '@skein/cli-output';
 import { provided } from './provided';
 
 /** The available checks with their test files. */

@@ -1,17 +1,8 @@
-// Real Docker engines, Podman and containerd on the hosts of a local cluster: starting them, the image of their containers, and cleaning up.
+// Real Docker engines, Podman and containerd on the hosts of a local cluster: their clients, releases, and the image of their containers.
 
-export { cgroupJanitor, hierarchies } from './cgroups';
 export { type CniHost, lackingForCni, type ProgramAnswer } from './cni-host';
 export { Containerd } from './containerd';
 export { DockerClient, type DockerAnswer } from './docker-client';
-export {
-  engineAnswers,
-  engineCommand,
-  enginePaths,
-  enginesFolder,
-  type EnginePaths,
-  prepareEngine,
-} from './engine';
 export { addProgram, imageName, importImage, makeRootFolder } from './image';
 export { Podman } from './podman';
 export { type EngineRelease, otherReleases, pathWithRelease } from './releases';

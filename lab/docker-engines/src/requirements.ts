@@ -2,7 +2,7 @@
 
 import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hierarchies } from './cgroups';
+import { hierarchies } from '@skein/local-cluster';
 
 const programs = ['dockerd', 'docker', 'containerd', 'runc', 'docker-init', 'iptables', 'busybox'];
 

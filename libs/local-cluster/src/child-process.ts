@@ -5,7 +5,7 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
-import { engineAnswers } from '@skein/docker-engines';
+import { engineAnswers } from './docker-engine';
 import { readOwnFile } from '@skein/machine';
 import { fileMode } from './private-files';
 import type { ProcessSpec } from './service-list';

@@ -1,10 +1,18 @@
 // Runs a complete Skein cluster on one machine, for `skein up`, the demo and tests.
 
 export { Watchdog } from './watchdog';
+export { cgroupJanitor, hierarchies } from './cgroups';
 export { ServiceProcess, type ServiceProcessOptions } from './child-process';
 export { currentRun, demoPrefix } from './client-file';
 export { ControlClient } from './control-client';
 export type { ProcessStatus, RunResult } from './control-protocol';
+export {
+  engineAnswers,
+  engineCommand,
+  enginePaths,
+  prepareEngine,
+  type EnginePaths,
+} from './docker-engine';
 export { commandInWorld } from './enter';
 export { unshareFlags } from './launch';
 export {

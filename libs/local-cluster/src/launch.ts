@@ -6,7 +6,7 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
-import { cgroupJanitor } from '@skein/docker-engines';
+import { cgroupJanitor } from './cgroups';
 import { readOwnFile } from '@skein/machine';
 import { outsideMembers } from './etcd';
 import { Watchdog } from './watchdog';

@@ -8,7 +8,7 @@ import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
-import { enginesFolder } from '@skein/docker-engines';
+import { enginesFolder } from './docker-engine';
 import { commandName, stateFolder } from '@skein/machine';
 import { demoPrefix, isDemoDir, updateClientFile } from './client-file';
 import { ControlClient } from './control-client';

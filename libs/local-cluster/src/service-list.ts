@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { hostSigningOf, inboxPrefixOf, type UserName } from '@skein/authority';
-import { engineCommand, enginePaths } from '@skein/docker-engines';
+import { engineCommand, enginePaths } from './docker-engine';
 import {
   bootIdOf,
   etcdAddressOf,

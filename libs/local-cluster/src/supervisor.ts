@@ -8,7 +8,7 @@ import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pauseMs, SkeinError } from '@skein/errors';
-import { prepareEngine } from '@skein/docker-engines';
+import { prepareEngine } from './docker-engine';
 import { ServiceProcess } from './child-process';
 import type { ControlHandlers, RunResult } from './control-protocol';
 import { serveControl } from './control-server';

@@ -2,8 +2,8 @@
 
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { SkeinError, type NetworkCommand } from '@skein/contracts';
-import { settled } from './testing/records';
-import { context, World } from './testing/world';
+import { settled } from '../test/records';
+import { context, World } from '../test/world';
 
 let world: World;
 let late: NetworkCommand;

@@ -4,7 +4,7 @@ import { describe, expect, it } from '@jest/globals';
 import { SkeinError, type ErrorCode } from '@skein/contracts';
 import { answerEach } from '@skein/messaging';
 import { referToActive } from './network-commands';
-import { context } from './testing/world';
+import { context } from '../test/world';
 
 /** Each request's body determines its answer: an error with this code, or `ok`. */
 const answer = referToActive(

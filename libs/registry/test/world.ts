@@ -15,15 +15,15 @@ import { AddressRouter } from '@skein/address-service';
 import { address, sortableAddress } from '@skein/ip';
 import { Deadline, silentLogger, type Messenger, type RequestContext } from '@skein/messaging';
 import { KeptShare } from '@skein/share';
-import { createMemoryStore, type MemoryStore } from '@skein/store-client';
+import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
-import { domainOf, type Domain } from '../domain';
-import type { ProgramReply, ProgramRequest } from '../feeds/agent-programs';
-import type { Admit } from '../hosts/host-registry';
-import type { SendCommand } from '../network-commands';
-import { FreshView } from '../state/fresh-view';
-import { StoreFollower } from '../state/store-follower';
+import { domainOf, type Domain } from '../src/domain';
+import type { ProgramReply, ProgramRequest } from '../src/feeds/agent-programs';
+import type { Admit } from '../src/hosts/host-registry';
+import type { SendCommand } from '../src/network-commands';
+import { FreshView } from '../src/state/fresh-view';
+import { StoreFollower } from '../src/state/store-follower';
 import { networkRecord, settled } from './records';
 
 export function context(timeoutMs = 5_000): RequestContext {

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { enginePaths } from '@skein/docker-engines';
+import { enginePaths } from '@skein/local-cluster';
 import { hostIds, type DockerStack } from '../docker-stack';
 import { output } from '../runtimes';
 

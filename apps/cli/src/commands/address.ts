@@ -1,9 +1,8 @@
 // skein address show, skein address audit, skein explain
 
 import type { HistoryGap, Holding } from '@skein/contracts';
-import { colors } from '../output/colors';
+import { colors, time } from '@skein/cli-output';
 import { parseMoment } from '../output/moment';
-import { time } from '../output/table';
 import type { Session } from '../session';
 
 export async function show(

@@ -22,8 +22,8 @@ import { readCertificates, readOwnFile, readSettings } from '@skein/machine';
 import { readCredentialsText } from '@skein/messaging';
 import { plainValue } from '@skein/basics';
 import { parseAddress } from '@skein/ip';
+import { Output } from '@skein/cli-output';
 import { agentUnit, loggedError } from '../client/local-agent';
-import { Output } from '../output/output';
 import {
   authorityPath,
   commonSettingsPath,

@@ -7,8 +7,7 @@ import { isSeed } from '@skein/authority';
 import { SkeinError } from '@skein/errors';
 import { fileError, readJson } from '@skein/machine';
 import { parseAddress } from '@skein/ip';
-import { Output } from '../output/output';
-import { counted } from '../output/units';
+import { counted, Output } from '@skein/cli-output';
 import { authorityFiles, makeKeys, renewable, type Keys, type Renewable } from './authority-files';
 import type { Manager } from './manager-files';
 

@@ -4,8 +4,8 @@ import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { SkeinError } from '@skein/errors';
 import type { HttpReply } from '@skein/gateway-client';
 import { stdout } from '@skein/machine';
+import { formatBytes } from '@skein/cli-output';
 import { BackupReader, type Backup } from '../client/backup-reader';
-import { formatBytes } from '../output/units';
 import type { Session } from '../session';
 
 const stallLimitMs = 60_000;

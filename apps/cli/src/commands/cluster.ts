@@ -2,10 +2,16 @@
 
 import type { Alarm, ClusterConfiguration, ClusterStatus, MemberStatus } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
+import {
+  colors,
+  counted,
+  fields,
+  formatBytes,
+  parseBytes,
+  time,
+  type Cell,
+} from '@skein/cli-output';
 import { localManagers } from '../local/managers';
-import { colors } from '../output/colors';
-import { fields, time, type Cell } from '../output/table';
-import { counted, formatBytes, parseBytes } from '../output/units';
 import type { Session } from '../session';
 import { marginText, quorumMargin } from './quorum';
 

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/machine';
 import { plainValue } from '@skein/basics';
-import { Output } from '../output/output';
+import { Output } from '@skein/cli-output';
 
 export interface CniOptions {
   readonly home: string;

@@ -9,8 +9,8 @@ import { swarmDriver, swarmNetwork, swarmPlugin } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { copyProgram } from '@skein/machine';
 import * as z from 'zod';
+import { Output } from '@skein/cli-output';
 import { askEngine, refusalOf, type EngineAnswer } from '../client/engine';
-import { Output } from '../output/output';
 
 export interface SwarmOptions {
   readonly dockerSocket: string;

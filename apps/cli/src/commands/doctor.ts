@@ -2,9 +2,8 @@
 
 import type { Alarm } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
+import { all, colors } from '@skein/cli-output';
 import { Api } from '../client/api';
-import { colors } from '../output/colors';
-import { all } from '../output/units';
 import type { Session } from '../session';
 import { checkAgent, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
 import { checkEngines } from './engine-checks';

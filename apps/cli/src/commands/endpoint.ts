@@ -2,8 +2,7 @@
 
 import type { EndpointSpec, EndpointView } from '@skein/contracts';
 import type { AttachedEndpoint } from '@skein/gateway-client';
-import { colors } from '../output/colors';
-import { fields, time } from '../output/table';
+import { colors, fields, time } from '@skein/cli-output';
 import { demandConsent, type Session } from '../session';
 
 export interface AttachOptions {

@@ -3,9 +3,8 @@
 import type { eventsContract, ReplyOf } from '@skein/contracts';
 import type { StreamedEvent } from '@skein/gateway-client';
 import { printableLine, stdout } from '@skein/machine';
+import { colors, time } from '@skein/cli-output';
 import { followEvents } from '../client/event-stream';
-import { colors } from '../output/colors';
-import { time } from '../output/table';
 import type { Session } from '../session';
 
 const pageSize = 1_000;

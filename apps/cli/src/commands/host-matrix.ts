@@ -2,7 +2,7 @@
 
 import type { HostFault, reachabilityContract, ReplyOf } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
-import { colors } from '../output/colors';
+import { colors } from '@skein/cli-output';
 import type { Session } from '../session';
 
 type Matrix = ReplyOf<typeof reachabilityContract>;

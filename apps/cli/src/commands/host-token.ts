@@ -1,7 +1,6 @@
 // skein host token …: join tokens.
 
-import { time } from '../output/table';
-import { parseDuration } from '../output/units';
+import { parseDuration, time } from '@skein/cli-output';
 import type { Session } from '../session';
 
 interface CreateOptions {

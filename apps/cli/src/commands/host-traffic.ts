@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Traffic } from '@skein/contracts';
-import { formatBytes } from '../output/units';
+import { formatBytes } from '@skein/cli-output';
 import type { Session } from '../session';
 
 type Way = Traffic['ways'][number];

@@ -2,9 +2,7 @@
 
 import type { HostFault, HostHoldings, HostView } from '@skein/contracts';
 import { stderr } from '@skein/machine';
-import { colors } from '../output/colors';
-import { fields, time } from '../output/table';
-import { counted, formatDuration } from '../output/units';
+import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';
 import { demandConsent, type Session } from '../session';
 
 export async function list({ api, out }: Session) {

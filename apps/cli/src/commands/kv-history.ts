@@ -3,8 +3,7 @@
 import { createParser } from 'eventsource-parser';
 import type { RevisionEvents, StoreEvent } from '@skein/contracts';
 import { isDenied, SkeinError } from '@skein/errors';
-import { colors } from '../output/colors';
-import { time, type Cell } from '../output/table';
+import { colors, time, type Cell } from '@skein/cli-output';
 import type { Session } from '../session';
 
 const pageSize = 500;

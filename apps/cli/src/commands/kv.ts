@@ -3,7 +3,7 @@
 import type { KeyValue, OperationResult, ReplyOf, transactionContract } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { readBytes } from '@skein/machine';
-import { counted, parseDuration } from '../output/units';
+import { counted, parseDuration } from '@skein/cli-output';
 import { demandConsent, type Session } from '../session';
 import { hintOnShape, parseTransaction, readInput } from './kv-input';
 import { parseCompare, parseOperation } from './txn-text';

@@ -1,8 +1,7 @@
 // skein lease …: leases. Keys with a lease exist as long as it is renewed.
 
 import { SkeinError } from '@skein/errors';
-import { fields } from '../output/table';
-import { counted, formatDuration, parseDuration } from '../output/units';
+import { counted, fields, formatDuration, parseDuration } from '@skein/cli-output';
 import type { Session } from '../session';
 
 export async function grant({ api, out }: Session, ttl: string, options: { name?: string }) {

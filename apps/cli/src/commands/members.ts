@@ -2,8 +2,8 @@
 
 import type { changeMembersContract, ReplyOf } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
+import { counted } from '@skein/cli-output';
 import { dropManager, localCluster, startManager } from '../local/managers';
-import { counted } from '../output/units';
 import { demandConsent, type Session } from '../session';
 import { marginText, quorumMargin } from './quorum';
 

@@ -1,7 +1,7 @@
 // skein network …
 
 import type { NetworkView } from '@skein/contracts';
-import { fields, time } from '../output/table';
+import { fields, time } from '@skein/cli-output';
 import { demandConsent, type Session } from '../session';
 
 export interface CreateOptions {

@@ -10,9 +10,8 @@ import type {
 import { SkeinError } from '@skein/errors';
 import { readText } from '@skein/machine';
 import { plainValue } from '@skein/basics';
+import { counted, fields } from '@skein/cli-output';
 import { localManagers } from '../local/managers';
-import { fields } from '../output/table';
-import { counted } from '../output/units';
 import { demandConsent, type Session } from '../session';
 
 type Preview = ReplyOf<typeof recoverContract>;

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { commandName, readOwnFile } from '@skein/machine';
 import { isAlive, listRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
+import { fields, formatBytes, time, Output } from '@skein/cli-output';
 import { localName } from '../local/cluster';
 import {
   epochOf,
@@ -14,9 +15,6 @@ import {
   writeReplica,
   type LoadedBackup,
 } from '../local/restore-directory';
-import { fields, time } from '../output/table';
-import { formatBytes } from '../output/units';
-import type { Output } from '../output/output';
 import { demandConsent } from '../session';
 import { keyFrom } from './recover';
 
@@ -44,7 +42,8 @@ export interface Target {
 }
 
 /** Does not use the gateway, which is not running. */
-export async function restore(out: Output, home: string, file: string, options: RestoreOptions) {
+export async function restore(json: boolean, home: string, file: string, options: RestoreOptions) {
+  const out = new Output(json);
   const bar = out.bar('reading the backup');
   const total = sizeOf(file);
   const loaded = await loadBackup(file, options.bump, (bytes) => bar.at(bytes, total)).finally(() =>

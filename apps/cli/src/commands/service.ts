@@ -1,7 +1,7 @@
 // skein service …: names for several endpoints of a network.
 
 import type { Backend } from '@skein/contracts';
-import { fields, time } from '../output/table';
+import { fields, time } from '@skein/cli-output';
 import { demandConsent, type Session } from '../session';
 
 const reasons: Readonly<Record<NonNullable<Backend['reason']>, string>> = {

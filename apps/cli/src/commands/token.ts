@@ -1,7 +1,6 @@
 // skein token …: API tokens for the gateway.
 
-import { time } from '../output/table';
-import { parseBytes, parseDuration } from '../output/units';
+import { parseBytes, parseDuration, time } from '@skein/cli-output';
 import { demandConsent, type Session } from '../session';
 
 interface CreateOptions {

@@ -1,7 +1,7 @@
 // Progress on standard error: a spinner with details on a terminal, otherwise one line for each step.
 
 import { stderr } from '@skein/machine';
-import { createColors } from '../output/colors';
+import { createColors } from '@skein/cli-output';
 
 export interface Task {
   detail(text: string): void;

@@ -18,9 +18,8 @@ import {
   type TracingSettings,
 } from '@skein/local-cluster';
 import { plainValue } from '@skein/basics';
+import { counted, table } from '@skein/cli-output';
 import { createProgress, type Progress } from '../demo/progress';
-import { table } from '../output/table';
-import { counted } from '../output/units';
 import { nextCommands } from './next-commands';
 import { pageLink } from './page-link';
 import { portNotes } from './port-notes';

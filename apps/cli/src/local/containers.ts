@@ -10,8 +10,8 @@ import {
 } from '@skein/local-cluster';
 import { commandName, stdout } from '@skein/machine';
 import { resolverOf } from '@skein/names';
+import { Output } from '@skein/cli-output';
 import { Api } from '../client/api';
-import { Output } from '../output/output';
 
 async function currentCluster(home: string): Promise<LocalCluster> {
   const run = currentRun(home, process.env['SKEIN_URL']);

@@ -4,8 +4,7 @@ import { inspect } from 'node:util';
 import { errorCodes, parseErrorHelp, SkeinError } from '@skein/errors';
 import { builtFile, readOwnFile, stderr } from '@skein/machine';
 import { withSources } from '@skein/telemetry';
-import { colors } from './colors';
-import { time } from './table';
+import { colors, time } from '@skein/cli-output';
 
 /** Prints the error and returns the exit code. */
 export function reportFailure(thrown: unknown, json: boolean): number {

@@ -3,7 +3,7 @@
 
 import { SkeinError } from '@skein/errors';
 import { plainValue } from '@skein/basics';
-import { parseDuration } from './units';
+import { parseDuration } from '@skein/cli-output';
 
 const dayMs = 86_400_000;
 

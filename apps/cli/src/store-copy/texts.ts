@@ -1,7 +1,6 @@
 // What `skein store copy` prints.
 
-import { fields } from '../output/table';
-import { counted } from '../output/units';
+import { counted, fields } from '@skein/cli-output';
 
 export interface CopyOptions {
   readonly from: string;

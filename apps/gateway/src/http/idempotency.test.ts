@@ -7,7 +7,7 @@ import {
   type Operation,
   type RequestKey,
 } from '@skein/contracts';
-import { createMemoryStore, type MemoryStore } from '@skein/store-client';
+import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { Idempotency, leaseName, type StoredAnswer } from './idempotency';
 import type { Execution } from './resume';
 

@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { keys, SkeinError } from '@skein/contracts';
-import { createMemoryStore, type MemoryStore } from '@skein/store-client';
+import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { TokenCache } from './token-cache';
 
 let now = 1_000_000;

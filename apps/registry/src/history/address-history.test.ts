@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { Deadline, silentLogger, type RequestContext } from '@skein/messaging';
 import { FreshView } from '@skein/registry';
-import { createMemoryStore } from '@skein/store-client';
+import { createMemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import { AddressHistory } from './address-history';
 import type { HistoryStore } from './history-store';

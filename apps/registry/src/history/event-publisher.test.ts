@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
-import { createMemoryStore } from '@skein/store-client';
+import { createMemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
-import { hostRecord, settled } from '../../../../libs/registry/src/testing/records';
+import { hostRecord, settled } from '../../../../libs/registry/test/records';
 import { Replica } from '../replica';
 import { sameThread } from './testing/same-thread';
 

@@ -10,7 +10,7 @@ import {
   endpointRecord,
   hostRecord,
   networkRecord,
-} from '../../../../libs/registry/src/testing/records';
+} from '../../../../libs/registry/test/records';
 import type { HistoryStore } from './history-store';
 import { connectHistory } from './history-thread';
 import { HistoryWriter } from './history-writer';

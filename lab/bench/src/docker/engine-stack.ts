@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import {
   DockerClient,
-  enginePaths,
   imageName,
   importImage,
   lackingForEngines,
   makeRootFolder,
 } from '@skein/docker-engines';
+import { enginePaths } from '@skein/local-cluster';
 import { BenchStack, type BenchStackOptions } from '../stack/bench-stack';
 import { Places } from './places';
 

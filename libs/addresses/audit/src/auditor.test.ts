@@ -15,8 +15,8 @@ import {
   put,
   createConsistentState,
   store,
-} from './testing/consistent-state';
-import { faults } from './testing/inconsistent-states';
+} from '../test/consistent-state';
+import { faults } from '../test/inconsistent-states';
 
 type Belief = ReplyOf<typeof actorBeliefContract>;
 type AskBelief = (request: { network: string; bucket?: number }) => Promise<Belief>;

@@ -14,8 +14,8 @@ import {
   put,
   createConsistentState,
   store,
-} from './testing/consistent-state';
-import { faults } from './testing/inconsistent-states';
+} from '../test/consistent-state';
+import { faults } from '../test/inconsistent-states';
 
 beforeEach(createConsistentState);
 

@@ -2,8 +2,8 @@
 
 import { keys, type EndpointRecord } from '@skein/contracts';
 import { planNetwork, type NetworkDirectory, type SubnetSpec } from '@skein/ipam';
-import { createMemoryStore, type MemoryStore } from '@skein/store-client';
-import { auditFindings, auditStateOf, type Finding } from '../index';
+import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
+import { auditFindings, auditStateOf, type Finding } from '../src/index';
 
 export const limits = { now: 1_000_000, graceMs: 60_000 };
 const cause = { request: 'r1', at: 1_000 };

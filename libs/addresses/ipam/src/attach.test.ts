@@ -1,9 +1,9 @@
 // Endpoints, names and addresses of a network change together. A repeated command changes nothing.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { cause, keys } from './fixture';
+import { cause, keys } from '../test/fixture';
 import { type NetworkCommand } from './turn';
-import { create, refusalOf, reset, run, store, turnOn, view } from './turn-fixture';
+import { create, refusalOf, reset, run, store, turnOn, view } from '../test/turn-fixture';
 
 interface Fields {
   readonly host?: string;

@@ -1,9 +1,18 @@
 // Addresses are held for one boot of a host. If the next boot repeats the request, it takes them over.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { keys } from './fixture';
+import { keys } from '../test/fixture';
 import { type AddressRecord } from './records';
-import { addressesOf, allocate, create, reset, run, store, turnOn, view } from './turn-fixture';
+import {
+  addressesOf,
+  allocate,
+  create,
+  reset,
+  run,
+  store,
+  turnOn,
+  view,
+} from '../test/turn-fixture';
 
 const of = (bootId: string) => allocate(['a', { bootId }], ['b', { bootId }]);
 const held = (): AddressRecord[] =>

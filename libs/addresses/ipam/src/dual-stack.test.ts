@@ -8,7 +8,7 @@ import {
   reset,
   run,
   store,
-} from './turn-fixture';
+} from '../test/turn-fixture';
 
 beforeEach(reset);
 

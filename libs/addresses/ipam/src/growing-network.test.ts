@@ -1,7 +1,7 @@
 // Restrictions for new subnets: the MTU of the network, and other networks of the same containers.
 
 import { describe, expect, it } from '@jest/globals';
-import { cause, FixtureStore, keys } from './fixture';
+import { cause, FixtureStore, keys } from '../test/fixture';
 import { planSubnetAddition } from './network-plan';
 import { defaultPools } from './subnet-plan';
 

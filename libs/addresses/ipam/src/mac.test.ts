@@ -1,8 +1,8 @@
 // Requested MACs, and MACs derived from addresses.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { keys } from './fixture';
-import { allocate, create, refusalOf, release, reset, run, store } from './turn-fixture';
+import { keys } from '../test/fixture';
+import { allocate, create, refusalOf, release, reset, run, store } from '../test/turn-fixture';
 
 beforeEach(reset);
 

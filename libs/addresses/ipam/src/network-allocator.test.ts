@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { cause, FixtureStore, keys } from './fixture';
+import { cause, FixtureStore, keys } from '../test/fixture';
 import { NetworkAllocator, type AllocatorEffect, type AllocatorInput } from './network-allocator';
 
 const now = { wallMs: 10_000, monotonicMs: 0 };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { cidr, parseCidr } from '@skein/ip';
-import { cause, FixtureStore, keys } from './fixture';
+import { cause, FixtureStore, keys } from '../test/fixture';
 import { type FamilyName } from './allocate';
 import { maxExclusions, planExclusion, planInclusion } from './exclusions';
 import { planNetwork, planNetworkDeletion, planSubnetAddition } from './network-plan';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { keys } from './fixture';
+import { keys } from '../test/fixture';
 import { NetworkView } from './network-view';
 import { type SubnetSpec } from './subnet-plan';
 import { Turn, type NetworkCommand } from './turn';
@@ -13,7 +13,7 @@ import {
   run,
   store,
   view,
-} from './turn-fixture';
+} from '../test/turn-fixture';
 
 beforeEach(reset);
 

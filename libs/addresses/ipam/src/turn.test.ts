@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { address, sortableAddress } from '@skein/ip';
 import fc from 'fast-check';
-import { keys } from './fixture';
+import { keys } from '../test/fixture';
 import { type Transaction } from './records';
 import { type NetworkCommand } from './turn';
 import { countUsage } from './usage';
@@ -17,7 +17,7 @@ import {
   store,
   turnOn,
   view,
-} from './turn-fixture';
+} from '../test/turn-fixture';
 
 beforeEach(reset);
 

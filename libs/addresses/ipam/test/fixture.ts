@@ -6,16 +6,16 @@ import {
   type StoreRequest,
   type TransactionReply,
 } from '@skein/store';
-import { planNetwork, type NetworkRequest } from './network-plan';
-import { type NetworkContent } from './network-view';
+import { planNetwork, type NetworkRequest } from '../src/network-plan';
+import { type NetworkContent } from '../src/network-view';
 import {
   type AddressRecord,
   type Keyspace,
   type NetworkRecord,
   type SubnetTable,
   type Transaction,
-} from './records';
-import { defaultPools, type SubnetPools } from './subnet-plan';
+} from '../src/records';
+import { defaultPools, type SubnetPools } from '../src/subnet-plan';
 
 export const keys: Keyspace = {
   network: (id) => `/network/${id}`,

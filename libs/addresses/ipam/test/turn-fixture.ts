@@ -2,9 +2,9 @@
 // memory.
 
 import { cause, FixtureStore, keys } from './fixture';
-import { NetworkView } from './network-view';
-import { type SubnetSpec } from './subnet-plan';
-import { Turn, type NetworkCommand, type TurnContext } from './turn';
+import { NetworkView } from '../src/network-view';
+import { type SubnetSpec } from '../src/subnet-plan';
+import { Turn, type NetworkCommand, type TurnContext } from '../src/turn';
 
 export const restMs = 1_000;
 /** Replaced by `reset`. */

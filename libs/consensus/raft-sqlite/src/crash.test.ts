@@ -4,9 +4,9 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { drawsOf, headerAt, isExactly, snapshotBytes, writeRandomly } from './random-log';
-import { crashedAt, transactionEnds, walOf } from './wal-crashes';
-import { copyOf, entry, logWrite, sqliteLog, WrittenLog } from './written-log';
+import { drawsOf, headerAt, isExactly, snapshotBytes, writeRandomly } from '../test/random-log';
+import { crashedAt, transactionEnds, walOf } from '../test/wal-crashes';
+import { copyOf, entry, logWrite, sqliteLog, WrittenLog } from '../test/written-log';
 
 let root: string;
 beforeEach(() => {

@@ -26,14 +26,14 @@ import {
   sourceOf,
   writeRandomly,
   type ExpectedState,
-} from './random-log';
+} from '../test/random-log';
 import { markName } from './commit-mark';
 import { sidecarName, readSidecar, writeSidecar } from './identity';
 import { buildFresh } from './replacement';
 import { initialState } from './state-row';
 import { logFileName } from './schema';
-import { transactionEnds, walOf } from './wal-crashes';
-import { copyOf, entry, logWrite, sqliteLog, WrittenLog } from './written-log';
+import { transactionEnds, walOf } from '../test/wal-crashes';
+import { copyOf, entry, logWrite, sqliteLog, WrittenLog } from '../test/written-log';
 
 const key = new Uint8Array(32).fill(7);
 

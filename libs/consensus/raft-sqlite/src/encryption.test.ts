@@ -7,10 +7,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freshNonces, Keyring } from './keyring';
-import { headerAt, sourceOf } from './random-log';
+import { headerAt, sourceOf } from '../test/random-log';
 import { createReplicaDirectory } from './replica-directory';
 import { logFileName } from './schema';
-import { copyOf, entry, logWrite, owner, sqliteLog, WrittenLog } from './written-log';
+import { copyOf, entry, logWrite, owner, sqliteLog, WrittenLog } from '../test/written-log';
 
 const key = new Uint8Array(32).fill(1);
 const otherKey = new Uint8Array(32).fill(2);

@@ -11,12 +11,12 @@ import { pathToFileURL } from 'node:url';
 import { crc32 } from 'node:zlib';
 import { encodeConfiguration } from '@skein/raft';
 import { openRaftLog } from './raft-log';
-import { raftLogContract } from './raft-log-contract';
+import { raftLogContract } from '../test/raft-log-contract';
 import { readSidecar, writeSidecar } from './identity';
 import { RaftLogError } from './raft-log-error';
 import { isAtLeast, logFileName } from './schema';
-import { snapshotContract } from './snapshot-contract';
-import { configuration, entry, logWrite, owner, sqliteLog, WrittenLog } from './written-log';
+import { snapshotContract } from '../test/snapshot-contract';
+import { configuration, entry, logWrite, owner, sqliteLog, WrittenLog } from '../test/written-log';
 
 const root = join(import.meta.dirname, '../../../..');
 

@@ -3,9 +3,9 @@
 
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { markName } from './commit-mark';
+import { markName } from '../src/commit-mark';
 import { copyOf } from './written-log';
-import { logFileName } from './schema';
+import { logFileName } from '../src/schema';
 
 const headerBytes = 32;
 const frameHeaderBytes = 24;

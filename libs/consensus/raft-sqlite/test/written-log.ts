@@ -6,7 +6,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { HardState, LogEntry, LogWrite, RestoredState } from '@skein/raft';
-import { openRaftLog, type RaftLog } from './raft-log';
+import { openRaftLog, type RaftLog } from '../src/raft-log';
 
 /** The methods of the log that a replica uses. */
 export type OpenLog = Pick<

@@ -1,7 +1,7 @@
 // Parses the arguments of scenario commands: limits, disks, membership changes and injected messages.
-import type { ConfigurationChange } from '../inputs';
-import type { AppendRequest, Heartbeat, RaftMessage, VoteRequest } from '../messages';
-import type { LogEntry } from '../types';
+import type { ConfigurationChange } from '../src/inputs';
+import type { AppendRequest, Heartbeat, RaftMessage, VoteRequest } from '../src/messages';
+import type { LogEntry } from '../src/types';
 import { ScenarioDisk } from './disk';
 import type { Limits } from './world';
 

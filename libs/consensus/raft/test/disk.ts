@@ -1,8 +1,14 @@
 // The disk of a scenario's member: hard state, entries, a snapshot, and the received part of another one. Snapshots
 // have a size but no bytes. The world decides when writes happen.
 
-import type { LogWrite, SnapshotPlace } from '../effects';
-import type { Configuration, HardState, LogEntry, RestoredState, SnapshotHeader } from '../types';
+import type { LogWrite, SnapshotPlace } from '../src/effects';
+import type {
+  Configuration,
+  HardState,
+  LogEntry,
+  RestoredState,
+  SnapshotHeader,
+} from '../src/types';
 interface StoredSnapshot {
   readonly header: SnapshotHeader;
   readonly size: number;

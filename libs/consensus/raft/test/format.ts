@@ -1,8 +1,8 @@
 // Formats everything that a scenario prints, one line each: messages, writes, trace events and states.
-import type { LogWrite, ProposalOutcome, ReadOutcome, TransferOutcome } from '../effects';
-import type { RaftStatus, RaftTrace } from '../facts';
-import type { RaftMessage } from '../messages';
-import type { Configuration, LogEntry } from '../types';
+import type { LogWrite, ProposalOutcome, ReadOutcome, TransferOutcome } from '../src/effects';
+import type { RaftStatus, RaftTrace } from '../src/facts';
+import type { RaftMessage } from '../src/messages';
+import type { Configuration, LogEntry } from '../src/types';
 
 export function formatMessage(message: RaftMessage): string {
   const head = `${message.kind} term ${message.term}`;

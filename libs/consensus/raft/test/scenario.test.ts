@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from '@jest/globals';
 import { runScenario } from './commands';
 
-const folder = new URL('../../scenarios/', import.meta.url).pathname;
+const folder = new URL('scenarios/', import.meta.url).pathname;
 
 describe('scenario', () => {
   it.each(readdirSync(folder).filter((name) => name.endsWith('.scenario')))('%s', (name) => {

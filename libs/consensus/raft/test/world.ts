@@ -1,10 +1,10 @@
 // The cluster of a scenario: replicas whose network and disks act only on command. Messages and the writes of slow
 // disks wait in lists. The commands are parsed in commands.ts.
-import type { Envelope, LogWrite, RaftEffects, SnapshotTask } from '../effects';
-import type { RaftInput } from '../inputs';
-import { createRaft, type Raft } from '../raft';
-import type { RaftMessage } from '../messages';
-import type { NodeId, RaftConfig, SnapshotHeader } from '../types';
+import type { Envelope, LogWrite, RaftEffects, SnapshotTask } from '../src/effects';
+import type { RaftInput } from '../src/inputs';
+import { createRaft, type Raft } from '../src/raft';
+import type { RaftMessage } from '../src/messages';
+import type { NodeId, RaftConfig, SnapshotHeader } from '../src/types';
 import { ScenarioDisk } from './disk';
 import {
   formatEntries,

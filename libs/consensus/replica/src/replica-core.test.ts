@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { pausedQuotaBytes } from '@skein/store';
-import { TestCluster } from './fixture';
+import { TestCluster } from '../test/fixture';
 
 const trio = ['r1', 'r2', 'r3'] as const;
 

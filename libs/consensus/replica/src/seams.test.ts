@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { createStore, type Outcome, type StoreReply, type StoreRequest } from '@skein/store';
-import { TestCluster } from './fixture';
+import { TestCluster } from '../test/fixture';
 import { LeaderTasks } from './leader-tasks';
 import type { Answer } from './types';
 

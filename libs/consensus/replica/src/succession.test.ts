@@ -1,7 +1,7 @@
 // How soon followers replace a leader, depending on what the transport knows of it. All draw the longest election timeout.
 
 import { expect, it } from '@jest/globals';
-import { TestCluster, tickMs, type TestReplica } from './fixture';
+import { TestCluster, tickMs, type TestReplica } from '../test/fixture';
 
 function clusterWithLongestTimeouts(priority = 50, leaseMs?: number): TestCluster {
   const cluster = new TestCluster(['r1', 'r2', 'r3'], { random: () => 0.99, priority, leaseMs });

@@ -13,10 +13,10 @@ import type {
   SnapshotTask,
 } from '@skein/raft';
 import { createStore, Store, type SnapshotSource, type StoreRequest } from '@skein/store';
-import type { ReadLevel } from './read-rounds';
-import { ReplicaCore } from './replica-core';
-import { replicaDefaults, type ReplicaSettings } from './settings';
-import type { LogPort, ReplicaFact, ReplicaListener, ReplicaNotice } from './types';
+import type { ReadLevel } from '../src/read-rounds';
+import { ReplicaCore } from '../src/replica-core';
+import { replicaDefaults, type ReplicaSettings } from '../src/settings';
+import type { LogPort, ReplicaFact, ReplicaListener, ReplicaNotice } from '../src/types';
 
 export const tickMs = 25;
 

@@ -1,8 +1,8 @@
 // Formats messages, events and traces for the scenario tests, one per line, with names instead of addresses.
 
-import type { SwimEvent, SwimTrace } from '../contract';
-import type { Member } from '../member';
-import type { SwimMessage } from '../message';
+import type { SwimEvent, SwimTrace } from '../src/contract';
+import type { Member } from '../src/member';
+import type { SwimMessage } from '../src/message';
 
 export function printMember(member: Member): string {
   return `${member.name}@${member.incarnation} ${member.state}`;

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from '@jest/globals';
 import { runScript } from './script';
 
-const folder = new URL('../../scenarios/', import.meta.url);
+const folder = new URL('scenarios/', import.meta.url);
 const files = readdirSync(folder).filter((file) => file.endsWith('.scenario'));
 
 describe('scenario', () => {

@@ -1,8 +1,8 @@
 // Runs scenario scripts: blocks of commands, a line `----`, and the expected output. Returns the script with the
 // actual output.
 
-import { swimConfig, type SwimConfig, type SwimPreset } from '../config';
-import type { SwimMessage } from '../message';
+import { swimConfig, type SwimConfig, type SwimPreset } from '../src/config';
+import type { SwimMessage } from '../src/message';
 import { ScenarioWorld, type Shown } from './world';
 
 /** Lines with `# …` are comments. A block has commands, a line `----`, expected lines, and an empty line. */

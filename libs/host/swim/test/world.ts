@@ -1,11 +1,11 @@
 // Simulates members in one process for the scenario tests, with a network latency of one millisecond, and records
 // what they do. Names that were never started don't respond, but opinions about them can be sent.
 
-import type { SwimConfig } from '../config';
-import type { SwimEffects, SwimInput, SwimSend } from '../contract';
-import type { SwimMessage } from '../message';
-import { seededRandom } from '../random';
-import { createSwim, type Swim } from '../swim';
+import type { SwimConfig } from '../src/config';
+import type { SwimEffects, SwimInput, SwimSend } from '../src/contract';
+import type { SwimMessage } from '../src/message';
+import { seededRandom } from '../src/random';
+import { createSwim, type Swim } from '../src/swim';
 import { printEvent, printMember, printMessage, printTrace } from './print';
 
 interface Actor {

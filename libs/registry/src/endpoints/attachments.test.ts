@@ -2,8 +2,8 @@
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, SkeinError } from '@skein/contracts';
-import { refusalOf } from '../testing/refusal';
-import { context, World } from '../testing/world';
+import { refusalOf } from '../../test/refusal';
+import { context, World } from '../../test/world';
 
 let world: World;
 

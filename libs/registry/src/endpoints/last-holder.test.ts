@@ -3,8 +3,8 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, type AddressRecord } from '@skein/contracts';
 import { defaultHostLeaseMs, fenceMarginMs } from '../hosts/host-lease';
-import { settled } from '../testing/records';
-import { context, World } from '../testing/world';
+import { settled } from '../../test/records';
+import { context, World } from '../../test/world';
 
 let world: World;
 beforeEach(async () => {

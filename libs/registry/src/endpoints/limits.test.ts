@@ -3,11 +3,11 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { limits, type EndpointSpec, type KeyValue, keys } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
-import { createMemoryStore } from '@skein/store-client';
+import { createMemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import { FreshView } from '../state/fresh-view';
 import type { HostEntry, NetworkEntry } from '../state/entries';
-import { endpointRecord, hostRecord, networkRecord } from '../testing/records';
+import { endpointRecord, hostRecord, networkRecord } from '../../test/records';
 import { demandPossible, planned } from './attachment-plan';
 
 let view: FreshView;

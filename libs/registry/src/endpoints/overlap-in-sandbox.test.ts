@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, SkeinError } from '@skein/contracts';
-import { World } from '../testing/world';
+import { World } from '../../test/world';
 
 let world: World;
 const subnets = (cidr: string) => [

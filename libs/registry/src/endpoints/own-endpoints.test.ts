@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { jsonBytes, SkeinError, type enrolmentContract, type ReplyOf } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
-import { context, World } from '../testing/world';
+import { context, World } from '../../test/world';
 
 let world: World;
 

@@ -3,10 +3,10 @@
 import { expect, it } from '@jest/globals';
 import { keys, type KeyValue } from '@skein/contracts';
 import { silentLogger as logger } from '@skein/messaging';
-import { createMemoryStore } from '@skein/store-client';
+import { createMemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import { FreshView } from '../state/fresh-view';
-import { endpointRecord, hostRecord, networkRecord, settled } from '../testing/records';
+import { endpointRecord, hostRecord, networkRecord, settled } from '../../test/records';
 import type { Program } from './agent-programs';
 import { Feeds } from './feeds';
 

@@ -11,7 +11,7 @@ import {
   type ShareDelta,
 } from '@skein/share';
 import type { EndpointEntry, EntryChange, HostEntry, NetworkEntry } from '../state/entries';
-import { endpointRecord, hostRecord, networkRecord, settled } from '../testing/records';
+import { endpointRecord, hostRecord, networkRecord, settled } from '../../test/records';
 import type { ProgramReply, ProgramRequest } from './agent-programs';
 import { HostFeed } from './host-feed';
 import { PushPacer } from './push-pacer';

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { SkeinError } from '@skein/contracts';
-import { context } from '../testing/world';
+import { context } from '../../test/world';
 import { Enrolments, type EnrolmentsOptions } from './enrolments';
 
 const host = { id: 'h1', labels: {} };

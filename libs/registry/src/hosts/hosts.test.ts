@@ -2,8 +2,8 @@
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
-import { settled } from '../testing/records';
-import { context, World } from '../testing/world';
+import { settled } from '../../test/records';
+import { context, World } from '../../test/world';
 
 let world: World;
 

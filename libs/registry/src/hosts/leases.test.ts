@@ -2,9 +2,9 @@
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
-import { settled } from '../testing/records';
-import { context, type World } from '../testing/world';
-import { addressOf, openWorldOfThree, silence, threeHosts } from '../testing/world-of-three';
+import { settled } from '../../test/records';
+import { context, type World } from '../../test/world';
+import { addressOf, openWorldOfThree, silence, threeHosts } from '../../test/world-of-three';
 import { defaultHostLeaseMs as leaseMs, fenceMarginMs } from './host-lease';
 
 let world: World;

@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
-import { context, World } from '../testing/world';
+import { context, World } from '../../test/world';
 import { JoinService } from './join-service';
 
 let world: World;

@@ -6,9 +6,9 @@ import {
   type joinContract,
   type RequestOf,
 } from '@skein/contracts';
-import { createMemoryStore, type MemoryStore } from '@skein/store-client';
+import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
-import { context } from '../testing/world';
+import { context } from '../../test/world';
 import { JoinService, type JoinServiceOptions } from './join-service';
 
 const hourMs = 3_600_000;

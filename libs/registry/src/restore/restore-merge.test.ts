@@ -15,8 +15,8 @@ import {
 import { readAll } from '@skein/store-client';
 import { elapsed } from '@skein/basics';
 import { systemTime } from '@skein/machine';
-import { settled } from '../testing/records';
-import { context, World } from '../testing/world';
+import { settled } from '../../test/records';
+import { context, World } from '../../test/world';
 
 const hosts = ['h1', 'h2'];
 const container = { runtime: 'cni', id: 'c' } as const;

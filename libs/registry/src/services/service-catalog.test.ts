@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
 import type { SendCommand } from '../network-commands';
-import { context, World } from '../testing/world';
+import { context, World } from '../../test/world';
 import { ServiceCatalog } from './service-catalog';
 
 let world: World;

@@ -3,11 +3,11 @@
 import { describe, expect, it } from '@jest/globals';
 import { keys, type RevisionEvents } from '@skein/contracts';
 import { Deadline, silentLogger } from '@skein/messaging';
-import { createMemoryStore } from '@skein/store-client';
+import { createMemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import { FreshView } from './fresh-view';
 import { StoreFollower } from './store-follower';
-import { endpointRecord, hostRecord, networkRecord, settled } from '../testing/records';
+import { endpointRecord, hostRecord, networkRecord, settled } from '../../test/records';
 
 function follow(store: ReturnType<typeof createMemoryStore>, view: FreshView) {
   const gaps: number[] = [];

@@ -1,6 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { DeleteRangeRequest, RangeRequest } from '@skein/etcd-protocol';
-import { createMemoryStore, type MemoryStore, type StoreClient } from '@skein/store-client';
+import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
+import type { StoreClient } from '@skein/store-client';
 import { Headers } from './headers';
 import { KeyValues } from './key-values';
 

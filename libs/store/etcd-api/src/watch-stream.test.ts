@@ -1,10 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { WatchRequest, type WatchResponse } from '@skein/etcd-protocol';
-import {
-  createMemoryStore,
-  type MemoryStore,
-  type WatchRequest as StoreWatch,
-} from '@skein/store-client';
+import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
+import type { WatchRequest as StoreWatch } from '@skein/store-client';
 import { Headers } from './headers';
 import { WatchStream } from './watch-stream';
 

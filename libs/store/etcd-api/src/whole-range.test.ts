@@ -4,7 +4,7 @@ import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
 } from '@skein/etcd-protocol';
-import { createMemoryStore } from '@skein/store-client';
+import { createMemoryStore } from '@skein/store-client/test';
 import { rangeOperation } from './requests';
 import { isCut, wholeRange } from './whole-range';
 

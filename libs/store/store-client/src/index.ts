@@ -1,7 +1,6 @@
 // Public API: the store as services use it, in a cluster or in memory, and activation of actors by lease.
 
 export * from './store';
-export { createMemoryStore, replyOrThrow, type MemoryStore } from './memory-store';
 export {
   Activation,
   defaultActivationTtlMs,

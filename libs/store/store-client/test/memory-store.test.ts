@@ -1,10 +1,10 @@
 // The store in memory behaves as the cluster does for its clients. The tests of activations use it.
 
 import { describe, expect, it, jest } from '@jest/globals';
-import { Activation, type ActivationLoss } from './activation';
+import { Activation, type ActivationLoss } from '../src/activation';
 import { systemTime } from '@skein/machine';
 import { createMemoryStore, type MemoryStore } from './memory-store';
-import type { RevisionEvents } from './store';
+import type { RevisionEvents } from '../src/store';
 
 /** Runs all queued microtasks. */
 const runMicrotasks = () => new Promise<void>((resolve) => setImmediate(resolve));

@@ -11,7 +11,7 @@ import {
   type Store as StoreCore,
   type StoreRequest,
 } from '@skein/store';
-import type { Store, Watch, WatchRequest } from './store';
+import type { Store, Watch, WatchRequest } from '../src/store';
 
 export interface MemoryStore extends Store {
   /** Expires a lease. */

@@ -5,7 +5,7 @@ import { decodeCommand, encodeCommand } from './command';
 import { LeaseDeadlines } from './lease-deadlines';
 import { type EventFilter } from './history';
 import { spanOf } from './span';
-import { bytesOf, copyOf } from './fixture';
+import { bytesOf, copyOf } from '../test/fixture';
 import { createStore, type Store } from './store';
 import { type StoreCommand, type StoreRequest } from './types';
 

@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { bytesOf, copyOf } from './fixture';
+import { bytesOf, copyOf } from '../test/fixture';
 import { newestProtocol } from './protocol';
 import { createStore, type Store } from './store';
 import {

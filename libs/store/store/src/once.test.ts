@@ -1,7 +1,7 @@
 // Requests with a client and sequence number are applied once, however often they are in the log.
 
 import { describe, expect, it } from '@jest/globals';
-import { bytesOf, copyOf } from './fixture';
+import { bytesOf, copyOf } from '../test/fixture';
 import { maxAnswerCharacters, maxAnswersPerClient, maxClients } from './sessions';
 import { createStore } from './store';
 import { type StoreRequest } from './types';

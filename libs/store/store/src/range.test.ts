@@ -2,7 +2,7 @@
 
 import { beforeEach, describe, expect, it, jest } from '@jest/globals';
 import fc from 'fast-check';
-import { Asker } from './fixture';
+import { Asker } from '../test/fixture';
 import { KeyIndex } from './key-index';
 import { jsonBytes, maxReplyBytes } from './reply-size';
 import { SortedKeys } from './sorted-keys';

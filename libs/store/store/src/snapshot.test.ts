@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { crc32 } from './crc32';
-import { Asker, bytesOf, copyOf, restored, txn } from './fixture';
+import { Asker, bytesOf, copyOf, restored, txn } from '../test/fixture';
 import { StoreSnapshotError } from './snapshot-format';
 import { Store } from './store';
 

@@ -2,7 +2,7 @@
 // anything.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { Asker, bytesOf, copyOf, txn } from './fixture';
+import { Asker, bytesOf, copyOf, txn } from '../test/fixture';
 import { maxReplyBytes } from './reply-size';
 import { maxOperations } from './request-check';
 import { createStore } from './store';

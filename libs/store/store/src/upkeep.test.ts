@@ -1,7 +1,7 @@
 // Compaction, quota, alarms, settings and leases.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { Asker, copyOf, txn } from './fixture';
+import { Asker, copyOf, txn } from '../test/fixture';
 import { LeaseDeadlines } from './lease-deadlines';
 
 let asker: Asker;

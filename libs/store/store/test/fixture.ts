@@ -1,7 +1,7 @@
 // Helpers for the tests of the store.
 
-import { newestProtocol } from './protocol';
-import { createStore, Store } from './store';
+import { newestProtocol } from '../src/protocol';
+import { createStore, Store } from '../src/store';
 import {
   type Outcome,
   type PutOperation,
@@ -9,7 +9,7 @@ import {
   type ReplyByType,
   type StoreRequest,
   type TransactionOperation,
-} from './types';
+} from '../src/types';
 
 /** A snapshot of the current state. */
 export function bytesOf(store: Store, sliceBytes = 64 * 1024): Uint8Array {

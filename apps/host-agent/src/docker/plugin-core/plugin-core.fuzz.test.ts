@@ -5,7 +5,7 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { OrphanWatch } from './orphans';
 import { isMethod, readCall, requestSchemas, type Method } from './protocol';
-import { addressRequest, macOf, SimulatedRegistry } from './testing/simulated-registry';
+import { addressRequest, macOf, SimulatedRegistry } from '../../../test/simulated-registry';
 
 const pools = ['n1/10.1.0.0/24', 'n2/10.2.0.0/24', 'n2/fd00:2::/64', 'n9/10.9.0.0/24', ''];
 const methods = Object.keys(requestSchemas) as Method[];

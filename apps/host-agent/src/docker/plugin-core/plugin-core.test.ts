@@ -1,7 +1,7 @@
 // The plugin core with calls in the engine's order, repeated, out of order, and with unknown ids.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { addressRequest, macOf, SimulatedRegistry, web } from './testing/simulated-registry';
+import { addressRequest, macOf, SimulatedRegistry, web } from '../../../test/simulated-registry';
 
 const pool = 'n1/10.1.0.0/24';
 const mac = macOf(1);
