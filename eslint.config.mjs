@@ -5,6 +5,7 @@ import inputOutput from './tools/lint/input-output.mjs';
 // A pure core takes time, randomness and the outside world from its input, never by itself.
 const cores = [
   'basics',
+  'errors',
   'ip',
   'raft',
   'store',
@@ -165,6 +166,7 @@ export default tseslint.config(
   {
     files: ['apps/dashboard/src/**/*.{ts,tsx}'],
     rules: {
+      'no-restricted-imports': ['error', { patterns: ['node:*'] }],
       'no-restricted-properties': [
         'error',
         ...secureContextOnly.map(([object, property]) => ({

@@ -1,87 +1,68 @@
-import { join, relative } from 'node:path';
-import { describe, expect, it } from '@jest/globals';
-import {
-  cycles,
-  fileEdges,
-  isTest,
-  projectEdges,
-  readImports,
-  readProjects,
-  sourceFiles,
-  violations,
-} from './import-graph';
+// Checks across source files that ESLint does not make. ESLint checks the imports between projects.
 
-const repository = new URL('../..', import.meta.url).pathname;
-const projects = readProjects(repository);
-/** What tools/build.mjs starts from. */
+import { readFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { expect, it } from '@jest/globals';
+import ts from 'typescript';
+
+const root = new URL('../..', import.meta.url).pathname;
+const read = (file: string): string => readFileSync(join(root, file), 'utf8');
+const { options } = ts.parseJsonConfigFileContent(JSON.parse(read('tsconfig.json')), ts.sys, root);
+const files = ts.sys
+  .readDirectory(root, ['.ts', '.tsx'], ['**/generated'], ['apps', 'libs', 'lab'])
+  .map((path) => relative(root, path));
+
+const isTest = (file: string): boolean => file.endsWith('.test.ts');
+const isProduct = (file: string): boolean => /^(apps|libs)\/.*\/src\//.test(file) && !isTest(file);
+/** The entry points of tools/build.mjs. */
 const isProgram = (file: string): boolean =>
   /[/-](main\.tsx?|worker\.ts|crash-report\/install\.ts)$/.test(file);
 
-describe('the real import graph', () => {
-  it.each(projects.map((project) => [project.root, project] as const))(
-    '%s keeps the direction',
-    (_, project) => {
-      expect(violations(project, readImports(repository, project), projects)).toEqual([]);
-    },
-  );
+/** The files that each file imports, also with `import type`. */
+const imports = new Map(files.map((file) => [file, importsOf(file)]));
 
-  it('has no cycle between projects', () => {
-    expect(cycles(projectEdges(repository, projects))).toEqual([]);
-  });
+function importsOf(file: string): string[] {
+  return ts
+    .preProcessFile(read(file))
+    .importedFiles.filter(({ fileName }) => /^(\.|@skein\/)/.test(fileName))
+    .map(({ fileName }) => ts.resolveModuleName(fileName, join(root, file), options, ts.sys))
+    .flatMap(({ resolvedModule }) => resolvedModule ?? [])
+    .map(({ resolvedFileName }) => relative(root, resolvedFileName));
+}
 
-  it('has no cycle between files', () => {
-    const edges = fileEdges(repository, projects);
-    expect(edges.size).toBeGreaterThan(500);
-    expect(cycles(edges)).toEqual([]);
-  });
+function cycles(edges: ReadonlyMap<string, readonly string[]>): string[] {
+  const found: string[] = [];
+  const done = new Set<string>();
+  const visit = (file: string, path: readonly string[]): void => {
+    if (path.includes(file)) {
+      found.push([...path.slice(path.indexOf(file)), file].join(' → '));
+    } else if (!done.has(file)) {
+      for (const next of edges.get(file) ?? []) visit(next, [...path, file]);
+      done.add(file);
+    }
+  };
+  for (const file of edges.keys()) visit(file, []);
+  return found;
+}
 
-  it('imports every source file somewhere', () => {
-    const imported = new Set(
-      [...fileEdges(repository, projects).values()].flatMap((to) => [...to]),
-    );
-    const files = projects.flatMap(({ root }) => sourceFiles(join(repository, root, 'src')));
-    const unused = files
-      .map((path) => relative(repository, path))
-      .filter((file) => !imported.has(file) && !isTest(file) && !isProgram(file));
-    expect(unused).toEqual([]);
-  });
-
-  it('holds every library and app', () => {
-    expect(projects.length).toBeGreaterThan(20);
-    expect(projects.flatMap((project) => readImports(repository, project)).length).toBeGreaterThan(
-      100,
-    );
-  });
+it('finds a cycle', () => {
+  expect(cycles(new Map(Object.entries({ a: ['b'], b: ['a'] })))).toEqual(['a → b → a']);
 });
 
-describe('a planted violation', () => {
-  const raft = { root: 'libs/consensus/raft', tag: 'core' } as const;
-  const plant = (specifier: string) =>
-    violations(raft, [{ file: 'libs/consensus/raft/src/planted.ts', specifier }], projects);
+it('no files import each other', () => {
+  expect([...imports.values()].flat().length).toBeGreaterThan(1_000);
+  expect(cycles(imports)).toEqual([]);
+});
 
-  it.each([
-    [
-      'an adapter',
-      '@skein/messaging',
-      'core libs/consensus/raft imports adapter libs/messages/messaging',
-    ],
-    [
-      'an app by path',
-      '../../../../apps/ipam/src/main',
-      'core libs/consensus/raft imports app apps/ipam',
-    ],
-    ['a node builtin', 'node:fs', 'a pure core imports node:fs'],
-    ['the inside of a library', '@skein/ip/src/cidr', 'deep import'],
-    ['what does not exist', '@skein/helpers', 'is no project'],
-  ])('is found: a core that imports %s', (_, specifier, words) => {
-    expect(plant(specifier).join()).toContain(words);
-  });
+it('every file is imported', () => {
+  const imported = new Set([...imports.values()].flat());
+  const unused = files.filter((file) => !imported.has(file) && !isTest(file) && !isProgram(file));
+  expect(unused).toEqual([]);
+});
 
-  it('is found: a cycle', () => {
-    const edges = new Map([
-      ['libs/a', new Set(['libs/b'])],
-      ['libs/b', new Set(['libs/a'])],
-    ]);
-    expect(cycles(edges)).toEqual(['libs/a → libs/b → libs/a']);
-  });
+it('the programs reach every product file, and no code for tests', () => {
+  const reached = new Set(files.filter(isProgram));
+  for (const file of reached) for (const next of imports.get(file) ?? []) reached.add(next);
+  expect(files.filter((file) => isProduct(file) && !reached.has(file))).toEqual([]);
+  expect([...reached].filter((file) => file.includes('/test/') || isTest(file))).toEqual([]);
 });

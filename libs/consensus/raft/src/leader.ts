@@ -6,7 +6,7 @@ import { settleConfiguration } from './membership';
 import type { RaftNode } from './node';
 import type { Progress } from './progress';
 import { quorumValue, quorumVote } from './quorum';
-import { entryBytes } from './raft-log';
+import { entryBytes } from './memory-log';
 import { releaseReads } from './reads';
 import { appendOwn, broadcastAppend, fillWindow, sendAppend, tracePeer } from './replication';
 import { restartSnapshot } from './snapshot-sender';

@@ -1,7 +1,7 @@
 // The log in memory: its entries, the point where two logs may match, and null instead of term 0 for missing entries.
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { RaftLog } from './raft-log';
+import { MemoryLog } from './memory-log';
 import type { LogEntry } from './types';
 
 const entry = (index: number, term: number, bytes = 0): LogEntry => ({
@@ -10,8 +10,8 @@ const entry = (index: number, term: number, bytes = 0): LogEntry => ({
   kind: 'command',
   data: new Uint8Array(bytes),
 });
-const logOf = (terms: readonly number[], snapshotIndex = 0, snapshotTerm = 0): RaftLog =>
-  new RaftLog(
+const logOf = (terms: readonly number[], snapshotIndex = 0, snapshotTerm = 0): MemoryLog =>
+  new MemoryLog(
     snapshotIndex,
     snapshotTerm,
     terms.map((term, i) => entry(snapshotIndex + 1 + i, term)),
@@ -31,7 +31,7 @@ describe('raft log', () => {
   });
 
   it('limits a slice by bytes, but returns at least one entry', () => {
-    const log = new RaftLog(0, 0, [entry(1, 1, 100), entry(2, 1, 10), entry(3, 1, 10)]);
+    const log = new MemoryLog(0, 0, [entry(1, 1, 100), entry(2, 1, 10), entry(3, 1, 10)]);
     const sizes = (from: number, to: number, maxBytes: number): number =>
       log.slice(from, to, maxBytes).length;
     expect([

@@ -19,7 +19,7 @@ const dropped = Object.freeze({
   data: new Uint8Array(0),
 }) as LogEntry;
 
-export class RaftLog {
+export class MemoryLog {
   /** Slot i holds index slotZero + i. Slots up to `snapshotIndex` are empty and will be removed. */
   private entries: LogEntry[] = [];
   private slotZero: number;

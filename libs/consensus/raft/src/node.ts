@@ -11,7 +11,7 @@ import { LeaderLease } from './lease';
 import { beginRecovery, type OwnRecovery } from './own-recovery';
 import { Progress } from './progress';
 import { isVoter, membersOf } from './quorum';
-import { entryBytes, RaftLog } from './raft-log';
+import { entryBytes, MemoryLog } from './memory-log';
 import { FollowerReads, LeaderReads } from './read-queues';
 import type { RaftMessage } from './messages';
 import type {
@@ -27,7 +27,7 @@ import type {
 export class RaftNode {
   readonly id: NodeId;
   readonly config: CompleteConfig;
-  readonly log: RaftLog;
+  readonly log: MemoryLog;
   readonly durability: Durability;
   readonly followerReads: FollowerReads;
   readonly configurations: ConfigurationHistory;
@@ -82,7 +82,7 @@ export class RaftNode {
     this.id = config.id;
     this.config = { ...raftDefaults, ...config };
     const { hardState, snapshot } = restored;
-    this.log = new RaftLog(snapshot?.index ?? 0, snapshot?.term ?? 0, restored.entries);
+    this.log = new MemoryLog(snapshot?.index ?? 0, snapshot?.term ?? 0, restored.entries);
     this.durability = new Durability(this.log.lastIndex);
     this.configurations = restoreConfigurations(restored);
     this.lease = new LeaderLease(this.config.leaseMs);

@@ -1,7 +1,7 @@
 // How a leader replicates its log: which entries go to which peer, and when (Raft §5.3).
 import type { RaftNode } from './node';
 import type { Progress } from './progress';
-import { entryBytes } from './raft-log';
+import { entryBytes } from './memory-log';
 import { repeatChunk, startSnapshot } from './snapshot-sender';
 import type { AppendRequest } from './messages';
 import type { LogEntry } from './types';

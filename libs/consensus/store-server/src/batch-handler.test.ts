@@ -9,13 +9,13 @@ import {
   SkeinError,
 } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
-import { Batches, fitting } from './batches';
+import { BatchHandler, fitting } from './batch-handler';
 
 const context = { requestId: 'r', deadline: Deadline.after(5_000), subject: 's' };
 
 function batches() {
   const asked: string[] = [];
-  const made = new Batches();
+  const made = new BatchHandler();
   made.answeredBy(putContract, async ({ key }) => {
     asked.push(key);
     await Promise.resolve();

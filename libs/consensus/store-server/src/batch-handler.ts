@@ -17,7 +17,7 @@ import { parseBody, type Handler, type RequestContext } from '@skein/messaging';
 type AnyHandler = (request: unknown, context: RequestContext) => unknown;
 type Batch = ParsedRequestOf<typeof batchContract>;
 
-export class Batches {
+export class BatchHandler {
   private readonly handlers = new Map<Contract, AnyHandler>();
 
   /** Registers the handler for requests of this contract in a batch. */

@@ -29,7 +29,7 @@ import type { Handler } from '@skein/messaging';
 import type { ReplicaCore } from '@skein/replica';
 import type { ReplyByType, StoreRequest } from '@skein/store';
 import { answerOf, readAt } from './answers';
-import { Batches } from './batches';
+import { BatchHandler } from './batch-handler';
 import { historyOf } from './key-history';
 import { demandUsersLease, demandUsersLeases, ownerOf } from './own-leases';
 import { renewWithinMs, Watches, type Delivery, type WatchLimits } from './watches';
@@ -106,7 +106,7 @@ interface EndpointPorts {
 
 function storeEndpoints(ports: EndpointPorts): Endpoint[] {
   const endpoints: Endpoint[] = [];
-  const batches = new Batches();
+  const batches = new BatchHandler();
   const batched = new Set<Contract>(Object.values(batchedContracts));
   const serve: Serve = (contract, handler) => {
     if (batched.has(contract)) batches.answeredBy(contract, handler);

@@ -30,7 +30,7 @@ interface Relay {
 /** Simultaneous probes on behalf of others. Further requests are ignored. */
 const maxRelays = 1_024;
 
-export class Prober {
+export class FailureDetector {
   readonly #core: SwimCore;
   #seq = 0;
   #running: RunningProbe | null = null;

@@ -12,7 +12,7 @@ import { memberLimits, type Member, type MemberSelf } from './member';
 import { MemberTable } from './member-table';
 import type { SwimMessage } from './message';
 import { announceSelf, hear, hearDead } from './opinions';
-import { Prober } from './probe';
+import { FailureDetector } from './probe';
 import type { RandomSource } from './random';
 import { ReachTable, type Reach } from './reach';
 import { Suspicions } from './suspicions';
@@ -66,7 +66,7 @@ function checkedSelf(self: MemberSelf): Member {
 
 class SwimMember implements Swim {
   readonly #core: SwimCore;
-  readonly #prober: Prober;
+  readonly #prober: FailureDetector;
   readonly #gossiper: Gossiper;
   readonly #antiEntropy: AntiEntropy;
   #isStarted = false;
@@ -95,7 +95,7 @@ class SwimMember implements Swim {
       events: [],
       trace: [],
     };
-    this.#prober = new Prober(this.#core);
+    this.#prober = new FailureDetector(this.#core);
     this.#gossiper = new Gossiper(this.#core);
     this.#antiEntropy = new AntiEntropy(this.#core);
   }

@@ -43,7 +43,7 @@ import { etcdErrorOf, etcdErrors } from './errors';
 import { Headers } from './headers';
 import { jsonGateway } from './json-gateway';
 import { KeyValues } from './key-values';
-import { Leases } from './leases';
+import { LeaseHandlers } from './lease-handlers';
 import { Listener, type ListenOptions } from './listener';
 import type { EtcdApiPorts } from './ports';
 import { maxOpenRequests, takeInTurn } from './request-flow';
@@ -86,7 +86,7 @@ export class EtcdApi {
     this.callers = new Callers(roleOf);
     this.headers = new Headers(names, ports.member);
     this.addKeyValues(new KeyValues(this.store, readHere, this.headers));
-    this.addLeases(new Leases(this.store, this.headers));
+    this.addLeases(new LeaseHandlers(this.store, this.headers));
     this.addClusterInfo(new ClusterInfo(this.store, ports, this.headers));
     this.serve(WatchService, { watch: this.watch });
     this.listener = new Listener(
@@ -130,7 +130,7 @@ export class EtcdApi {
     } satisfies Partial<KVServer>);
   }
 
-  private addLeases(leases: Leases): void {
+  private addLeases(leases: LeaseHandlers): void {
     this.serve(LeaseService, {
       leaseGrant: this.unary('operator', (request, options) => leases.grant(request, options)),
       leaseRevoke: this.unary('operator', (request, options) => leases.revoke(request, options)),
@@ -198,7 +198,7 @@ export class EtcdApi {
   }
 
   private keepAlive(
-    leases: Leases,
+    leases: LeaseHandlers,
   ): handleBidiStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> {
     return (call) => {
       const stop = this.follow(call, 'operator', () => undefined);
@@ -216,7 +216,7 @@ export class EtcdApi {
 
   private async renew(
     call: ServerDuplexStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>,
-    leases: Leases,
+    leases: LeaseHandlers,
     request: LeaseKeepAliveRequest,
   ): Promise<void> {
     await this.callers.demand('operator', call.metadata);

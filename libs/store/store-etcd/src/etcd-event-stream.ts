@@ -15,7 +15,7 @@ import type { EtcdConnection, MemberStream } from './connection';
 import { EventReader, type EventReaderOptions } from './event-reader';
 import type { Wire } from './wire';
 
-export interface EventStreamPorts {
+export interface EtcdEventStreamPorts {
   readonly connection: EtcdConnection;
   readonly wire: Wire;
   readonly time: Time;
@@ -42,7 +42,7 @@ const silenceMs = 1_000;
 
 type Opened = MemberStream<EtcdWatchRequest>;
 
-export class EventStream {
+export class EtcdEventStream {
   readonly #reader: EventReader;
   #clusterId: bigint | undefined;
   #open: Opened | undefined;
@@ -62,7 +62,7 @@ export class EventStream {
   constructor(
     from: number,
     private readonly root: string,
-    private readonly ports: EventStreamPorts,
+    private readonly ports: EtcdEventStreamPorts,
     private readonly listener: EventListener,
   ) {
     const { wire, time } = ports;

@@ -22,7 +22,7 @@ import { EtcdConnection, type EtcdConnectionOptions } from './connection';
 import { EtcdLeases } from './etcd-leases';
 import { EtcdWatch } from './etcd-watch';
 import { EtcdWrites } from './etcd-writes';
-import { anything } from './event-stream';
+import { anything } from './etcd-event-stream';
 import { hasWrites } from './markers';
 import { originKey } from './origin';
 import { maxEtcdOperations, refuseFault, refuseLarge } from './request-limits';

@@ -10,7 +10,7 @@ import {
 import { spanHolds, spanOf, type Span } from '@skein/store';
 import type { RangeReply, RangeRequest, Watch, WatchRequest } from '@skein/store-client';
 import type { Time } from '@skein/basics';
-import { anything, beforeRevision } from './event-stream';
+import { anything, beforeRevision } from './etcd-event-stream';
 import type { Reader, SharedEvents } from './shared-events';
 
 export interface EtcdWatchPorts {

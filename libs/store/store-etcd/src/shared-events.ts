@@ -1,7 +1,7 @@
 // All watches of a process read the same stream of events. One that starts in the past has a stream of its own until it has caught up.
 
 import type { RevisionEvents } from '@skein/contracts';
-import { EventStream, type EventStreamPorts } from './event-stream';
+import { EtcdEventStream, type EtcdEventStreamPorts } from './etcd-event-stream';
 
 export interface Reader {
   /** All keys that it wants start with this. */
@@ -16,7 +16,7 @@ export interface Reader {
 
 interface Group {
   readonly root: string;
-  readonly stream: EventStream;
+  readonly stream: EtcdEventStream;
   readonly readers: Set<Reader>;
 }
 
@@ -26,7 +26,7 @@ export class SharedEvents {
   /** The latest revision that the store is known to have. */
   #known = 0;
 
-  constructor(private readonly ports: EventStreamPorts) {}
+  constructor(private readonly ports: EtcdEventStreamPorts) {}
 
   /** Number of streams, for tests. */
   get streams(): number {
@@ -52,7 +52,7 @@ export class SharedEvents {
 
   #open({ root, next }: Reader): Group {
     const readers = new Set<Reader>();
-    const stream = new EventStream(next, root, this.ports, {
+    const stream = new EtcdEventStream(next, root, this.ports, {
       wants: (key, type) => [...readers].some((each) => each.wants(key, type)),
       received: (revisions, through) => {
         for (const reader of [...readers]) reader.read(revisions, through);

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { encryptionReserveBytes } from '@skein/swim';
-import { Keyring } from './keyring';
+import { GossipKeyring } from './gossip-keyring';
 
 const oldKey = new Uint8Array(16).fill(1);
 const newKey = new Uint8Array(32).fill(2);
@@ -10,15 +10,15 @@ const frame = new TextEncoder().encode('a frame');
 
 describe('keyring', () => {
   it('decrypts with any of its keys, and adds no more bytes than packets reserve for it', () => {
-    const sealed = new Keyring([oldKey]).seal(frame);
-    expect(new Keyring([newKey, oldKey]).open(sealed)).toEqual(Buffer.from(frame));
+    const sealed = new GossipKeyring([oldKey]).seal(frame);
+    expect(new GossipKeyring([newKey, oldKey]).open(sealed)).toEqual(Buffer.from(frame));
     expect(sealed.length - frame.length).toBe(encryptionReserveBytes);
   });
 
   it('does not decrypt frames of another key, or changed frames', () => {
-    const ring = new Keyring([newKey]);
+    const ring = new GossipKeyring([newKey]);
     const sealed = ring.seal(frame);
-    expect(new Keyring([oldKey]).open(sealed)).toBeNull();
+    expect(new GossipKeyring([oldKey]).open(sealed)).toBeNull();
     for (let index = 0; index < sealed.length; index += 1) {
       const touched = Uint8Array.from(sealed);
       touched[index] = (touched[index] as number) ^ 1;
@@ -28,7 +28,7 @@ describe('keyring', () => {
   });
 
   it('refuses keys of other lengths, and none', () => {
-    expect(() => new Keyring([new Uint8Array(20)])).toThrow(RangeError);
-    expect(() => new Keyring([])).toThrow(RangeError);
+    expect(() => new GossipKeyring([new Uint8Array(20)])).toThrow(RangeError);
+    expect(() => new GossipKeyring([])).toThrow(RangeError);
   });
 });

@@ -18,7 +18,7 @@ interface Key {
   readonly bytes: Uint8Array;
 }
 
-export class Keyring {
+export class GossipKeyring {
   readonly #keys: readonly Key[];
   readonly #primary: Key;
 

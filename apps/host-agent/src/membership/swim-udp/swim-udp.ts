@@ -21,7 +21,7 @@ import {
   type SwimSend,
   type SwimTrace,
 } from '@skein/swim';
-import { Keyring } from './keyring';
+import { GossipKeyring } from './gossip-keyring';
 import { DatagramTransport } from './datagram-transport';
 import { formatAddress, parseAddress, type SocketAddress } from './socket-address';
 import { StreamTransport } from './stream-transport';
@@ -91,7 +91,7 @@ export class SwimUdp {
   readonly #onTrace: ((trace: SwimTrace) => void) | undefined;
   readonly #listeners = new Set<SwimListener>();
   readonly #stats: SwimUdpStats;
-  #keyring: Keyring | null = null;
+  #keyring: GossipKeyring | null = null;
   #plaintext: Plaintext = {};
   #timer: NodeJS.Timeout | undefined;
   #isStopped = false;
@@ -99,7 +99,7 @@ export class SwimUdp {
   /** Binds both sockets, starts the member and contacts the seeds. Rejects if the port is in use. */
   static async start(options: SwimUdpOptions): Promise<SwimUdp> {
     for (let tries = 1; ; tries += 1) {
-      const opening = new Opening(options);
+      const opening = new BoundSockets(options);
       try {
         const bound = await opening.open();
         const member = new SwimUdp(options, opening, bound);
@@ -115,7 +115,7 @@ export class SwimUdp {
     }
   }
 
-  private constructor(options: SwimUdpOptions, opening: Opening, bound: SocketAddress) {
+  private constructor(options: SwimUdpOptions, opening: BoundSockets, bound: SocketAddress) {
     const { name, bootId, tags = {}, config, keys = [] } = options;
     this.setKeys(keys, options.plaintext);
     const address = options.advertise ?? formatAddress(bound);
@@ -154,7 +154,7 @@ export class SwimUdp {
    * old one. Members understand each other all the time. Throws RangeError for keys of another length.
    */
   setKeys(keys: readonly Uint8Array[], plaintext: Plaintext = {}): void {
-    this.#keyring = keys.length === 0 ? null : new Keyring(keys);
+    this.#keyring = keys.length === 0 ? null : new GossipKeyring(keys);
     this.#plaintext = plaintext;
   }
 
@@ -267,7 +267,7 @@ export class SwimUdp {
 }
 
 /** Both sockets on one port before the core runs. Packets that arrive too early are lost, like any packet. */
-class Opening {
+class BoundSockets {
   readonly datagrams: DatagramTransport;
   readonly streams: StreamTransport;
   readonly stats: SwimUdpStats = {

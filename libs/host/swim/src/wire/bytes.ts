@@ -10,7 +10,7 @@ export interface ByteSink {
   text(value: string): void;
 }
 
-export class ByteWriter implements ByteSink {
+export class WireWriter implements ByteSink {
   #bytes = new Uint8Array(128);
   #length = 0;
 
@@ -58,7 +58,7 @@ export class ByteWriter implements ByteSink {
   }
 }
 
-/** Counts the bytes that a `ByteWriter` would write. Packets are measured much more often than encoded. */
+/** Counts the bytes that a `WireWriter` would write. Packets are measured much more often than encoded. */
 export class ByteCounter implements ByteSink {
   length = 0;
 
@@ -93,7 +93,7 @@ export type ReadFault =
   'truncated' | 'numberTooLarge' | 'fieldTooLong' | 'notUtf8' | 'unknownKind' | 'trailingBytes';
 
 /** After the first error it returns zeros and empty texts, and `fault` has the reason. */
-export class ByteReader {
+export class WireReader {
   readonly #bytes: Uint8Array;
   #offset = 0;
   fault: ReadFault | null = null;

@@ -2,7 +2,7 @@
 // contains a plain frame. Malformed frames return an error and never throw.
 
 import type { SwimMessage } from '../message';
-import { ByteReader, ByteWriter, varintBytes, type ReadFault } from './bytes';
+import { WireReader, WireWriter, varintBytes, type ReadFault } from './bytes';
 import { crc32 } from './crc32';
 import { decodeSwimMessage, encodeSwimMessage, swimMessageBytes } from './message-codec';
 
@@ -28,7 +28,7 @@ export type SwimFrameDecoded =
 /** Format: kind u8, version u8, CRC-32 of the rest u32, parts u8, then each part as varint length and bytes. */
 export function encodeSwimFrame(messages: readonly SwimMessage[]): Uint8Array {
   if (messages.length > maxParts) throw new RangeError(`${messages.length} messages in a frame`);
-  const body = new ByteWriter();
+  const body = new WireWriter();
   body.u8(messages.length);
   for (const message of messages) {
     const part = encodeSwimMessage(message);
@@ -36,7 +36,7 @@ export function encodeSwimFrame(messages: readonly SwimMessage[]): Uint8Array {
     body.raw(part);
   }
   const bytes = body.finish();
-  const frame = new ByteWriter();
+  const frame = new WireWriter();
   frame.u8(frameKinds.plain);
   frame.u8(frameVersion);
   frame.u32(crc32(bytes));
@@ -55,7 +55,7 @@ export function swimFrameBytes(messages: readonly SwimMessage[]): number {
 }
 
 export function decodeSwimFrame(bytes: Uint8Array): SwimFrameDecoded {
-  const reader = new ByteReader(bytes);
+  const reader = new WireReader(bytes);
   const kind = reader.u8();
   if (reader.fault !== null) return { ok: false, code: reader.fault };
   if (kind === frameKinds.encrypted) return { ok: false, code: 'encryptedFrame' };
@@ -70,7 +70,7 @@ export function decodeSwimFrame(bytes: Uint8Array): SwimFrameDecoded {
   return readParts(reader);
 }
 
-function readParts(reader: ByteReader): SwimFrameDecoded {
+function readParts(reader: WireReader): SwimFrameDecoded {
   const count = reader.u8();
   const messages: SwimMessage[] = [];
   while (messages.length < count && reader.fault === null) {

@@ -2,7 +2,7 @@
 
 import { memberLimits, type Member, type MemberMeta, type MemberState } from '../member';
 import type { SwimMessage } from '../message';
-import { ByteCounter, ByteReader, ByteWriter, type ByteSink, type ReadFault } from './bytes';
+import { ByteCounter, WireReader, WireWriter, type ByteSink, type ReadFault } from './bytes';
 
 const kinds = ['ping', 'pingReq', 'ack', 'nack', 'alive', 'suspect', 'dead', 'pushPull'] as const;
 const states: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
@@ -15,7 +15,7 @@ export type SwimMessageDecoded =
   | { readonly ok: false; readonly code: ReadFault; readonly offset: number };
 
 export function encodeSwimMessage(message: SwimMessage): Uint8Array {
-  const writer = new ByteWriter();
+  const writer = new WireWriter();
   writeMessage(writer, message);
   return writer.finish();
 }
@@ -67,7 +67,7 @@ function writeMessage(writer: ByteSink, message: SwimMessage): void {
 }
 
 export function decodeSwimMessage(bytes: Uint8Array): SwimMessageDecoded {
-  const reader = new ByteReader(bytes);
+  const reader = new WireReader(bytes);
   const message = readMessage(reader);
   reader.end();
   if (message === null || reader.fault !== null) {
@@ -83,7 +83,7 @@ export function metaBytes(address: string, meta: MemberMeta): number {
   return counter.length;
 }
 
-function readMessage(reader: ByteReader): SwimMessage | null {
+function readMessage(reader: WireReader): SwimMessage | null {
   const kind = kinds[reader.u8() - 1];
   switch (kind) {
     case 'ping':
@@ -116,7 +116,7 @@ function readMessage(reader: ByteReader): SwimMessage | null {
   }
 }
 
-function readPushPull(reader: ByteReader): SwimMessage {
+function readPushPull(reader: WireReader): SwimMessage {
   const phase = reader.u8();
   if (phase > 1) reader.fail('unknownKind');
   const source = readName(reader);
@@ -155,7 +155,7 @@ function writeAddressAndMeta(writer: ByteSink, address: string, meta: MemberMeta
   }
 }
 
-function readIdentity(reader: ByteReader): Identity {
+function readIdentity(reader: WireReader): Identity {
   const name = readName(reader);
   const incarnation = reader.varint();
   const start = reader.offset;
@@ -171,7 +171,7 @@ function readIdentity(reader: ByteReader): Identity {
   return { name, address, incarnation, meta: { bootId, tags: Object.fromEntries(tags) } };
 }
 
-function readName(reader: ByteReader): string {
+function readName(reader: WireReader): string {
   const name = reader.text(memberLimits.nameBytes);
   if (name === '') reader.fail('truncated');
   return name;

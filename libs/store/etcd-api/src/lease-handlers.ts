@@ -30,7 +30,7 @@ const maxTtlSeconds = 30 * 86_400;
 /** etcd refuses more. */
 const refusedTtlSeconds = 9_000_000_000n;
 
-export class Leases {
+export class LeaseHandlers {
   constructor(
     private readonly store: StoreClient,
     private readonly headers: Headers,
