@@ -11,7 +11,7 @@ import { systemTime } from '@skein/machine';
 import { AddressHistory } from './address-history';
 import type { HistoryStore } from './history-store';
 import { connectHistory } from './history-thread';
-import { sameThread } from './testing/same-thread';
+import { sameThread } from '../../test/same-thread';
 
 let folder: string;
 let store: HistoryStore;

@@ -8,7 +8,7 @@ import { createMemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import { hostRecord, settled } from '../../../../libs/registry/test/records';
 import { Replica } from '../replica';
-import { sameThread } from './testing/same-thread';
+import { sameThread } from '../../test/same-thread';
 
 let dataDir: string;
 beforeEach(() => {

@@ -8,7 +8,7 @@ import { openDatabase } from '@skein/machine';
 import { gapEvent, type HistoryBatch } from './history-batch';
 import type { HistoryStore } from './history-store';
 import { connectHistory } from './history-thread';
-import { sameThread } from './testing/same-thread';
+import { sameThread } from '../../test/same-thread';
 
 const events = [gapEvent(1, { revision: 7, at: 7_000 })];
 const batch: HistoryBatch = { through: 7, opened: [], closed: [], named: [], events };

@@ -6,15 +6,11 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, type AddressRecord, type RevisionEvents } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
-import {
-  endpointRecord,
-  hostRecord,
-  networkRecord,
-} from '../../../../libs/registry/test/records';
+import { endpointRecord, hostRecord, networkRecord } from '../../../../libs/registry/test/records';
 import type { HistoryStore } from './history-store';
 import { connectHistory } from './history-thread';
 import { HistoryWriter } from './history-writer';
-import { sameThread } from './testing/same-thread';
+import { sameThread } from '../../test/same-thread';
 
 const sortable = '4-0a010002';
 let folder: string;

@@ -21,7 +21,7 @@ import { endpointRecord } from '../../../../libs/registry/test/records';
 import { Replica } from '../replica';
 import { AddressHistory } from './address-history';
 import type { HistoryLimits } from './history-trimmer';
-import { sameThread } from './testing/same-thread';
+import { sameThread } from '../../test/same-thread';
 
 const address = '10.1.0.2';
 const addressKey = keys.address('n1', '4-0a010002');
