@@ -66,3 +66,11 @@ it('the programs reach every product file, and no code for tests', () => {
   expect(files.filter((file) => isProduct(file) && !reached.has(file))).toEqual([]);
   expect([...reached].filter((file) => file.includes('/test/') || isTest(file))).toEqual([]);
 });
+
+it('only the lab and `single` import files of other apps', () => {
+  const appOf = (file: string): string | undefined => /^apps\/([^/]+)/.exec(file)?.[1];
+  const importers = files.filter((file) => isProduct(file) && appOf(file) !== 'single');
+  const usesOtherApp = (file: string): boolean =>
+    (imports.get(file) ?? []).some((to) => ![undefined, appOf(file)].includes(appOf(to)));
+  expect(importers.filter(usesOtherApp)).toEqual([]);
+});
