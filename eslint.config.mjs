@@ -2,9 +2,10 @@ import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import inputOutput from './tools/lint/input-output.mjs';
 
-// A pure core takes time, chance and the outside world from its input, never by itself.
+// A pure core takes time, randomness and the outside world from its input, never by itself.
 const cores = [
   'basics',
+  'errors',
   'ip',
   'raft',
   'store',
@@ -18,7 +19,7 @@ const cores = [
   'actor',
 ];
 
-// A domain may await, but on a clock and chance that it is given.
+// A domain may await, but on the clock and the randomness that it is given.
 const domains = ['registry', 'store-server', 'address-service', 'agent'];
 
 // A domain inside an app, with the same rules.
@@ -34,6 +35,25 @@ const groups = {
   service: ['platform', 'messages', 'store'],
   addresses: ['platform', 'messages', 'store', 'host'],
   registry: ['platform', 'messages', 'store', 'host', 'addresses'],
+  'local-cluster': ['platform', 'messages', 'host'],
+};
+
+// The types of projects, and the types that each may import.
+const base = ['core', 'contract', 'adapter'];
+const types = {
+  core: ['core'],
+  contract: ['core', 'contract'],
+  adapter: base,
+  platform: [...base, 'platform'],
+  domain: [...base, 'domain'],
+  // The web page runs in a browser.
+  page: ['core', 'contract'],
+  // Of the lab, only its commands, which the command line loads on demand.
+  app: [...base, 'platform', 'domain', 'commands'],
+  // The lab: simulations, runs of real clusters, and the commands that start them.
+  simulation: [...base, 'platform', 'domain'],
+  proof: [...base, 'platform', 'domain', 'simulation'],
+  commands: [...base, 'platform', 'domain', 'simulation', 'proof'],
 };
 
 // Browsers offer these only to pages served over HTTPS or from the browser's own machine.
@@ -81,77 +101,17 @@ export default tseslint.config(
       '@nx/enforce-module-boundaries': [
         'error',
         {
-          allow: [],
+          // The lab runs the controllers of apps, and `single` their services. test/repository checks that no other project does.
+          allow: ['/apps/.+\\.controller$', '^\\.\\./\\.\\./[a-z-]+/src/service$'],
           depConstraints: [
             ...Object.entries(groups).map(([group, imported]) => ({
               sourceTag: `group:${group}`,
               onlyDependOnLibsWithTags: [group, ...imported].map((name) => `group:${name}`),
             })),
-            { sourceTag: 'type:core', onlyDependOnLibsWithTags: ['type:core'] },
-            {
-              sourceTag: 'type:contract',
-              onlyDependOnLibsWithTags: ['type:core', 'type:contract'],
-            },
-            {
-              sourceTag: 'type:adapter',
-              onlyDependOnLibsWithTags: ['type:core', 'type:contract', 'type:adapter'],
-            },
-            {
-              sourceTag: 'type:platform',
-              onlyDependOnLibsWithTags: [
-                'type:core',
-                'type:contract',
-                'type:adapter',
-                'type:platform',
-              ],
-            },
-            {
-              sourceTag: 'type:domain',
-              onlyDependOnLibsWithTags: [
-                'type:core',
-                'type:contract',
-                'type:adapter',
-                'type:domain',
-              ],
-            },
-            {
-              sourceTag: 'type:simulation',
-              onlyDependOnLibsWithTags: [
-                'type:core',
-                'type:contract',
-                'type:adapter',
-                'type:domain',
-              ],
-            },
-            {
-              // Runs a whole cluster and judges it.
-              sourceTag: 'type:proof',
-              onlyDependOnLibsWithTags: [
-                'type:core',
-                'type:contract',
-                'type:adapter',
-                'type:domain',
-                'type:platform',
-                'type:simulation',
-              ],
-            },
-            {
-              // Runs in a browser: no adapter of a server's, and nothing of the machine.
-              sourceTag: 'type:page',
-              onlyDependOnLibsWithTags: ['type:core', 'type:contract'],
-            },
-            {
-              sourceTag: 'type:app',
-              onlyDependOnLibsWithTags: [
-                'type:core',
-                'type:contract',
-                'type:adapter',
-                'type:domain',
-                'type:platform',
-                'type:simulation',
-                'type:proof',
-              ],
-            },
+            ...Object.entries(types).map(([type, imported]) => ({
+              sourceTag: `type:${type}`,
+              onlyDependOnLibsWithTags: imported.map((name) => `type:${name}`),
+            })),
           ],
         },
       ],
@@ -159,26 +119,26 @@ export default tseslint.config(
   },
   {
     files: ['{apps,libs}/**/src/**/*.ts'],
-    ignores: ['**/*.test.ts', '**/testing/**', 'apps/dashboard/**'],
+    ignores: ['**/*.test.ts', 'apps/dashboard/**'],
     plugins: { skein: inputOutput },
     rules: { 'skein/one-reader': 'error', 'skein/one-writer': 'error' },
   },
   {
-    // The reader itself, and libraries that read only binary files of their own.
-    files: [
-      'libs/platform/machine/src/files/*.ts',
-      'libs/{code-cache,consensus/raft-sqlite}/src/**/*.ts',
-    ],
+    // The reader itself, and a library that reads only its own binary files.
+    files: ['libs/platform/machine/src/files/*.ts', 'libs/consensus/raft-sqlite/src/**/*.ts'],
     rules: { 'skein/one-reader': 'off' },
   },
   {
     // The writer itself, which also asks questions.
-    files: ['libs/platform/machine/src/terminal/writer.ts', 'apps/cli/src/output/colors.ts'],
+    files: [
+      'libs/platform/machine/src/terminal/writer.ts',
+      'libs/platform/cli-output/src/colors.ts',
+    ],
     rules: { 'skein/one-reader': 'off', 'skein/one-writer': 'off' },
   },
   {
-    // Tests may borrow the records and played worlds of other projects.
-    files: ['**/*.test.ts'],
+    // Tests may use the fixtures of other projects.
+    files: ['**/*.test.ts', '{apps,libs}/**/test/**/*.ts'],
     rules: { '@nx/enforce-module-boundaries': 'off' },
   },
   {
@@ -207,6 +167,7 @@ export default tseslint.config(
   {
     files: ['apps/dashboard/src/**/*.{ts,tsx}'],
     rules: {
+      'no-restricted-imports': ['error', { patterns: ['node:*'] }],
       'no-restricted-properties': [
         'error',
         ...secureContextOnly.map(([object, property]) => ({
@@ -219,7 +180,7 @@ export default tseslint.config(
   },
   {
     files: [`libs/**/{${[...cores, ...domains].join(',')}}/src/**/*.ts`, ...domainsInApps],
-    ignores: ['**/*.test.ts', '**/testing/**'],
+    ignores: ['**/*.test.ts'],
     rules: {
       'no-restricted-globals': [
         'error',
@@ -243,7 +204,7 @@ export default tseslint.config(
           patterns: [
             {
               group: ['node:*', 'fs', 'net', 'dgram', 'crypto'],
-              message: 'A pure core or a domain imports none of the machine.',
+              message: 'A pure core or a domain must not import modules of Node.',
             },
           ],
         },

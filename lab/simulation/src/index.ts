@@ -23,3 +23,4 @@ export { lifeguardGoals, lifeguardReport } from './swim/lifeguard-report';
 export type { LifeguardRow, Percentiles } from './swim/lifeguard-report';
 export { SimulatedKernel } from './system/kernel';
 export { changeByHand } from './system/manual-changes';
+export { serveControllers } from './serve-controllers';

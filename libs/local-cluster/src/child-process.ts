@@ -5,7 +5,7 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
-import { engineAnswers } from '@skein/docker-engines';
+import { engineAnswers } from './docker-engine';
 import { readOwnFile } from '@skein/machine';
 import { fileMode } from './private-files';
 import type { ProcessSpec } from './service-list';
@@ -61,7 +61,11 @@ export class ServiceProcess {
     const [command, ...args] = [...enter, ...spec.command] as [string, ...string[]];
     const log = openSync(join(options.logDir, `${spec.name}.log`), 'a', fileMode);
     const child = spawn(command, args, {
-      env: { PATH: process.env['PATH'] ?? '', ...spec.env },
+      env: {
+        PATH: process.env['PATH'] ?? '',
+        NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+        ...spec.env,
+      },
       stdio: [
         'ignore',
         log,

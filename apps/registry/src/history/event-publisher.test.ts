@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
-import { createMemoryStore } from '@skein/store-client';
+import { createMemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
-import { hostRecord, settled } from '../../../../libs/registry/src/testing/records';
+import { hostRecord, settled } from '../../../../libs/registry/test/records';
 import { Replica } from '../replica';
+import { sameThread } from '../../test/same-thread';
 
 let dataDir: string;
 beforeEach(() => {
@@ -24,7 +25,8 @@ it('publishes committed changes as events while the replica is active', async ()
   } as unknown as Messenger;
   const historyLimits = { maxAgeMs: Infinity, maxBytes: Infinity };
   const logger = silentLogger;
-  const replica = Replica.open({
+  const replica = await Replica.open({
+    historyThread: sameThread,
     store,
     messenger,
     time: systemTime,

@@ -1,0 +1,67 @@
+// skein bench: selects the benchmark by name, and the Docker release for it.
+
+import { homeFolder } from '@skein/machine';
+import { SkeinError } from '@skein/errors';
+import { pathWithRelease, type EngineRelease } from '@skein/docker-engines';
+import { provided } from './provided';
+
+export type BenchFlags = Record<string, unknown> & {
+  readonly json?: boolean;
+  readonly engine?: EngineRelease;
+};
+
+export async function bench(
+  what: string,
+  { json = false, engine, ...options }: BenchFlags,
+): Promise<void> {
+  const home = homeFolder();
+  const own = process.env['PATH'] ?? '';
+  const path = engine === undefined ? own : await pathWith(engine, what, home);
+  const settings = { ...options, json, home, path };
+  if (options['store'] !== undefined && what !== 'addresses') {
+    const message = `skein bench ${what} does not compare external stores`;
+    throw new SkeinError('invalid_request', message, { field: 'store' });
+  }
+  for (const field of what === 'all' ? [] : ['from', 'write']) {
+    if (options[field] === undefined) continue;
+    throw new SkeinError('invalid_request', `Only skein bench all takes --${field}`, { field });
+  }
+  switch (what) {
+    case 'all':
+      return (await import('./bench-all')).benchAllCommand(settings);
+    case 'footprint':
+      return (await import('./bench-footprint')).benchFootprintCommand(settings);
+    case 'store':
+      return (await import('./bench')).benchStore(settings);
+    case 'membership':
+      return (await import('./bench-membership')).benchMembershipCommand(settings);
+    case 'docker':
+      return (await import('./bench-docker')).benchDockerCommand(settings);
+    case 'runtimes':
+      return (await import('./bench-runtimes')).benchRuntimesCommand(settings);
+    case 'dataplane':
+      return (await import('./bench-dataplane')).benchDataplaneCommand(settings);
+    case 'scale':
+      return (await import('./bench-scale')).benchScaleCommand(settings);
+    case 'hosts':
+      return (await import('./bench-hosts')).benchHostsCommand(settings);
+    case 'kills':
+      return (await import('./bench-kills')).benchKillsCommand(settings);
+    default:
+      return (await import('./bench-stack')).benchStack(
+        what === 'resync' ? what : 'addresses',
+        settings,
+      );
+  }
+}
+
+async function pathWith(release: EngineRelease, what: string, home: string): Promise<string> {
+  if (what !== 'all' && what !== 'docker' && what !== 'dataplane') {
+    const message = `skein bench ${what} does not use Docker engines`;
+    throw new SkeinError('invalid_request', message, { field: 'engine' });
+  }
+  const program = await provided(release, home);
+  const path = pathWithRelease(release, home);
+  if (path !== null) return path;
+  throw new SkeinError('internal', `${program} of ${release} not found`);
+}

@@ -1,0 +1,69 @@
+// skein bench dataplane: throughput and latency between two hosts, compared with Swarm's overlay and the limits of the machine, with the
+// cost of each step.
+
+import { resolve } from 'node:path';
+import { benchDataplane, dataplaneGroups, type DataplaneReport, tcpPairs } from '@skein/bench';
+import { stderr } from '@skein/machine';
+import { Output } from '@skein/cli-output';
+import { machineLine, number, spread, type BenchOptions } from './bench';
+import { demandSwarm, limitTable } from './bench-docker';
+
+export async function benchDataplaneCommand(options: BenchOptions): Promise<void> {
+  const { home, path, json, quick = false, profile, vs } = options;
+  demandSwarm(vs);
+  const out = new Output(json);
+  const report = await benchDataplane({
+    home,
+    path,
+    rounds: options.rounds ?? (quick ? 1 : 10),
+    seconds: options.duration ?? 1,
+    only: options.only ?? dataplaneGroups,
+    withSwarm: vs === 'swarm',
+    progress: (text) => stderr.line(text),
+    ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
+  });
+  out.show(report, (shown) => textOf(shown, out));
+  if (report.missed > 0) process.exitCode = 1;
+}
+
+function textOf(report: DataplaneReport, out: Output): string {
+  const { machine, peer, rows, steps } = report;
+  const figures = limitTable(rows, peer, out);
+  const share = (value: number | null) => (value === null ? ' ' : `${number(value * 100)} %`);
+  const gigabits = { unit: 'Gbit/s' } as const;
+  const time = { unit: 'ms per Gbit' } as const;
+  const account = out.table(
+    [
+      'step by step, TCP, 1 stream',
+      'throughput',
+      'processor time',
+      'of veth',
+      'of the step before',
+    ],
+    steps.map((step) => [
+      step.title,
+      spread(gigabits, step.throughput),
+      spread(time, step.processorTime),
+      share(step.ofVeth),
+      share(step.ofPrevious),
+    ]),
+    'nothing was measured',
+  );
+  const parts = [figures, ...(steps.length === 0 ? [] : [account])].join('\n\n');
+  return `${machineLine(machine)}\n\n${parts}\n\n${footOf(report)}`;
+}
+
+function footOf({ peer, rounds, seconds, processors }: DataplaneReport): string {
+  const lines = [
+    `medians (least–most) of ${rounds} rounds of ${seconds} s each, which test the paths in random order; processor time ` +
+      'is the sum of both ends, including the kernel, per gigabit or per packet',
+    processors === null
+      ? 'client and server share the only processor'
+      : `client on processor ${processors[0]}, server on processor ${processors[1]}`,
+  ];
+  if (peer !== null) {
+    const pairs = `${rounds} pairs, ${tcpPairs * rounds} of TCP, measured directly after each other`;
+    lines.splice(1, 0, `ratio ±its standard error: geometric mean over ${pairs}`);
+  }
+  return lines.join('\n');
+}

@@ -1,0 +1,186 @@
+// skein verify: runs the checks on real processes and disks that `skein test` runs briefly, for any duration, and prints measurements. The
+// checks of consensus are the tests in test/consensus, that of the system is in lab/chaos, and that of the gateway in lab/fuzz.
+
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { stripVTControlCharacters } from 'node:util';
+import { SkeinError } from '@skein/errors';
+import { stderr } from '@skein/machine';
+import { colors, Output } from '@skein/cli-output';
+import { provided } from './provided';
+
+/** The available checks with their test files. */
+const proofs = {
+  faults: ['endurance'],
+  'old-leader': ['old-leader'],
+  disks: ['disk'],
+  damage: ['damage'],
+  members: ['rolling', 'members'],
+  growth: ['growth'],
+  encryption: ['encryption'],
+} as const;
+
+type Proof = keyof typeof proofs;
+const names = Object.keys(proofs) as Proof[];
+
+/** The checks with these names, or all by default. Throws `invalid_request` for an unknown name. */
+export function proofsOf(given: readonly string[] | undefined): readonly Proof[] {
+  const unknown = given?.find((name) => !names.some((each) => each === name));
+  if (unknown !== undefined) {
+    throw new SkeinError('invalid_request', `Check '${unknown}' not found`, { field: 'only' });
+  }
+  return names.filter((name) => given?.includes(name) ?? true);
+}
+
+export interface VerifyOptions {
+  readonly home: string;
+  readonly path: string;
+  readonly seconds?: number;
+  readonly only?: readonly string[];
+  readonly seed?: number;
+  readonly requests?: number;
+  readonly store?: 'etcd';
+  readonly package?: string;
+  readonly json?: boolean;
+}
+
+const comparedRequests = 10_000;
+const maxSeed = 1_000_000;
+const consensusSeconds = 120;
+const systemSeconds = 600;
+const gatewaySeconds = 60;
+
+/** The parts that can be verified. */
+export type Verifiable = 'consensus' | 'system' | 'gateway' | 'etcd-api' | 'application';
+
+const optionsOf: Readonly<Record<Verifiable, readonly string[]>> = {
+  consensus: ['seconds', 'only'],
+  system: ['seconds', 'seed', 'store'],
+  gateway: ['seconds', 'seed'],
+  'etcd-api': ['requests', 'seed'],
+  application: ['only', 'package'],
+};
+
+/** Throws `invalid_request` for an option that belongs to another part. */
+export async function verify(what: Verifiable, options: VerifyOptions): Promise<void> {
+  const { home, path, seed, json = false } = options;
+  const taken = optionsOf[what];
+  for (const name of ['seconds', 'only', 'seed', 'requests', 'store', 'package'] as const) {
+    if (options[name] === undefined || taken.includes(name)) continue;
+    throw new SkeinError('invalid_request', `verify ${what} does not take --${name}`, {
+      field: name,
+    });
+  }
+  if (what === 'etcd-api') {
+    const { requests = comparedRequests } = options;
+    return verifyEtcdApi({
+      home,
+      json,
+      requests,
+      seed: seed ?? Math.floor(Math.random() * maxSeed),
+    });
+  }
+  if (what === 'application') {
+    const { verifyApplication } = await import('./verify-application');
+    return verifyApplication({ ...options, json });
+  }
+  if (what === 'system') {
+    const { verifySystem } = await import('./verify-system');
+    const { seconds = systemSeconds, store } = options;
+    return verifySystem({ home, path, seed, json, seconds }, store);
+  }
+  if (what === 'gateway') {
+    const { verifyGatewayCommand } = await import('./verify-gateway');
+    const { seconds = gatewaySeconds } = options;
+    return verifyGatewayCommand({ home, path, seed, json, seconds });
+  }
+  const { seconds = consensusSeconds } = options;
+  return verifyConsensus({ home, json, seconds, only: proofsOf(options.only) });
+}
+
+interface ConsensusOptions {
+  readonly home: string;
+  readonly seconds: number;
+  readonly only: readonly Proof[];
+  readonly json: boolean;
+}
+
+/** Sets exit code 1 if a check failed. */
+async function verifyConsensus({ home, seconds, only, json }: ConsensusOptions): Promise<void> {
+  const files = only.flatMap((proof) =>
+    proofs[proof].map((name) => join('test', 'consensus', `${name}.test.ts`)),
+  );
+  const env = { SKEIN_ENDURANCE_S: String(seconds) };
+  await runTests({ home, json, arguments: files, env, facts: { seconds } });
+}
+
+interface ComparisonOptions {
+  readonly home: string;
+  readonly requests: number;
+  readonly seed: number;
+  readonly json: boolean;
+}
+
+/** Compares Skein's etcd API with an etcd. Sets exit code 1 if anything differs. */
+async function verifyEtcdApi({ home, json, requests, seed }: ComparisonOptions): Promise<void> {
+  const env = {
+    SKEIN_ETCD: await provided('etcd', home),
+    SKEIN_ETCD_REQUESTS: String(requests),
+    SKEIN_ETCD_SEED: String(seed),
+  };
+  const file = join('test', 'etcd-api', 'etcd-api.test.ts');
+  const only = ['--testNamePattern', 'random requests'];
+  await runTests({ home, json, arguments: [file, ...only], env, facts: { requests, seed } });
+}
+
+interface TestRun {
+  readonly home: string;
+  readonly json: boolean;
+  readonly arguments: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** Shown with the result. */
+  readonly facts: Readonly<Record<string, number>>;
+}
+
+/** Runs system tests, and shows what they measured. */
+async function runTests(tests: TestRun): Promise<void> {
+  const out = new Output(tests.json);
+  const figures: Record<string, unknown>[] = [];
+  const code = await run(tests, (line) => {
+    const measured = figuresIn(line);
+    if (measured !== undefined) figures.push(measured);
+    stderr.line(stripVTControlCharacters(line));
+  });
+  const passed = code === 0;
+  out.show({ passed, ...tests.facts, figures }, () => {
+    const rows = figures.flatMap(({ figures: of, ...rest }) =>
+      Object.entries(rest).map(([name, value]) => [String(of), name, String(value)]),
+    );
+    const verdict = passed ? colors.green('✔ all checks passed') : colors.red('✘ a check failed');
+    return `${out.table(['proof', 'figure', 'value'], rows, 'nothing was measured')}\n\n${verdict}`;
+  });
+  if (!passed) process.exitCode = 1;
+}
+
+function run({ home, env, ...tests }: TestRun, onLine: (line: string) => void) {
+  return new Promise<number | null>((resolve, reject) => {
+    const args = [...tests.arguments, '--runInBand', '--selectProjects', 'system'];
+    const child = spawn(process.execPath, ['tools/jest.mjs', ...args], {
+      cwd: home,
+      stdio: ['ignore', 'pipe', 'pipe'],
+      env: { ...process.env, ...env },
+    });
+    for (const stream of [child.stdout, child.stderr]) {
+      createInterface({ input: stream }).on('line', onLine);
+    }
+    child.once('error', reject);
+    child.once('close', resolve);
+  });
+}
+
+/** Tests print their measurements as one line of JSON. */
+export function figuresIn(line: string): Record<string, unknown> | undefined {
+  if (!line.startsWith('{"figures":')) return undefined;
+  return JSON.parse(line) as Record<string, unknown>;
+}

@@ -1,0 +1,261 @@
+// The registry's domain and ipam's actors with a store in memory, simulated agents and a simulated clock.
+
+import {
+  keys,
+  networkCommandSchema,
+  SkeinError,
+  type NetworkCommand,
+  type NetworkRecord,
+  type ParsedRequestOf,
+  type registerHostContract,
+  type Share,
+  type ShareDelta,
+} from '@skein/contracts';
+import { AddressRouter } from '@skein/address-service';
+import { address, sortableAddress } from '@skein/ip';
+import { Deadline, silentLogger, type Messenger, type RequestContext } from '@skein/messaging';
+import { KeptShare } from '@skein/share';
+import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
+import { systemTime } from '@skein/machine';
+import type { Time } from '@skein/basics';
+import { domainOf, type Domain } from '../src/domain';
+import type { ProgramReply, ProgramRequest } from '../src/feeds/agent-programs';
+import type { Admit } from '../src/hosts/host-registry';
+import type { SendCommand } from '../src/network-commands';
+import { FreshView } from '../src/state/fresh-view';
+import { StoreFollower } from '../src/state/store-follower';
+import { networkRecord, settled } from './records';
+
+export function context(timeoutMs = 5_000): RequestContext {
+  return { requestId: 'request-1', deadline: Deadline.after(timeoutMs), subject: 'test' };
+}
+
+/** An agent that executes all requests unless it is silent. */
+export class SimulatedAgent {
+  readonly kept = new KeptShare();
+  bootId = 'boot-1';
+  programmed = 0;
+  pushes = 0;
+  isSilent = false;
+  faults: ProgramReply['faults'] = [];
+
+  constructor(readonly id: string) {}
+
+  program(request: ProgramRequest): ProgramReply {
+    if (this.isSilent) throw new SkeinError('unavailable', 'no agent');
+    this.pushes += 1;
+    if (request.kind === 'snapshot') this.kept.replace(request.share as Share);
+    const fits = request.kind === 'snapshot' || request.base === this.programmed;
+    if (request.kind === 'delta' && fits) this.kept.apply(request.delta as ShareDelta);
+    if (fits) this.programmed = request.revision;
+    const { id: host, bootId, programmed, kept, faults } = this;
+    const { digest } = kept;
+    return { host, bootId, programmed, digest, snapshotWanted: !fits, faults };
+  }
+}
+
+/** The real actors of ipam with the same store. Records their commands. */
+class RecordedIpam {
+  readonly commands: NetworkCommand[] = [];
+  /** Thrown instead of executing a command. */
+  refusal: SkeinError | undefined;
+  /** Called before each command. */
+  before: (command: NetworkCommand) => Promise<void> | void = () => undefined;
+  readonly #router: AddressRouter;
+
+  constructor(store: MemoryStore) {
+    this.#router = new AddressRouter({
+      store,
+      messenger: { request: () => Promise.reject(new SkeinError('unavailable', 'none')) },
+      actorService: () => ({ serve: () => ({ stop: async () => undefined }) }),
+      networkIdOf: async (id) => id,
+      replica: 'ipam-1',
+      restMs: 0,
+      activationTtlMs: 60_000,
+      logger: silentLogger,
+      time: systemTime,
+    });
+  }
+
+  readonly send: SendCommand = async (network, sent, asked = context()) => {
+    const command = networkCommandSchema.parse(sent);
+    this.commands.push(command);
+    await this.before(command);
+    if (this.refusal !== undefined) throw this.refusal;
+    return this.#router.command({ network, command }, asked);
+  };
+
+  /** Endpoints whose addresses were released. */
+  get released(): string[] {
+    return this.commands.flatMap((each) =>
+      each.kind === 'release' || (each.kind === 'detach' && each.isSilent) ? each.endpointIds : [],
+    );
+  }
+
+  stop(): Promise<void> {
+    return this.#router.stop();
+  }
+}
+
+/** The key of the registry's activation. */
+const activation = keys.actor('registry', 'main');
+
+export class World {
+  readonly store = createMemoryStore();
+  readonly agents = new Map<string, SimulatedAgent>();
+  readonly ipam = new RecordedIpam(this.store);
+  now = 1_000_000;
+  /** The wall clock. `now` is the monotonic clock. */
+  wallNow: number | undefined;
+  isActive = true;
+  /** Conditions for the registration of a host. */
+  admit: Admit | undefined;
+  /** Answers requests to agents, other than pushes. */
+  askAgent: Messenger['request'] = () => Promise.reject(new SkeinError('unavailable', 'none'));
+  domain!: Domain;
+  view!: FreshView;
+  #follower!: StoreFollower;
+  #time!: Time;
+  #ids = 0;
+  #fencing = 0;
+
+  static async open(): Promise<World> {
+    const world = new World();
+    await world.#open();
+    return world;
+  }
+
+  async close(): Promise<void> {
+    this.domain.feeds.stop();
+    this.domain.commands.stop();
+    this.domain.restore.stop();
+    this.#follower.stop();
+    await this.ipam.stop();
+  }
+
+  agent(id: string): SimulatedAgent {
+    return this.agents.get(id)!;
+  }
+
+  async network(id: string, name: string, fields: Partial<NetworkRecord> = {}): Promise<void> {
+    const record = networkRecord(id, name, fields);
+    const value = JSON.stringify(record);
+    const { created: cause, subnets } = record;
+    const gateways = subnets.map(({ gateway }) => {
+      const key = keys.address(id, sortableAddress(address(gateway)));
+      const held = { address: gateway, networkId: id, state: 'held', kind: 'gateway', cause };
+      return { type: 'put' as const, key, value: JSON.stringify(held) };
+    });
+    await this.store.txn({
+      success: [
+        ...gateways,
+        { type: 'put', key: keys.network(id), value },
+        { type: 'put', key: keys.networkName(name), value: JSON.stringify({ networkId: id }) },
+      ],
+    });
+  }
+
+  async host(id: string, fields: Partial<ParsedRequestOf<typeof registerHostContract>> = {}) {
+    if (!this.agents.has(id)) this.agents.set(id, new SimulatedAgent(id));
+    const number = id.replace(/\D/g, '');
+    const registration = {
+      id,
+      name: id,
+      vtep: `192.0.2.${number}`,
+      gossip: `192.0.2.${number}:7946`,
+      underlayMtu: 1_500,
+      bootId: 'boot-1',
+      labels: {},
+      replaces: this.view.state.host(id)?.bootId,
+      ...fields,
+    };
+    // A reboot takes some time.
+    if (this.agent(id).bootId !== registration.bootId) this.now += 2_000;
+    this.agent(id).bootId = registration.bootId;
+    const reply = await this.domain.registry.register(registration, context());
+    await settled();
+    return reply;
+  }
+
+  /** A heartbeat with the state that the agent has programmed. */
+  heartbeat(id: string, dead: string[] = [], bootId = 'boot-1', alive: string[] = []) {
+    const { programmed, kept } = this.agent(id);
+    return this.domain.registry.heartbeat({
+      host: id,
+      bootId,
+      programmed,
+      digest: kept.digest,
+      repairs: {},
+      opinions: [
+        ...dead.map((host) => ({ host, state: 'dead' as const, incarnation: 1 })),
+        ...alive.map((host) => ({ host, state: 'alive' as const, incarnation: 1 })),
+      ],
+    });
+  }
+
+  attach(network: string, host: string, fields: object = {}) {
+    const endpoints = [{ host, ...fields }];
+    return this.domain.attachments.create({ network, endpoints, waitMs: 300 }, context(30_000));
+  }
+
+  async #open(): Promise<void> {
+    const { store } = this;
+    const time: Time = {
+      ...systemTime,
+      wallMs: () => this.wallNow ?? this.now,
+      monotonicMs: () => this.now,
+    };
+    const logger = silentLogger;
+    const view = new FreshView({ store, time, logger });
+    this.view = view;
+    this.#follower = new StoreFollower(
+      { store, time, logger },
+      {
+        onState: (revision, kvs) => view.reset(revision, kvs),
+        onEvents: (revisions) => view.advance(revisions),
+        onProgress: (revision) => view.progress(revision),
+        resumeAt: () => undefined,
+        onGap: () => undefined,
+      },
+    );
+    await this.#follower.start();
+    this.#time = time;
+    this.#openDomain();
+  }
+
+  /** Activates another replica. Returns the previous one, which does not know yet that it was replaced. */
+  async takeOver(): Promise<Domain> {
+    const replaced = this.domain;
+    await this.store.delete({ key: activation });
+    const { revision } = await this.store.put({ key: activation, value: '{}' });
+    this.#fencing = revision;
+    await settled();
+    this.#openDomain();
+    return replaced;
+  }
+
+  #openDomain(): void {
+    const { store, view } = this;
+    const time = this.#time;
+    const logger = silentLogger;
+    const fencing = this.#fencing;
+    this.domain = domainOf(
+      {
+        config: { holdDownMs: 0 },
+        messenger: { request: (...given) => this.askAgent(...given) },
+        logger,
+        store,
+        view,
+        send: this.ipam.send,
+        program: async (id, request) => this.agent(id).program(request),
+        admit: async (id, context) => (await this.admit?.(id, context)) ?? [],
+        time,
+        isActive: () => this.isActive,
+        ids: { id: () => `${String(++this.#ids).padStart(8, '0')}-endpoint` },
+      },
+      () => ({ key: activation, target: 'createRevision', operator: '=', value: fencing }),
+    );
+    this.domain.feeds.start();
+    this.domain.restore.start();
+  }
+}
