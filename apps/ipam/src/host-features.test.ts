@@ -4,7 +4,7 @@ import { beforeEach, expect, it, jest } from '@jest/globals';
 import { keys, SkeinError } from '@skein/contracts';
 import { defaultPools } from '@skein/ipam';
 import { Deadline, type RequestContext } from '@skein/messaging';
-import { createMemoryStore, type MemoryStore } from '@skein/store-client';
+import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { NetworkCatalog } from './network-catalog';
 
 let store: MemoryStore;

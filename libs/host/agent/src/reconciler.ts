@@ -3,7 +3,14 @@
 
 import { atMost, type Time } from '@skein/basics';
 import type { AgentFault, Share } from '@skein/contracts';
-import { hostNetns, keyOf, type Change, type Kernel, type KernelObject } from '@skein/kernel';
+import {
+  commandOf,
+  hostNetns,
+  keyOf,
+  type Change,
+  type Kernel,
+  type KernelObject,
+} from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import {
   DesiredState,
@@ -40,6 +47,8 @@ export interface ReconcilerOptions {
   readonly names: Names;
   readonly time: Pick<Time, 'after'>;
   readonly logger: Logger;
+  /** Logs each change as the command that would make it, at the level `debug`. */
+  readonly logsCommands?: boolean;
 }
 
 /** The result of applying the changes of all touched namespaces once. */
@@ -184,10 +193,13 @@ export class Reconciler {
   }
 
   async #pass(): Promise<Pass> {
-    const { kernel, settings, logger } = this.#options;
+    const { kernel, settings, logger, logsCommands } = this.#options;
     const byNetns = this.#desired.kernel.takeChanges();
     const changes = [...byNetns.values()].flat();
     for (const { object } of changes) if (object.kind === 'namespace') this.#release(object.netns);
+    for (const change of logsCommands === true ? changes : []) {
+      logger.debug({ command: commandOf(change), reason: change.reason }, 'changing the kernel');
+    }
     const faults = changes.length === 0 ? [] : await kernel.apply(changes);
     const faultOf = new Map(faults.map(({ at, ...fault }) => [changes[at], fault]));
     const made = new Map<string, readonly Change[]>();

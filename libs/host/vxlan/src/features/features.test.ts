@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { hostNetns, type KernelObject, type Kind, type ObjectOf } from '@skein/kernel';
-import { a, b, endpoint, hosts, settings, share, web } from '../../test/shares';
+import { a, b, endpoint, hosts, settings, share, web } from '../../test';
 import { DesiredState } from '../desired-state';
 import { gatewayMac, isVethName, sourceName, vethName } from '../names';
 import type { OverlayShare } from '../share';
