@@ -7,7 +7,7 @@ import { hostNetns, keyOf, type Change, type Kernel, type KernelFault } from '@s
 import { silentLogger } from '@skein/messaging';
 import { changeByHand, Random, SimulatedKernel } from '@skein/simulation';
 import { vethName, type OverlayEndpoint, type OverlayShare } from '@skein/vxlan';
-import { a, b, endpoint, hosts, settings, share, web } from '@skein/vxlan/test';
+import { a, b, endpoint, hosts, settings, share, web } from '../../vxlan/test';
 import { namespacesPerCheck } from './drift-schedule';
 import type { Names } from './ports';
 import { Reconciler } from './reconciler';

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { DesiredState, ownershipOf, vethName, type OverlayShare } from '@skein/vxlan';
-import { a, b, endpoint, settings, share, web } from '@skein/vxlan/test';
+import { a, b, endpoint, settings, share, web } from '../../vxlan/test';
 import { Failures } from './failures';
 import type { Change } from './kernel';
 import { keyOf } from './keys';
