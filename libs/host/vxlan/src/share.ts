@@ -1,6 +1,7 @@
 // What the features are derived from: a host's share, one part at a time, so that a change of the share costs only its own parts.
 
 import type { KernelObject } from '@skein/kernel';
+import type { HostOptions } from '@skein/share';
 
 /** Any share with these fields. It contains only committed, validated state. */
 export interface OverlayShare {
@@ -14,13 +15,11 @@ export interface OverlayHost {
   readonly vtep: string;
 }
 
-export interface OverlayNetwork {
+export interface OverlayNetwork extends Readonly<HostOptions> {
   readonly id: string;
   readonly vni: number;
   readonly mtu: number;
   readonly subnets: readonly { readonly cidr: string; readonly gateway: string }[];
-  readonly onHostLoss?: 'fence' | undefined;
-  readonly multicast?: true | undefined;
 }
 
 export interface OverlayEndpoint {

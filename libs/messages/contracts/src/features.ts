@@ -2,9 +2,10 @@
 // an option that it does not enforce. Therefore a network takes endpoints only on hosts that report the features of its options.
 
 import { SkeinError } from '@skein/errors';
+import type { HostOptions } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
 
-type NetworkOptions = Pick<NetworkRecord, 'onHostLoss' | 'multicast' | 'subnets'>;
+type NetworkOptions = Pick<NetworkRecord, keyof HostOptions | 'subnets'>;
 type Network = NetworkOptions & Pick<NetworkRecord, 'name'>;
 type Host = Pick<HostRecord, 'id' | 'name' | 'features'>;
 

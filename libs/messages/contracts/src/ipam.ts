@@ -1,6 +1,7 @@
 // Requests to `ipam`: create and delete networks and subnets, allocate and release addresses.
 
 import * as z from 'zod';
+import { hostOptionsSchema } from '@skein/share';
 import { defineContract } from './contract';
 import { eachOf } from './each-contract';
 import {
@@ -51,9 +52,8 @@ export const networkSpecSchema = z.strictObject({
   allowOverlap: z.boolean().optional(),
   attachable: z.boolean().default(true),
   internal: z.boolean().default(false),
-  multicast: z.boolean().default(false),
   encrypted: z.boolean().default(false),
-  onHostLoss: z.enum(['keep', 'fence']).default('keep'),
+  ...hostOptionsSchema.shape,
   mtu: z.int().min(576).max(65_485).optional(),
   vni: z.int().min(1).max(0xffffff).optional(),
   labels: labelsSchema.default({}),

@@ -2,6 +2,7 @@
 // their hosts. The registry sends it and the agent programs it. libs/messages/share derives and compares shares.
 
 import * as z from 'zod';
+import { sharedOptionsShape } from '@skein/share';
 import {
   addressSchema,
   cidrSchema,
@@ -28,10 +29,7 @@ export const shareNetworkSchema = z.object({
   mtu: z.int(),
   internal: z.boolean(),
   subnets: z.array(subnetRecordSchema),
-  /** `fence`: the host silences its endpoints when its lease expires. Absent: never. */
-  onHostLoss: z.literal('fence').optional(),
-  /** Broadcast and multicast reach endpoints on other hosts. Absent: only those on the same host. */
-  multicast: z.literal(true).optional(),
+  ...sharedOptionsShape,
 });
 export type ShareNetwork = z.output<typeof shareNetworkSchema>;
 

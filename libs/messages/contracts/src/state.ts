@@ -3,6 +3,7 @@
 
 import { withGivenNames } from '@skein/share';
 import * as z from 'zod';
+import { hostOptionsSchema } from '@skein/share';
 import {
   addressSchema,
   cidrSchema,
@@ -168,9 +169,8 @@ export const networkRecordSchema = z.object({
   subnets: z.array(subnetRecordSchema).min(1),
   attachable: z.boolean(),
   internal: z.boolean(),
-  multicast: z.boolean(),
   encrypted: z.boolean(),
-  onHostLoss: z.enum(['keep', 'fence']),
+  ...hostOptionsSchema.shape,
   /** The requested overlay MTU. Absent: derived from the hosts' underlay MTU. */
   mtu: z.int().min(576).max(65_485).optional(),
   labels: labelsSchema,

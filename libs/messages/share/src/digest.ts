@@ -72,9 +72,11 @@ export function hashHost(host: SharedHost): Hash {
   return hashText(`host${canonicalJson(host)}`);
 }
 
-/** Leave new fields out: older agents drop them, and would refuse a share with another digest. */
+/** Never add a field: older agents drop them, and would refuse a share with another digest. */
 export function hashNetwork(network: SharedNetwork): Hash {
-  return hashText(`network${canonicalJson(network)}`);
+  const { id, name, vni, mtu, internal, subnets, onHostLoss, multicast } = network;
+  const released = { id, name, vni, mtu, internal, subnets, onHostLoss, multicast };
+  return hashText(`network${canonicalJson(released)}`);
 }
 
 export function hashEndpoint(endpoint: SharedEndpoint): Hash {

@@ -1,6 +1,8 @@
 // The records from which shares are derived, and the items in a share. Only the fields that matter here, so that this
 // core needs neither contracts nor store.
 
+import type { HostOptions } from './host-options';
+
 export interface SubnetFact {
   cidr: string;
   range?: string | undefined;
@@ -14,7 +16,7 @@ export interface SandboxFact {
 }
 
 /** A committed network. */
-export interface NetworkFact {
+export interface NetworkFact extends Readonly<HostOptions> {
   readonly id: string;
   readonly name: string;
   readonly vni: number;
@@ -22,10 +24,6 @@ export interface NetworkFact {
   readonly subnets: SubnetFact[];
   /** The configured MTU. Absent: derived from the underlay. */
   readonly mtu?: number | undefined;
-  /** Whether broadcast and multicast reach members on other hosts. */
-  readonly multicast?: boolean | undefined;
-  /** What happens to the endpoints of a lost host. */
-  readonly onHostLoss?: 'keep' | 'fence' | undefined;
 }
 
 /** A committed host. */
@@ -68,15 +66,13 @@ export interface SharedHost {
   live: boolean;
 }
 
-export interface SharedNetwork {
+export interface SharedNetwork extends HostOptions {
   id: string;
   name: string;
   vni: number;
   mtu: number;
   internal: boolean;
   subnets: SubnetFact[];
-  onHostLoss?: 'fence' | undefined;
-  multicast?: true | undefined;
 }
 
 export interface SharedEndpoint {

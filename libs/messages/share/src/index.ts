@@ -3,6 +3,7 @@
 
 export * from './facts';
 export { labelOf, withGivenNames, withLabels } from './given-names';
+export { hostOptionsSchema, sharedOptionsShape, type HostOptions } from './host-options';
 export {
   defaultOverlayMtu,
   networkMtu,

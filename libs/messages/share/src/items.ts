@@ -10,6 +10,7 @@ import type {
   UnreadyFact,
 } from './facts';
 import { withLabels } from './given-names';
+import { sharedOptionsOf } from './host-options';
 
 /** Bytes that VXLAN adds to an IP packet: inner Ethernet 14, VXLAN 8, UDP 8 and the outer IP header. */
 export const overheadBytes = { ipv4: 50, ipv6: 70 } as const;
@@ -43,12 +44,8 @@ export function sharedHost(host: HostFact): SharedHost {
 }
 
 export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork {
-  const { id, name, vni, internal, subnets, onHostLoss, multicast } = network;
-  return {
-    ...{ id, name, vni, mtu, internal, subnets },
-    ...(onHostLoss === 'fence' ? { onHostLoss } : {}),
-    ...(multicast === true ? { multicast } : {}),
-  };
+  const { id, name, vni, internal, subnets } = network;
+  return { id, name, vni, mtu, internal, subnets, ...sharedOptionsOf(network) };
 }
 
 /** `hostId`: the host whose share contains the item. */
