@@ -114,7 +114,6 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       kernel: this.#kernel,
       watch: this.#watch,
       names: this.#followers(),
-      logsCommands: ['debug', 'trace'].includes(config.logLevel),
       time: systemTime,
       logger,
     });

@@ -47,8 +47,6 @@ export interface ReconcilerOptions {
   readonly names: Names;
   readonly time: Pick<Time, 'after'>;
   readonly logger: Logger;
-  /** Logs each change as the command that would make it, at the level `debug`. */
-  readonly logsCommands?: boolean;
 }
 
 /** The result of applying the changes of all touched namespaces once. */
@@ -193,11 +191,11 @@ export class Reconciler {
   }
 
   async #pass(): Promise<Pass> {
-    const { kernel, settings, logger, logsCommands } = this.#options;
+    const { kernel, settings, logger } = this.#options;
     const byNetns = this.#desired.kernel.takeChanges();
     const changes = [...byNetns.values()].flat();
     for (const { object } of changes) if (object.kind === 'namespace') this.#release(object.netns);
-    for (const change of logsCommands === true ? changes : []) {
+    for (const change of logger.isLevelEnabled?.('debug') === true ? changes : []) {
       logger.debug({ command: commandOf(change), reason: change.reason }, 'changing the kernel');
     }
     const faults = changes.length === 0 ? [] : await kernel.apply(changes);

@@ -5,6 +5,8 @@ export interface Logger {
   info(facts: object, message: string): void;
   warn(facts: object, message: string): void;
   error(facts: object, message: string): void;
+  /** For facts that take time to prepare. */
+  isLevelEnabled?(level: 'debug'): boolean;
 }
 
 const nothing = (): void => undefined;
