@@ -1,12 +1,10 @@
 // Endpoints and hosts that send frames into networks that they do not belong to, on the real kernel in private namespaces: three hosts on
 // an underlay with both families, of which the third is in no network. Prints the observations; closed.test.ts checks them.
 
-import { execFile, execFileSync, fork, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile, execFileSync } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { keyOf, vethName, type OverlayShare } from '@skein/vxlan';
-import { IprouteKernel } from '@skein/vxlan-iproute';
+import { vethName, type OverlayShare } from '@skein/vxlan';
 import { borrowers, underlay4, underlay6 } from './borrowed-addresses';
 import {
   forged,
@@ -17,7 +15,7 @@ import {
   trackedAt,
 } from './forged-frames';
 import { heard, hello, segment } from './greetings';
-import type { HostReply, HostRequest } from './overlay-host';
+import { HostProcess } from './host-process';
 
 const run = promisify(execFile);
 
@@ -33,31 +31,6 @@ sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
     ip -n h$h addr add 192.0.2.$h/24 dev eth0; ip -n h$h addr add 2001:db8::$h/64 dev eth0 nodad
   done
   for c in a b c d e f; do ip netns add $c; done`);
-
-class Host {
-  readonly #child: ChildProcess;
-
-  constructor(place: string, vtep: string, more: readonly string[] = []) {
-    this.#child = fork(
-      new URL('./overlay-host.js', import.meta.url).pathname,
-      [place, vtep, ...more],
-      { execPath: 'nsenter', execArgv: [`--net=/run/netns/${place}`, '--', process.execPath] },
-    );
-  }
-
-  async ask(verb: HostRequest['verb'], share: OverlayShare): Promise<HostReply> {
-    this.#child.send({ verb, share });
-    const [answer] = (await once(this.#child, 'message')) as [
-      { reply?: HostReply; fault?: string },
-    ];
-    if (answer.reply === undefined) throw new Error(answer.fault);
-    return answer.reply;
-  }
-
-  stop(): void {
-    this.#child.kill('SIGKILL');
-  }
-}
 
 const subnets = [
   { cidr: '10.1.0.0/24', gateway: '10.1.0.1' },
@@ -109,8 +82,8 @@ async function askedAgain(): Promise<boolean> {
   return false;
 }
 
-async function impostors(h1: Host, share: OverlayShare) {
-  const drops = async () => (await h1.ask('plan', share)).dropped['sk-h1-100'] ?? 0;
+async function impostors(h1: HostProcess) {
+  const drops = async () => (await h1.check()).dropped['sk-h1-100'] ?? 0;
   const before = await drops();
   sendWithoutAddress();
   const observed: Record<string, unknown> = {
@@ -143,7 +116,7 @@ async function impostors(h1: Host, share: OverlayShare) {
     ip -n a link set eth0 address 02:42:0a:01:00:07`);
   observed['other mac'] = await heard({ from: 'a', to: 'b' }, hello('10.1.0.6'));
   sh('ip -n a link set eth0 address 02:42:0a:01:00:05');
-  await h1.ask('program', share);
+  await h1.check();
   observed['own again'] = await heard({ from: 'a', to: 'b' }, hello('10.1.0.6'));
   sh(`nsenter --net=/run/netns/sk-h1-100 nft delete table netdev skein-sources
     ip -n a addr add 10.1.0.66/24 dev eth0`);
@@ -152,17 +125,17 @@ async function impostors(h1: Host, share: OverlayShare) {
     hello('10.1.0.7', '10.1.0.66'),
   );
   sh('ip -n a addr del 10.1.0.66/24 dev eth0');
-  await h1.ask('program', share);
+  await h1.check();
   return observed;
 }
 
-async function rulesDrift(h1: Host, share: OverlayShare) {
+async function rulesDrift(h1: HostProcess) {
   const enter = 'nsenter --net=/run/netns/sk-h1-100';
   const inside = `${enter} nft`;
   const host = 'nsenter --net=/run/netns/h1 nft';
   const table = 'netdev skein-sources';
   const port = vethName(a.id);
-  const foreign = 'v0123456789ab';
+  const foreign = 'foreign0';
   const steps: [string, string][] = [
     ['table', `${inside} delete table ${table}`],
     ['shared rules', `${inside} flush chain ${table} version4`],
@@ -194,49 +167,47 @@ async function rulesDrift(h1: Host, share: OverlayShare) {
   const observed: Record<string, unknown> = {};
   for (const [name, script] of steps) {
     sh(script);
-    const { repairs, faults } = await h1.ask('program', share);
-    const { changes } = await h1.ask('plan', share);
+    const { repairs, faults } = await h1.check();
+    const { changes } = await h1.check();
     observed[name] = { repairs, faults, left: changes };
   }
   return observed;
 }
 
 /** Two ports get their filter at once, and one of them fails because a chain with its name is in use. */
-async function oneUnfiltered() {
-  const kernel = new IprouteKernel({ netnsDir: '/run/netns', netnsPrefix: 'sk-h1-' });
-  const netns = 'sk-h1-100';
-  const port = vethName(a.id);
-  const of = { networkId: web.id, netns, reason: 'a test' };
-  const source = { port, mac: a.mac, addresses: ['10.1.0.5', '10.1.0.55'] };
-  const unfit = { port: 'version4', mac: a.mac, addresses: ['10.1.0.9'] };
-  const faults = await kernel.apply([
-    { kind: 'source', action: 'put', source: unfit, ...of },
-    { kind: 'source', action: 'put', source, ...of },
-    { kind: 'port', action: 'put', veth: 'version4', mtu: web.mtu, ...of },
-    { kind: 'port', action: 'put', veth: port, mtu: web.mtu, ...of },
-  ]);
-  const rules = sh(`nsenter --net=/run/netns/${netns} nft list chain netdev skein-sources ${port}`);
-  return { faults: faults.map(({ change }) => keyOf(change)), let: rules.includes('10.1.0.55') };
+async function oneUnfiltered(h1: HostProcess, members: readonly ReturnType<typeof endpoint>[]) {
+  const [unfit, fit] = [endpoint('d', 8, 'h1'), endpoint('e', 9, 'h1')];
+  const table = 'netdev skein-sources';
+  const obstacle = `add chain ${table} ${vethName(unfit.id)}
+    add map ${table} jumps { type mark : verdict; elements = { 1 : jump ${vethName(unfit.id)} }; }\n`;
+  nft('sk-h1-100', ['-f', '-'], obstacle);
+  const { faults } = await h1.program(shareOf('h1', v4, [...members, unfit, fit]));
+  const isUp = [unfit, fit].map(
+    ({ id }) => sh(`ip -n sk-h1-100 link show ${vethName(id)} up`) !== '',
+  );
+  const later = (await h1.check()).faults;
+  await h1.program(shareOf('h1', v4, members));
+  return { faults, isUp, later };
 }
 
 /** Prints the handle of a chain's last rule. */
 function lastHandle(chain: string): string {
   const listed = `nsenter --net=/run/netns/sk-h1-100 nft -a list chain netdev skein-sources ${chain}`;
-  return `${listed} | sed -n 's/.*comment.*handle //p' | tail -1`;
+  return `${listed} | sed -n 's/.*# handle //p' | tail -1`;
 }
 
-async function outsider(h1: Host, share: OverlayShare, outer: { from: string; to: string }) {
+async function outsider(h1: HostProcess, outer: { from: string; to: string }) {
   const device = `ip -n h3 link add vx type vxlan id 100 local ${outer.from} remote ${outer.to} dstport 4789
     ip -n h3 link set vx address 02:42:0a:01:00:06 up; ip -n h3 addr add 10.1.0.6/24 dev vx
     ip -n h3 neigh add 10.1.0.5 lladdr ${a.mac} dev vx`;
   sh(device);
   const say = () => heard({ from: 'h3', to: 'a' }, hello('10.1.0.5', '10.1.0.6'));
   const isHeard = await say();
-  const { dropped } = await h1.ask('plan', share);
+  const { dropped } = await h1.check();
   sh('nsenter --net=/run/netns/h1 nft delete table inet sk-h1-members');
   const withoutFilter = await say();
   sh('ip -n h3 link del vx');
-  await h1.ask('program', share);
+  await h1.check();
   return {
     heard: isHeard,
     counted: (dropped['port'] ?? 0) > 0,
@@ -245,10 +216,10 @@ async function outsider(h1: Host, share: OverlayShare, outer: { from: string; to
 }
 
 /** Tests with connection tracking on both hosts, as it is where Docker translates addresses. */
-async function tracking(h1: Host, share: OverlayShare) {
+async function tracking(h1: HostProcess) {
   const say = () => heard({ from: 'a', to: 'b' }, hello('10.1.0.6'));
   const members = () => nft('h1', ['list', 'counters', 'table', 'inet', 'sk-h1-members']);
-  const strangers = async () => (await h1.ask('plan', share)).dropped['port'] ?? 0;
+  const strangers = async () => (await h1.check()).dropped['port'] ?? 0;
   const first = await strangers();
   const forgedBefore = await forgers();
   const second = await strangers();
@@ -273,7 +244,7 @@ async function tracking(h1: Host, share: OverlayShare) {
   await say();
   const withoutFilter = trackedAt('h1')['output'];
   const forgedWithout = await forgers();
-  await h1.ask('program', share);
+  await h1.check();
   for (const host of ['h1', 'h2'])
     nft(host, ['-f', '-'], 'delete table ip nat\ndelete table inet watch\n');
   return {
@@ -284,19 +255,23 @@ async function tracking(h1: Host, share: OverlayShare) {
   };
 }
 
-async function multicast(h1: Host, h2: Host, members: readonly ReturnType<typeof endpoint>[]) {
+async function multicast(
+  h1: HostProcess,
+  h2: HostProcess,
+  members: readonly ReturnType<typeof endpoint>[],
+) {
   const loud = { ...web, multicast: true as const };
   const say = (to: string, address: string) => heard({ from: 'a', to }, hello(address, '10.1.0.5'));
   const quiet = { here: await say('c', '10.1.0.255'), elsewhere: await say('b', '10.1.0.255') };
-  const on = await h1.ask('program', shareOf('h1', v4, members, loud));
-  await h2.ask('program', shareOf('h2', v4, members, loud));
+  const on = await h1.program(shareOf('h1', v4, members, loud));
+  await h2.program(shareOf('h2', v4, members, loud));
   const aloud = { here: await say('c', '10.1.0.255'), elsewhere: await say('b', '10.1.0.255') };
   const way = await heard({ from: 'a', to: 'b' }, hello('10.1.0.6'));
-  const again = await h1.ask('plan', shareOf('h1', v4, members, loud));
-  const alone = await h1.ask('program', shareOf('h1', v4, [a, c], loud));
+  const again = await h1.check();
+  const alone = await h1.program(shareOf('h1', v4, [a, c], loud));
   const rows = sh('bridge -n sk-h1-100 fdb show dev vxlan0 | grep 00:00:00:00:00:00 || true');
-  await h1.ask('program', shareOf('h1', v4, members));
-  const off = await h1.ask('plan', shareOf('h1', v4, members));
+  await h1.program(shareOf('h1', v4, members));
+  const off = await h1.check();
   return {
     quiet,
     on: on.changes,
@@ -314,32 +289,29 @@ async function observe() {
   const all = [a, b, c];
   const onH1 = shareOf('h1', v4, all);
   const onH2 = shareOf('h2', v4, all);
-  const h1 = new Host('h1', '192.0.2.1');
-  const h2 = new Host('h2', '192.0.2.2');
-  const faults = [
-    ...(await h1.ask('program', onH1)).faults,
-    ...(await h2.ask('program', onH2)).faults,
-  ];
+  const h1 = new HostProcess('h1', '192.0.2.1');
+  const h2 = new HostProcess('h2', '192.0.2.2');
+  const faults = [...(await h1.program(onH1)).faults, ...(await h2.program(onH2)).faults];
   observed['faults'] = faults;
-  observed['impostors'] = await impostors(h1, onH1);
-  observed['drifts'] = await rulesDrift(h1, onH1);
-  observed['one unfiltered'] = await oneUnfiltered();
-  await h1.ask('program', onH1);
-  observed['outsider'] = await outsider(h1, onH1, { from: '192.0.2.3', to: '192.0.2.1' });
-  observed['tracking'] = await tracking(h1, onH1);
+  observed['impostors'] = await impostors(h1);
+  observed['drifts'] = await rulesDrift(h1);
+  observed['one unfiltered'] = await oneUnfiltered(h1, all);
+  observed['outsider'] = await outsider(h1, { from: '192.0.2.3', to: '192.0.2.1' });
+  observed['tracking'] = await tracking(h1);
   observed['borrowers'] = await borrowers(underlay4);
-  await Promise.all([h1.ask('program', onH1), h2.ask('program', onH2)]);
+  await Promise.all([h1.check(), h2.check()]);
   observed['multicast'] = await multicast(h1, h2, all);
-  await h2.ask('program', onH2);
+  await h2.program(onH2);
   observed['segment'] = await segment();
+  await h1.check();
 
   // Another cluster on the same hosts with another port, the same VNI and the same addresses.
   const other = [endpoint('d', 5, 'h1'), endpoint('e', 6, 'h2')];
-  const other1 = new Host('h1', '192.0.2.1', ['4790', 'ot-h1-']);
-  const other2 = new Host('h2', '192.0.2.2', ['4790', 'ot-h2-']);
+  const other1 = new HostProcess('h1', '192.0.2.1', ['4790', 'ot-h1-']);
+  const other2 = new HostProcess('h2', '192.0.2.2', ['4790', 'ot-h2-']);
   const second = [
-    ...(await other1.ask('program', shareOf('h1', v4, other))).faults,
-    ...(await other2.ask('program', shareOf('h2', v4, other))).faults,
+    ...(await other1.program(shareOf('h1', v4, other))).faults,
+    ...(await other2.program(shareOf('h2', v4, other))).faults,
   ];
   observed['another port'] = {
     faults: second,
@@ -348,9 +320,9 @@ async function observe() {
     first: await heard({ from: 'a', to: 'b' }, hello('10.1.0.6')),
   };
   const none: OverlayShare = { hosts: [], networks: [], endpoints: [] };
-  for (const host of [other1, other2]) await host.ask('program', none);
-  observed['the first is left alone'] = (await h1.ask('plan', onH1)).changes;
-  for (const host of [h1, h2]) await host.ask('program', none);
+  for (const host of [other1, other2]) await host.program(none);
+  observed['the first is left alone'] = (await h1.check()).changes;
+  for (const host of [h1, h2]) await host.program(none);
   observed['gone'] = {
     rules: sh('for h in 1 2; do nsenter --net=/run/netns/h$h nft list tables; done'),
     namespaces: sh('ls /run/netns'),
@@ -358,26 +330,26 @@ async function observe() {
   for (const host of [h1, h2, other1, other2]) host.stop();
 
   const loud = { ...web, mtu: 1430, multicast: true as const };
-  const w1 = new Host('h1', '2001:db8::1');
-  const w2 = new Host('h2', '2001:db8::2');
+  const w1 = new HostProcess('h1', '2001:db8::1');
+  const w2 = new HostProcess('h2', '2001:db8::2');
   const wide = [
-    ...(await w1.ask('program', shareOf('h1', v6, all, loud))).faults,
-    ...(await w2.ask('program', shareOf('h2', v6, all, loud))).faults,
+    ...(await w1.program(shareOf('h1', v6, all, loud))).faults,
+    ...(await w2.program(shareOf('h2', v6, all, loud))).faults,
   ];
   observed['wide underlay'] = {
     faults: wide,
-    again: (await w1.ask('plan', shareOf('h1', v6, all, loud))).changes,
+    again: (await w1.check()).changes,
     way: await heard({ from: 'a', to: 'b' }, hello('10.1.0.6')),
     version6: await heard({ from: 'a', to: 'b', at: '::' }, hello('fd00:1::6')),
     everybody: await heard({ from: 'a', to: 'b' }, hello('10.1.0.255', '10.1.0.5')),
-    outsider: await outsider(w1, shareOf('h1', v6, all, loud), {
+    outsider: await outsider(w1, {
       from: '2001:db8::3',
       to: '2001:db8::1',
     }),
   };
   observed['borrowers, v6'] = await borrowers(underlay6);
   for (const host of [w1, w2]) {
-    await host.ask('program', none);
+    await host.program(none);
     host.stop();
   }
   return observed;

@@ -57,8 +57,9 @@ describeWherePossible(await lackingNamespaces(), 'networks with spoofed and fore
 
   it('keep only a port without a working filter down', () => {
     expect(observed['one unfiltered']).toEqual({
-      faults: ['sk-h1-100 source version4'],
-      let: true,
+      faults: [expect.stringMatching(/^web-d program_failed: nftables: /)],
+      isUp: [false, true],
+      later: [],
     });
   });
 
@@ -122,11 +123,11 @@ describeWherePossible(await lackingNamespaces(), 'networks with spoofed and fore
   it('carry broadcasts to other hosts of the network only if multicast is enabled', () => {
     expect(observed['multicast']).toEqual({
       quiet: { here: true, elsewhere: false },
-      on: ['flood put: it has members'],
+      on: ['put flood 192.0.2.2'],
       aloud: { here: true, elsewhere: true },
       way: true,
       again: [],
-      alone: expect.arrayContaining(['flood remove: it has no members']),
+      alone: expect.arrayContaining(['remove flood 192.0.2.2']),
       rows: '',
       off: [],
     });

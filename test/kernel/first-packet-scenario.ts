@@ -3,8 +3,9 @@
 
 import { execFileSync } from 'node:child_process';
 import { silentLogger } from '@skein/messaging';
-import { desiredOf, plan, type OverlayShare } from '@skein/vxlan';
+import type { OverlayShare } from '@skein/vxlan';
 import { AnnouncingKernel } from '../../apps/host-agent/src/announcements/announcing-kernel';
+import { ReconciledHost } from './reconciled-host';
 
 function sh(script: string): string {
   return execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
@@ -38,12 +39,14 @@ const others = [
 const addresses = [6, 7, 8].flatMap((number) => [`10.1.0.${number}`, `fd00:1::${number}`]);
 
 const kernel = new AnnouncingKernel({ netnsDir: '/run/netns', netnsPrefix: 'sk-' }, silentLogger);
-const settings = { vtep: '192.0.2.1', vxlanPort: 4789, netnsPrefix: 'sk-', filtersSources: true };
+const host = new ReconciledHost(
+  { self: 'h1', vtep: '192.0.2.1', vxlanPort: 4789, netnsPrefix: 'sk-' },
+  kernel,
+);
 
 async function program(endpoints: readonly OverlayEndpoint[]): Promise<void> {
-  const desired = desiredOf({ hosts, networks, endpoints }, 'h1', settings);
-  const [fault] = await kernel.apply(plan(desired, await kernel.observe(desired)));
-  if (fault !== undefined) throw new Error(fault.message);
+  const [fault] = (await host.program({ hosts, networks, endpoints })).faults;
+  if (fault !== undefined) throw new Error(fault);
 }
 
 /** The MAC or else the state that a has for each address. */

@@ -1,10 +1,9 @@
 // Two hundred networks with the same subnet on one host, in private namespaces. Prints the observations and durations;
 // many-networks.test.ts checks them.
 
-import { execFileSync, fork } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import type { OverlayShare } from '@skein/vxlan';
-import type { HostReply, HostRequest } from './overlay-host';
+import { HostProcess } from './host-process';
 
 const count = 200;
 
@@ -48,34 +47,23 @@ const share: OverlayShare = {
   ]),
 };
 
-const host = fork(new URL('./overlay-host.js', import.meta.url).pathname, ['h1', '192.0.2.1'], {
-  execPath: 'nsenter',
-  execArgv: ['--net=/run/netns/h1', '--', process.execPath],
-});
-
-async function ask(verb: HostRequest['verb'], of: OverlayShare): Promise<HostReply> {
-  host.send({ verb, share: of });
-  const [answer] = (await once(host, 'message')) as [{ reply?: HostReply; fault?: string }];
-  if (answer.reply === undefined) throw new Error(answer.fault);
-  return answer.reply;
-}
-
-const cold = await ask('program', share);
-const again = await ask('plan', share);
+const host = new HostProcess('h1', '192.0.2.1');
+const cold = await host.program(share);
+const again = await host.check();
 const gatewayOf = (index: number) =>
   sh(
     `nsenter --net=/run/netns/c${index} ping -c 1 -W 5 10.1.0.1 >/dev/null && echo yes || echo no`,
   );
 const gateways = [1, 100, count].map(gatewayOf);
-const gone = await ask('program', { hosts: [], networks: [], endpoints: [] });
-host.kill('SIGKILL');
+const gone = await host.program({ hosts: [], networks: [], endpoints: [] });
+host.stop();
 process.stdout.write(
   JSON.stringify({
     faults: [...cold.faults, ...gone.faults],
     again: again.changes,
     gateways,
     left: sh(`ls /run/netns | grep -c '^sk-' || true`),
-    ms: { programmed: cold.totalMs, lookedAt: again.totalMs, removed: gone.totalMs },
+    ms: { programmed: cold.tookMs, lookedAt: again.tookMs, removed: gone.tookMs },
   }),
 );
 process.exit(0);

@@ -1,9 +1,11 @@
-// Creates, checks, changes and removes two networks on one host, one of them large, with the `ip`, `bridge` and `nft` on PATH. Prints the
+// Creates, checks, changes and removes two networks on one host, one of them large, with the libnftables that the test selects. Prints the
 // observations; old-tools.test.ts checks them.
 
 import { execFileSync } from 'node:child_process';
-import { desiredOf, plan, type OverlayShare } from '@skein/vxlan';
-import { hostRoutes, IprouteKernel } from '@skein/vxlan-iproute';
+import { hostNetns } from '@skein/kernel';
+import { hostRoutes } from '@skein/netlink';
+import { guardRenewal, receivedIn, type OverlayShare } from '@skein/vxlan';
+import { ReconciledHost } from './reconciled-host';
 
 function sh(script: string): string {
   return execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
@@ -45,16 +47,34 @@ const crowd = Array.from({ length: 500 }, (_, at) => {
   return { host, endpoint: { ...own, mac, addresses: [`10.1.${high + 1}.${low}/16`] } };
 });
 
-const kernel = new IprouteKernel({ netnsDir: '/run/netns', netnsPrefix: 'sk-' });
-const settings = { vtep: '192.0.2.1', vxlanPort: 4789, netnsPrefix: 'sk-' };
+const settings = {
+  self: 'h1',
+  vtep: '192.0.2.1',
+  vxlanPort: 4789,
+  netnsPrefix: 'sk-',
+  hasProbes: true,
+};
+let host = new ReconciledHost(settings);
 
-async function program(share: OverlayShare) {
-  const desired = desiredOf(share, 'h1', { ...settings, filtersSources: true, hasProbes: true });
-  const changes = plan(desired, await kernel.observe(desired));
-  const faults = await kernel.apply(changes);
+/** Opens the guard, and returns what a restarted agent then changes in it. */
+async function guardAfterRestart(share: OverlayShare) {
+  const lease = { leftMs: 600_000, endWallMs: Date.now() + 600_000 };
+  const renewal = host.reconciler.guarded.flatMap((network) =>
+    guardRenewal({ ...network, ...lease }),
+  );
+  const faults = await host.kernel.apply(renewal);
+  const { changes: found } = await host.check();
+  const restarted = new ReconciledHost(settings);
+  await host.kernel.close();
+  const { changes } = await restarted.program(share);
+  host = restarted;
+  const isOpen = sh('ip netns exec sk-101 nft list set bridge skein-guard heard').includes(
+    'vxlan0',
+  );
   return {
-    changes: changes.map(({ kind, action, reason }) => `${kind} ${action}: ${reason}`),
-    faults: faults.map(({ message }) => message),
+    faults,
+    isOpen,
+    changes: [...found, ...changes.filter((change) => change.includes('guard'))],
   };
 }
 
@@ -65,14 +85,16 @@ const both = {
 };
 const narrow = { hosts, networks: [{ ...web, mtu: 1400 }], endpoints: inWeb };
 const observed = {
-  made: await program(both),
-  again: await program(both),
-  changed: await program(narrow),
-  'changed again': await program(narrow),
-  received: [...(await kernel.received()).keys()],
+  made: await host.program(both),
+  again: await host.check(),
+  guard: await guardAfterRestart(both),
+  changed: await host.program(narrow),
+  'changed again': await host.check(),
+  received: receivedIn(await host.reconciler.read(hostNetns)).map(
+    ({ vni, vtep }) => `${vni} ${vtep}`,
+  ),
   routes: await hostRoutes(),
-  gone: await program({ hosts: [], networks: [], endpoints: [] }),
+  gone: await host.program({ hosts: [], networks: [], endpoints: [] }),
   left: sh('ls /run/netns; nft list ruleset'),
 };
 process.stdout.write(JSON.stringify(observed));
-process.exit(0);

@@ -13,6 +13,7 @@ interface Programmed {
 interface Observations extends Readonly<
   Record<'made' | 'again' | 'changed' | 'changed again' | 'gone', Programmed>
 > {
+  readonly guard: object;
   readonly received: readonly string[];
   readonly routes: readonly string[];
   readonly left: string;
@@ -29,13 +30,17 @@ for (const { title, environment, lacking } of await toolReleases()) {
     it('program networks without faults, and find no differences afterwards', () => {
       expect(observed.made.changes.length).toBeGreaterThan(1_000);
       expect(observed.made.faults).toEqual([]);
-      expect(observed.again).toEqual({ changes: [], faults: [] });
+      expect(observed.again).toMatchObject({ changes: [], faults: [] });
+    });
+
+    it('keep an open guard as it is, also after a restart', () => {
+      expect(observed.guard).toEqual({ faults: [], isOpen: true, changes: [] });
     });
 
     it('change one network and remove another, and find no differences afterwards', () => {
-      expect(observed.changed.changes).toContain('vni remove: no network here has it');
+      expect(observed.changed.changes).toContain('remove chain inet sk-members vni101');
       expect(observed.changed.faults).toEqual([]);
-      expect(observed['changed again']).toEqual({ changes: [], faults: [] });
+      expect(observed['changed again']).toMatchObject({ changes: [], faults: [] });
     });
 
     it('report from which hosts frames arrive, and the routes of the host', () => {

@@ -1,9 +1,9 @@
 // An overlay on the real kernel in private namespaces: two hosts on an underlay, with bare namespaces as containers. Prints the
 // observations; overlay.test.ts checks them.
 
-import { execFileSync, fork, type ChildProcess } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { vethName, type OverlayShare } from '@skein/vxlan';
-import type { HostReply, HostRequest } from './overlay-host';
+import { HostProcess } from './host-process';
 
 function sh(script: string): string {
   return execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
@@ -18,36 +18,6 @@ sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
     ip -n h$h addr add 192.0.2.$h/24 dev eth0
   done
   for c in ${containers.join(' ')}; do ip netns add $c; done`);
-
-class Host {
-  readonly #child: ChildProcess;
-
-  constructor(readonly name: string) {
-    this.#child = fork(
-      new URL('./overlay-host.js', import.meta.url).pathname,
-      [name, `192.0.2.${name.slice(1)}`],
-      { execPath: 'nsenter', execArgv: [`--net=/run/netns/${name}`, '--', process.execPath] },
-    );
-  }
-
-  ask(
-    verb: HostRequest['verb'],
-    share: OverlayShare,
-    alsoSandboxes?: string[],
-  ): Promise<HostReply> {
-    return new Promise((resolve, reject) => {
-      this.#child.once('message', (answer: { reply?: HostReply; fault?: string }) => {
-        if (answer.reply !== undefined) resolve(answer.reply);
-        else reject(new Error(answer.fault));
-      });
-      this.#child.send({ verb, share, ...(alsoSandboxes === undefined ? {} : { alsoSandboxes }) });
-    });
-  }
-
-  stop(): void {
-    this.#child.kill('SIGKILL');
-  }
-}
 
 const hosts = [
   { id: 'h1', vtep: '192.0.2.1' },
@@ -101,7 +71,7 @@ function roundTrip(from: string, to: string, address: string, bytes: number): st
     kill $pid`);
 }
 
-async function drifts(host: Host, share: OverlayShare) {
+async function drifts(host: HostProcess) {
   const inside = 'sk-h1-100';
   const row = b.mac;
   const steps: [string, string][] = [
@@ -130,8 +100,8 @@ async function drifts(host: Host, share: OverlayShare) {
   const observed: Record<string, unknown> = {};
   for (const [name, script] of steps) {
     sh(script);
-    const repaired = await host.ask('repair', share, ['/run/netns/a']);
-    const after = await host.ask('plan', share, ['/run/netns/a']);
+    const repaired = await host.check();
+    const after = await host.check();
     observed[name] = {
       repairs: repaired.repairs,
       faults: repaired.faults,
@@ -143,7 +113,7 @@ async function drifts(host: Host, share: OverlayShare) {
 }
 
 /** Whether bridged frames pass the IP hooks: at first, and after a manual change was repaired. Null if the kernel has no such setting. */
-async function detour(host: Host, share: OverlayShare) {
+async function detour(host: HostProcess) {
   const inside = (command: string) =>
     sh(`nsenter --net=/run/netns/sk-h1-100 sh -c 'cd /proc/sys/net/bridge && ${command}'`);
   if (sh('[ -w /proc/sys/net/bridge/bridge-nf-call-iptables ] || echo none') === 'none')
@@ -151,7 +121,7 @@ async function detour(host: Host, share: OverlayShare) {
   const read = () => inside('cat bridge-nf-call-iptables bridge-nf-call-ip6tables').split('\n');
   const made = read();
   inside('echo 1 > bridge-nf-call-iptables');
-  const { repairs } = await host.ask('program', share);
+  const { repairs } = await host.check();
   return { made, repairs, repaired: read() };
 }
 
@@ -164,9 +134,9 @@ function alignIndexes(one: string, other: string): void {
 }
 
 /** The state of an endpoint's port right after it was plugged in. */
-async function freshPort(host: Host, share: OverlayShare, id: string) {
+async function freshPort(host: HostProcess, share: OverlayShare, id: string) {
   alignIndexes('sk-h1-100', 'd');
-  const { faults } = await host.ask('program', share);
+  const { faults } = await host.program(share);
   const port = sh(`bridge -n sk-h1-100 -j link show dev ${vethName(id)}`);
   const inside = sh('ip -n d -j link show dev eth0');
   const [{ state, ifindex }] = JSON.parse(port) as [{ state: string; ifindex: number }];
@@ -174,34 +144,20 @@ async function freshPort(host: Host, share: OverlayShare, id: string) {
   return { faults, state, sameIndex: ifindex === other };
 }
 
-/** Plugs in a port while `ip`, `bridge` and `nft` run in the network's namespace. Then repairs an older port, which they have seen too. */
-async function runningPrograms(host: Host, endpoints: OverlayShare['endpoints']) {
-  const running = () => sh('ip netns pids sk-h1-100').split('\n').toSorted();
-  const before = running();
-  const share = shareOf([...endpoints, endpoint(4, 'web', 'h1', 'd'), endpoint(3, 'web', 'h2')]);
-  const plugged = await host.ask('program', share);
-  const after = running();
-  sh('ip -n a link del eth0');
-  const repaired = await host.ask('repair', share, ['/run/netns/a']);
-  const faults = [...plugged.faults, ...repaired.faults];
-  return { before, after, faults, way: roundTrip('a', 'd', '10.1.0.4', 8) };
-}
-
 async function observe() {
   const observed: Record<string, unknown> = {};
-  const h1 = new Host('h1');
-  const h2 = new Host('h2');
+  const h1 = new HostProcess('h1', '192.0.2.1');
+  const h2 = new HostProcess('h2', '192.0.2.2');
   const onlyA = shareOf([a]);
   const { sandbox: _, ...aSeen } = a;
   const { sandbox: __, ...bSeen } = b;
   const onH1 = shareOf([a, bSeen]);
   const onH2 = shareOf([aSeen, b]);
-  const sandboxes = ['/run/netns/a'];
 
-  const cold = await h1.ask('program', onlyA);
-  const ofH2 = await h2.ask('program', onH2);
-  const warm = await h1.ask('program', onH1);
-  const again = await h1.ask('program', onH1, sandboxes);
+  const cold = await h1.program(onlyA);
+  const ofH2 = await h2.program(onH2);
+  const warm = await h1.program(onH1);
+  const again = await h1.check();
   observed['attach'] = {
     faults: [...cold.faults, ...ofH2.faults, ...warm.faults],
     warm: warm.changes,
@@ -217,14 +173,14 @@ async function observe() {
   const neighborsOfA = sh('ip -n a neigh show 10.2.0.6');
   observed['neighbor'] = neighborsOfA.includes(b.mac);
 
-  await h1.ask('program', shareOf([a, bSeen, endpoint(5, 'twin', 'h2'), d]));
-  await h2.ask('program', shareOf([aSeen, b, c, endpoint(6, 'twin', 'h1', undefined, 2)]));
+  await h1.program(shareOf([a, bSeen, endpoint(5, 'twin', 'h2'), d]));
+  await h2.program(shareOf([aSeen, b, c, endpoint(6, 'twin', 'h1', undefined, 2)]));
   observed['twins'] = {
     web: roundTrip('a', 'b', '10.2.0.6', 8),
     twin: roundTrip('c', 'd', '10.2.0.6', 8),
   };
-  const left = await h1.ask('program', onH1);
-  await h2.ask('program', onH2);
+  const left = await h1.program(onH1);
+  await h2.program(onH2);
   observed['twin gone'] = {
     faults: left.faults,
     namespaces: sh('ls /run/netns'),
@@ -233,20 +189,18 @@ async function observe() {
 
   const e = endpoint(9, 'web', 'h1', 'd');
   observed['fresh port'] = await freshPort(h1, shareOf([a, bSeen, e]), e.id);
-  await h1.ask('program', onH1);
-  observed['running programs'] = await runningPrograms(h1, onH1.endpoints);
-  await h1.ask('program', onH1);
+  await h1.program(onH1);
 
-  observed['detour'] = await detour(h1, onH1);
-  observed['drifts'] = await drifts(h1, onH1);
+  observed['detour'] = await detour(h1);
+  observed['drifts'] = await drifts(h1);
 
   h1.stop();
-  const reborn = new Host('h1');
-  const adopted = await reborn.ask('plan', onH1, sandboxes);
+  const reborn = new HostProcess('h1', '192.0.2.1');
+  const adopted = await reborn.program(onH1);
   observed['adopted'] = adopted.changes;
   const renumbered = { ...onH1, networks: [{ ...web, vni: 100, mtu: 1400 }] };
-  observed['other mtu'] = (await reborn.ask('program', renumbered, sandboxes)).changes;
-  observed['other mtu again'] = (await reborn.ask('plan', renumbered, sandboxes)).changes;
+  observed['other mtu'] = (await reborn.program(renumbered)).changes;
+  observed['other mtu again'] = (await reborn.check()).changes;
 
   const lost = { ...endpoint(7, 'web', 'h1'), sandbox: { netns: '/run/netns/nowhere' } };
   const taken = {
@@ -255,12 +209,12 @@ async function observe() {
   };
   const showC = 'ip -n c addr; ip -n c route';
   const before = sh(showC);
-  const partly = await reborn.ask('program', shareOf([a, bSeen, lost, taken]));
+  const partly = await reborn.program(shareOf([a, bSeen, lost, taken]));
   observed['partly'] = { faults: partly.faults, way: roundTrip('a', 'b', '10.2.0.6', 8) };
   observed['name taken'] = { before, after: sh(showC) };
 
   const nothing: OverlayShare = { hosts: [], networks: [], endpoints: [] };
-  const gone = [await reborn.ask('program', nothing), await h2.ask('program', nothing)];
+  const gone = [await reborn.program(nothing), await h2.program(nothing)];
   observed['gone'] = {
     faults: gone.flatMap(({ faults }) => faults),
     namespaces: sh('ls /run/netns'),

@@ -1,5 +1,6 @@
 import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
+import { vethName } from '@skein/vxlan';
 import { describeWherePossible } from '../support/where-possible';
 import { runScenario, lackingNamespaces } from './run-scenario';
 
@@ -12,7 +13,6 @@ interface Observations {
   readonly twins: Record<string, string>;
   readonly 'twin gone': { faults: string[]; namespaces: string; d: string };
   readonly 'fresh port': { faults: string[]; state: string; sameIndex: boolean };
-  readonly 'running programs': { before: string[]; after: string[]; faults: string[]; way: string };
   readonly detour: { made: string[]; repairs: string[]; repaired: string[] } | null;
   readonly drifts: Record<
     string,
@@ -40,10 +40,12 @@ describeWherePossible(await lackingNamespaces(), 'an overlay on the real kernel'
 
   it('adds one forwarding row and one neighbor per address for a remote endpoint, and accepts frames from its host', () => {
     expect(observed.attach.warm).toEqual([
-      'member put: not let in',
-      'neighbor put: row missing',
-      'neighbor put: row missing',
-      'fdb put: row missing',
+      'put counter inet sk-h1-members from-100-c0000202',
+      'put element inet sk-h1-members version4-100 192.0.2.2',
+      'put element inet sk-h1-members peers4 192.0.2.2',
+      'put neighbor 10.2.0.6 on br0',
+      'put neighbor fd00:1::6 on br0',
+      'put fdb 02:42:0a:02:00:06',
     ]);
   });
 
@@ -54,12 +56,6 @@ describeWherePossible(await lackingNamespaces(), 'an overlay on the real kernel'
       version6: 'b 1403',
       back: 'a 9',
     });
-  });
-
-  it('connects a sandbox with the programs that already run, and repairs a port that they remember', () => {
-    const { before, after, faults, way } = observed['running programs'];
-    expect(before).toHaveLength(3);
-    expect({ after, faults, way }).toEqual({ after: before, faults: [], way: 'd 9' });
   });
 
   it('answers for remote neighbors without flooding', () => {
@@ -112,25 +108,27 @@ describeWherePossible(await lackingNamespaces(), 'an overlay on the real kernel'
     });
   });
 
-  it('takes over the state of an earlier process without changes', () => {
-    expect(observed.adopted).toEqual([]);
+  it('takes over the state of an earlier process, and only writes rules again', () => {
+    expect(observed.adopted.filter((change) => !change.startsWith('put chain'))).toEqual([]);
   });
 
   it('changes only what differs', () => {
-    expect(observed['other mtu'].map((text) => text.split(':')[0])).toEqual([
-      'filter put',
-      'bridge put',
-      'vxlan put',
-      'port put',
-      'interface put',
+    expect(observed['other mtu']).toEqual([
+      `put link ${vethName('web-5')}`,
+      'put link br0',
+      'put link vxlan0',
+      'put chain netdev skein-sources version4',
+      'put chain netdev skein-sources version6',
+      `put interface ${vethName('web-5')}`,
     ]);
     expect(observed['other mtu again']).toEqual([]);
   });
 
   it('plugs in the endpoints that it can, and reports the others', () => {
-    expect(observed.partly.faults.some((text) => text.startsWith('veth program_failed'))).toBe(
-      true,
-    );
+    expect(observed.partly.faults).toEqual([
+      'web-7 sandbox_not_found: /run/netns/nowhere is not a network namespace',
+      'web-8 program_failed: File exists',
+    ]);
     expect(observed.partly.way).toBe('b 9');
   });
 

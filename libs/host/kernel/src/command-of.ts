@@ -37,7 +37,7 @@ export function commandOf(change: Change): string {
     case 'address':
       return `${ip} ${isPut ? addressPut(object.address, object.device) : `addr del ${object.address} dev ${object.device}`}`;
     case 'route':
-      return `${ip} ${isPut ? routePut(object, object.device) : `route del ${object.prefix} dev ${object.device}`}`;
+      return `${ip} ${isPut ? routePut('add', object, object.device) : `route del ${object.prefix} dev ${object.device}`}`;
     case 'neighbor':
       return isPut
         ? `${ip} neigh replace ${object.address} lladdr ${object.mac} dev ${object.device} nud permanent`
@@ -81,8 +81,8 @@ function addressPut(address: string, device: string): string {
   return `addr replace ${address} dev ${device}${address.includes(':') ? ' nodad' : ''}`;
 }
 
-function routePut({ prefix, metric }: Destination, device: string): string {
-  return `route add ${prefix} dev ${device} metric ${metric ?? (prefix.includes(':') ? 256 : 0)}`;
+function routePut(verb: string, { prefix, metric }: Destination, device: string): string {
+  return `route ${verb} ${prefix} dev ${device} metric ${metric ?? (prefix.includes(':') ? 256 : 0)}`;
 }
 
 function linkCommands(link: Link, { found, replaces }: Change): string[] {
@@ -127,7 +127,7 @@ function interfaceCommands(wanted: PeerInterface): string[] {
     'link set dev lo up',
     ...addresses.map((address) => addressPut(address, peer)),
     `link set dev ${peer} ${upDown(isUp)}`,
-    ...routes.map((route) => routePut(route, peer)),
+    ...routes.map((route) => routePut('append', route, peer)),
   ].map((words) => `${inside(sandbox)}ip ${words}`);
 }
 

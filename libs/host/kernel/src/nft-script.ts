@@ -7,6 +7,7 @@ import type { Chain, FirewallObject, Hook, NamedSet, SetElement } from './object
 const stages = [
   'tables',
   'emptied chains',
+  'replaced chains',
   'deleted elements',
   'declarations',
   'content',
@@ -61,7 +62,8 @@ function chainCommands({ table, name, hook, rules }: Chain, change: Change): Com
   // A hook can't be changed in place.
   if (hookText(hook) !== hookText(found?.hook) || change.replaces) {
     return {
-      'emptied chains': [...emptied, `delete ${chain}`, `add ${chain}${hookText(hook)}`],
+      'emptied chains': emptied,
+      'replaced chains': [`delete ${chain}`, `add ${chain}${hookText(hook)}`],
       content,
     };
   }

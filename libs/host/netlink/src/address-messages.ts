@@ -102,17 +102,19 @@ function routeParts(index: number, prefix: string, protocol: number, scope: numb
   return [Buffer.from(rtmsg), ipAttribute(RTA.DST, ip), u32(RTA.OIF, index)];
 }
 
-/** Never replaces a route, which may be that of another interface. */
-export function addRoute(index: number, { prefix, metric }: Destination): Request {
+/**
+ * Never replaces a route. `ifTaken` decides if there is one with this prefix and metric: the new one is left out, or it comes after those
+ * of other interfaces, and takes over when they go.
+ */
+export function addRoute(
+  index: number,
+  { prefix, metric }: Destination,
+  ifTaken: 'skip' | 'append',
+): Request {
   const priority = u32(RTA.PRIORITY, metric ?? (prefix.includes(':') ? ipv6Metric : 0));
   const parts = [...routeParts(index, prefix, RTPROT_BOOT, RT_SCOPE.LINK), priority];
-  return {
-    type: RTM.NEWROUTE,
-    flags: NLM_F.CREATE | NLM_F.EXCL,
-    parts,
-    tolerates: [EEXIST],
-    label: `route add ${prefix}`,
-  };
+  const flags = NLM_F.CREATE | (ifTaken === 'skip' ? NLM_F.EXCL : NLM_F.APPEND);
+  return { type: RTM.NEWROUTE, flags, parts, tolerates: [EEXIST], label: `route add ${prefix}` };
 }
 
 export function deleteRoute(index: number, prefix: string): Request {

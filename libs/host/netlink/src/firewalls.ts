@@ -123,6 +123,9 @@ export class Firewalls {
 
   #run(library: Libnftables, netns: string, namespace: OpenNamespace, commands: string): string {
     const connection = this.#connect(netns, namespace);
+    for (const [other, { context }] of library.allowsSeveralContexts ? [] : this.#connections) {
+      if (other !== netns && context !== undefined) this.#disconnect(other);
+    }
     // Also for running, since the library opens further sockets to look up interfaces.
     return namespace.inside(() => (connection.context ??= new NftContext(library)).run(commands));
   }

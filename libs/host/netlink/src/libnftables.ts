@@ -5,6 +5,8 @@ import { closeSync, openSync } from 'node:fs';
 type Pointer = unknown;
 
 export interface Libnftables {
+  /** Releases up to 1.0.0 crash when two contexts have existed at the same time. */
+  readonly allowsSeveralContexts: boolean;
   create(flags: number): Pointer;
   free(context: Pointer): void;
   bufferOutput(context: Pointer): number;
@@ -26,6 +28,8 @@ export async function loadLibnftables(): Promise<Libnftables> {
     if (loaded !== undefined) return loaded;
     const library = koffi.load('libnftables.so.1');
     loaded = {
+      // This function came with 1.0.2.
+      allowsSeveralContexts: succeeds(() => library.func('uint32_t nft_ctx_get_optimize(void *)')),
       create: library.func('void *nft_ctx_new(uint32_t)'),
       free: library.func('void nft_ctx_free(void *)'),
       bufferOutput: library.func('int nft_ctx_buffer_output(void *)'),
@@ -39,6 +43,15 @@ export async function loadLibnftables(): Promise<Libnftables> {
   } catch (thrown) {
     const message = `libnftables.so.1 can't be loaded: install the package nftables (${(thrown as Error).message})`;
     throw new Error(message, { cause: thrown });
+  }
+}
+
+function succeeds(work: () => unknown): boolean {
+  try {
+    work();
+    return true;
+  } catch {
+    return false;
   }
 }
 

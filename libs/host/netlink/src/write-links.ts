@@ -136,7 +136,7 @@ export function putInterface(namespace: OpenNamespace, wanted: PeerInterface, op
         setLink(loopbackIndex, { isUp: true }),
         ...wanted.addresses.map((address) => putAddress(index, address)),
         setLink(index, { isUp }),
-        ...wanted.routes.map((route) => addRoute(index, route)),
+        ...wanted.routes.map((route) => addRoute(index, route, 'append')),
       );
     });
   } catch (thrown) {

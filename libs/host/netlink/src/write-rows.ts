@@ -30,7 +30,7 @@ export function rowRequests(change: Change, indexOf: IndexOf): Request[] {
     case 'address':
       return [putAddress(existing(row.device), row.address)];
     case 'route':
-      return [addRoute(existing(row.device), row)];
+      return [addRoute(existing(row.device), row, 'skip')];
     case 'neighbor':
       return [putNeighbor(existing(row.device), row.address, row.mac)];
     case 'flood':

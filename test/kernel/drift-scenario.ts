@@ -1,0 +1,149 @@
+// Changes or deletes one object of Skein's at random with `ip`, `bridge` or `nft`, again and again, and lets the reconciler check each time.
+// The same tools then judge whether all is as before. Prints the rounds; drift.test.ts checks them.
+
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { hostNetns, keyOf, type KernelObject } from '@skein/kernel';
+import { seededRandom, shuffle } from '@skein/swim';
+import type { OverlayShare } from '@skein/vxlan';
+import { damagesOf } from './damages';
+import { ReconciledHost } from './reconciled-host';
+
+export interface Round {
+  readonly kind: string;
+  readonly damage: string;
+  readonly object: string;
+  /** Whether the tools showed the damage. */
+  readonly wasVisible: boolean;
+  readonly repairs: readonly string[];
+  readonly faults: readonly string[];
+  /** Changes of the next check, and lines that the tools show differently than before. */
+  readonly left: readonly string[];
+}
+
+const sh = (script: string): string =>
+  execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' });
+
+sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
+  ip link add eth0 type bridge; ip link set eth0 up; ip addr add 192.0.2.1/24 dev eth0
+  ip netns add c5; ip netns add c6`);
+
+const netns = 'sk-100';
+const subnets = [
+  { cidr: '10.1.0.0/24', gateway: '10.1.0.1' },
+  { cidr: '10.2.0.0/24', gateway: '10.2.0.1' },
+  { cidr: 'fd00:1::/64', gateway: 'fd00:1::1' },
+];
+const share: OverlayShare = {
+  hosts: [1, 2, 3].map((number) => ({ id: `h${number}`, vtep: `192.0.2.${number}` })),
+  networks: [{ id: 'web', vni: 100, mtu: 1450, subnets, multicast: true, onHostLoss: 'fence' }],
+  endpoints: ['h1', 'h1', 'h2', 'h3'].map((host, at) => ({
+    ...{ id: `web-${at}`, networkId: 'web', host, mac: `02:42:0a:01:00:0${at + 5}` },
+    addresses: [`10.1.0.${at + 5}/24`, `fd00:1::${at + 5}/64`],
+    ...(host === 'h1' ? { sandbox: { netns: `/run/netns/c${at + 5}`, interface: 'eth0' } } : {}),
+  })),
+};
+
+type Item = Record<string, unknown>;
+
+/** What `ip` and `bridge` tell of an object, without what differs when it is created again, such as indexes. */
+const fields =
+  `ifname flags mtu master linkinfo info_kind info_data id port local info_slave_data learning flood neigh_suppress addr_info
+  prefixlen dst dev lladdr mac state`.split(/\s+/);
+
+function shownIn(namespace: string): string[] {
+  const script = `ip -j -d -batch - <<< $'addr show scope global\\nlink\\nroute show table all type unicast\\nneigh show nud permanent'`;
+  const items = sh(`ip netns exec ${namespace} ${script}; bridge -n ${namespace} -j fdb`)
+    .trim()
+    .split('\n')
+    .flatMap((line) => JSON.parse(line) as Item[])
+    .filter(
+      (item) => item['dst'] !== 'fe80::/64' && (item['state'] !== 'permanent' || 'dst' in item),
+    );
+  return items.map((item) => {
+    // The other links have random MACs.
+    const mac = ['br0', 'eth0', 'probe1'].includes(String(item['ifname'])) ? item['address'] : '';
+    return `${namespace} ${JSON.stringify(item, fields)} ${String(mac)}`;
+  });
+}
+
+/** Rules with their position in their chain, and elements in order. */
+function rulesIn(prefix: string): string[] {
+  const { nftables } = JSON.parse(sh(`${prefix} nft -j list ruleset`)) as { nftables: Item[] };
+  const positions = new Map<string, number>();
+  return nftables.map((item) => {
+    const { table, chain } = (item['rule'] ?? {}) as Item;
+    const place = `${String(table)} ${String(chain)}`;
+    const position = chain === undefined ? 0 : (positions.get(place) ?? 0) + 1;
+    positions.set(place, position);
+    const text = JSON.stringify(item, (key, value: unknown) => {
+      if (key === 'elem') return (value as unknown[]).map((each) => JSON.stringify(each)).sort();
+      return ['handle', 'packets', 'bytes'].includes(key) ? undefined : value;
+    });
+    return `${position} ${text}`;
+  });
+}
+
+function shown(): string[] {
+  if (!existsSync(`/run/netns/${netns}`)) return [];
+  const inside = `ip netns exec ${netns}`;
+  const sysctls = sh(`${inside} sh -c 'grep -s . /proc/sys/net/bridge/bridge-nf-call-* || true'`);
+  return [
+    ...[netns, 'c5', 'c6'].flatMap(shownIn),
+    ...['', inside].flatMap(rulesIn),
+    sysctls,
+  ].sort();
+}
+
+const random = seededRandom(Number(process.env['SEED']));
+const host = new ReconciledHost({
+  self: 'h1',
+  vtep: '192.0.2.1',
+  vxlanPort: 4789,
+  netnsPrefix: 'sk-',
+  hasProbes: true,
+});
+const { faults: firstFaults } = await host.program(share);
+if (firstFaults.length > 0) throw new Error(firstFaults.join());
+const before = shown();
+
+/** Each way to damage each kind, with the objects to which it applies. */
+const choices = new Map<string, { object: KernelObject; damage: string; command: string }[]>();
+for (const object of [
+  ...(await host.reconciler.read(hostNetns)),
+  ...(await host.reconciler.read(netns)),
+]) {
+  for (const [damage, command] of Object.entries(damagesOf(object))) {
+    const name = `${object.kind} ${damage}`;
+    choices.set(name, [...(choices.get(name) ?? []), { object, damage, command }]);
+  }
+}
+
+const rounds: Round[] = [];
+const order = [...choices.values()];
+shuffle(random, order);
+for (const candidates of order) {
+  shuffle(random, candidates);
+  const [chosen] = candidates;
+  if (chosen === undefined) continue;
+  const { object, damage, command } = chosen;
+  sh(command);
+  const wasVisible = shown().join() !== before.join();
+  const { repairs, faults } = await host.check();
+  const { changes } = await host.check();
+  const after = shown();
+  const differences = [
+    ...before.filter((line) => !after.includes(line)).map((line) => `- ${line}`),
+    ...after.filter((line) => !before.includes(line)).map((line) => `+ ${line}`),
+  ];
+  rounds.push({
+    kind: object.kind,
+    damage,
+    object: keyOf(object),
+    wasVisible,
+    repairs,
+    faults,
+    left: [...changes, ...differences],
+  });
+}
+process.stdout.write(JSON.stringify(rounds));
