@@ -35,7 +35,7 @@ import { systemTime } from '@skein/machine';
 import { hostNetns } from '@skein/kernel';
 import { receivedIn, spoofedIn, strangersIn } from '@skein/vxlan';
 import { CONFIG, LOGGER } from '@skein/service-boot';
-import { isNamespace } from '@skein/vxlan-iproute';
+import { isNamespace } from '@skein/netlink';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
 import { LedgerFile } from './ledger-file';
