@@ -16,7 +16,7 @@ import { Auditor, type KernelBelief } from '@skein/audit';
 import type { Logger, Messenger, RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
-import type { NetworkCatalog } from './network-catalog';
+import type { NetworkCatalog } from '@skein/address-service';
 
 export interface AuditCollectorOptions {
   readonly store: Store;

@@ -1,5 +1,6 @@
 // Composition root of ipam: creates its parts and connects them.
 
+import { randomBytes } from 'node:crypto';
 import {
   Inject,
   Module,
@@ -13,10 +14,9 @@ import { stopServing, type Messenger, type Serving } from '@skein/messaging';
 import type { ServiceLogger } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
-import { AddressRouter } from '@skein/address-service';
+import { AddressRouter, NetworkCatalog } from '@skein/address-service';
 import { AuditCollector } from './audit-collector';
 import type { IpamConfig } from './ipam.config';
-import { NetworkCatalog } from './network-catalog';
 import { serveIpam, type RequestHandlers } from './requests';
 import { UsageReport } from './usage-report';
 
@@ -40,7 +40,9 @@ export class IpamModule implements OnApplicationBootstrap, OnApplicationShutdown
     // Probes have their own addresses in every network.
     const excluded = [...config.ipamExcluded, cidr(probePrefix)];
     const pools = { pools: config.ipamPools, excluded };
-    const catalog = new NetworkCatalog(store, pools);
+    const catalog = new NetworkCatalog(store, pools, systemTime, () =>
+      randomBytes(9).toString('hex'),
+    );
     const addresses = new AddressRouter({
       store,
       messenger,

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import {
   keys,
@@ -12,8 +13,7 @@ import { Deadline, silentLogger, type RequestContext } from '@skein/messaging';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import type { Store } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
-import { AddressRouter } from '@skein/address-service';
-import { NetworkCatalog } from './network-catalog';
+import { AddressRouter, NetworkCatalog } from '@skein/address-service';
 import { UsageReport } from './usage-report';
 
 type AnyHandler = (request: never, context: RequestContext) => unknown;
@@ -64,7 +64,9 @@ afterEach(async () => {
 
 function replica(name: string, over: { store?: Store; pools?: SubnetPools; restMs?: number } = {}) {
   const own = over.store ?? store;
-  const catalog = new NetworkCatalog(own, over.pools ?? defaultPools);
+  const catalog = new NetworkCatalog(own, over.pools ?? defaultPools, systemTime, () =>
+    randomBytes(9).toString('hex'),
+  );
   const router = new AddressRouter({
     store: own,
     messenger: bus as never,

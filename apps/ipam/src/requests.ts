@@ -16,10 +16,9 @@ import {
   usageContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
-import type { AddressRouter } from '@skein/address-service';
+import type { AddressRouter, NetworkCatalog } from '@skein/address-service';
 import { answerEach, type Messenger, type Serving } from '@skein/messaging';
 import type { AuditCollector } from './audit-collector';
-import type { NetworkCatalog } from './network-catalog';
 import type { UsageReport } from './usage-report';
 
 export interface RequestHandlers {

@@ -4,7 +4,7 @@ import { keys, type AddressRecord, type ReplyOf, type usageContract } from '@ske
 import { countUsage } from '@skein/ipam';
 import type { RequestContext } from '@skein/messaging';
 import { parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
-import { callOptions, type NetworkCatalog } from './network-catalog';
+import { callOptions, type NetworkCatalog } from '@skein/address-service';
 
 interface Addresses {
   readonly networkId: string;

@@ -130,7 +130,11 @@ export class AddressRouter {
     { network, requests }: { network: string; requests: AllocationRequest[] },
     context: RequestContext,
   ) {
-    const command = { kind: 'allocate', requests, cause: this.causeOf(context) } as const;
+    const command = {
+      kind: 'allocate',
+      requests,
+      cause: causeOf(context, this.options.time),
+    } as const;
     const { allocations = [], revision } = await this.command(
       { network, command },
       context,
@@ -148,7 +152,11 @@ export class AddressRouter {
     { network, endpointIds }: { network: string; endpointIds: string[] },
     context: RequestContext,
   ) {
-    const command = { kind: 'release', endpointIds, cause: this.causeOf(context) } as const;
+    const command = {
+      kind: 'release',
+      endpointIds,
+      cause: causeOf(context, this.options.time),
+    } as const;
     const { released = 0, revision } = await this.command(
       { network, command },
       context,
@@ -255,10 +263,6 @@ export class AddressRouter {
     );
   }
 
-  private causeOf({ requestId }: RequestContext): Cause {
-    return { request: requestId, at: this.options.time.wallMs() };
-  }
-
   /** Serves an active actor under its own subject. */
   private serveActor(networkId: string, isActive: boolean): void {
     for (const serving of this.active.get(networkId) ?? []) void serving.stop();
@@ -276,7 +280,11 @@ export class AddressRouter {
       service.serve(
         actorAllocateContract,
         async ({ requests }, context) => {
-          const command = { kind: 'allocate', requests, cause: this.causeOf(context) } as const;
+          const command = {
+            kind: 'allocate',
+            requests,
+            cause: causeOf(context, this.options.time),
+          } as const;
           const { allocations = [], revision } = await this.answerLocally(
             networkId,
             command,
@@ -289,7 +297,11 @@ export class AddressRouter {
       service.serve(
         actorReleaseContract,
         async ({ endpointIds }, context) => {
-          const command = { kind: 'release', endpointIds, cause: this.causeOf(context) } as const;
+          const command = {
+            kind: 'release',
+            endpointIds,
+            cause: causeOf(context, this.options.time),
+          } as const;
           const { released = 0, revision } = await this.answerLocally(networkId, command, context);
           return { released, revision };
         },
@@ -346,6 +358,10 @@ export class AddressRouter {
     }
     await elapsed(this.options.time, pollMs);
   }
+}
+
+export function causeOf({ requestId }: RequestContext, time: Time): Cause {
+  return { request: requestId, at: time.wallMs() };
 }
 
 function codeOf(thrown: unknown): ErrorCode {

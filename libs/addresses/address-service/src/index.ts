@@ -1,9 +1,4 @@
-// Public API: routes commands to the actors that allocate the addresses of networks.
+// Public API: the networks in the store, and the routing of commands to the actors that allocate their addresses.
 
-export {
-  AddressRouter,
-  errorOf,
-  replyOrThrow,
-  type ActorService,
-  type AddressRouterOptions,
-} from './address-router';
+export { AddressRouter, type ActorService } from './address-router';
+export { callOptions, NetworkCatalog } from './network-catalog';

@@ -1,8 +1,10 @@
 // Adding a subnet to a network that may overlap others, while containers are attached to both.
 
+import { randomBytes } from 'node:crypto';
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, SkeinError } from '@skein/contracts';
 import { defaultPools } from '@skein/ipam';
+import { systemTime } from '@skein/machine';
 import { Deadline, type RequestContext } from '@skein/messaging';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { NetworkCatalog } from './network-catalog';
@@ -38,7 +40,9 @@ const add = (cidr: string): Promise<unknown> =>
 
 beforeEach(async () => {
   store = createMemoryStore();
-  catalog = new NetworkCatalog(store, defaultPools);
+  catalog = new NetworkCatalog(store, defaultPools, systemTime, () =>
+    randomBytes(9).toString('hex'),
+  );
   await create('web', '10.1.0.0/16');
   await create('db', '10.2.0.0/16');
   await create('lab', '10.9.0.0/24', true);

@@ -1,8 +1,7 @@
 // The networks in the store: finds them by name or id, creates and deletes them, and adds subnets. Each change is one transaction that
 // compares everything it was based on. If something has changed meanwhile, the change is planned again.
 
-import { randomBytes } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { elapsed, type Time } from '@skein/basics';
 import {
   demandRevision,
   demandWithin,
@@ -47,7 +46,7 @@ import {
   type KeyValue,
   type Store,
 } from '@skein/store-client';
-import { replyOrThrow } from '@skein/address-service';
+import { causeOf, replyOrThrow } from './address-router';
 import { findSharedContainers } from './shared-containers';
 
 /** Attempts to commit a change that conflicts with other changes. */
@@ -68,6 +67,9 @@ export class NetworkCatalog {
   constructor(
     private readonly store: Store,
     private readonly pools: SubnetPools,
+    private readonly time: Time,
+    /** Random hexadecimal digits for the id of a new network. */
+    private readonly randomHex: () => string,
   ) {}
 
   /** Finds a network by name, in any letter case, or by id. Throws `network_not_found`. */
@@ -100,8 +102,8 @@ export class NetworkCatalog {
       message: 'The labels are too large',
     });
     const overlap = allowOverlap === true ? { allowOverlap } : {};
-    const id = `n${randomBytes(9).toString('hex')}`;
-    const cause = causeOf(context);
+    const id = `n${this.randomHex()}`;
+    const cause = causeOf(context, this.time);
     const { reply: network, revision } = await this.change(context, async (options) => {
       const [taken, { count }] = await Promise.all([
         this.store.get(keys.networkName(name), options),
@@ -136,7 +138,7 @@ export class NetworkCatalog {
     { network: reference, subnet, ifRevisions }: ParsedRequestOf<typeof addSubnetContract>,
     context: RequestContext,
   ): Promise<NetworkReply> {
-    const cause = causeOf(context);
+    const cause = causeOf(context, this.time);
     const { reply, revision } = await this.change(context, async (options) => {
       const network = await this.find(reference, context);
       demandRevision(network.modRevision, ifRevisions);
@@ -201,7 +203,7 @@ export class NetworkCatalog {
     request: { cidr: string; reason?: string | undefined },
     context: RequestContext,
   ): Promise<ReplyOf<typeof excludeContract>> {
-    const cause = causeOf(context);
+    const cause = causeOf(context, this.time);
     const { reply: exclusion, revision } = await this.change(context, (options) =>
       this.decide(options, (directory) => planExclusion(request, directory, { keys, cause })),
     );
@@ -280,12 +282,12 @@ export class NetworkCatalog {
   private async endpointsAfterUnplug(networkId: string, context: RequestContext) {
     const options = callOptions(context);
     const timeoutMs = Math.min(unplugTimeoutMs, context.deadline.remainingMs() / 2);
-    const end = performance.now() + timeoutMs;
+    const end = this.time.monotonicMs() + timeoutMs;
     for (;;) {
       const found = await this.endpointsOf(networkId, options);
       const isLeaving = found.holders.every(({ isRegistered }) => !isRegistered);
-      if (found.holders.length === 0 || !isLeaving || performance.now() >= end) return found;
-      await sleep(pollMs);
+      if (found.holders.length === 0 || !isLeaving || this.time.monotonicMs() >= end) return found;
+      await elapsed(this.time, pollMs);
     }
   }
 
@@ -315,7 +317,7 @@ export class NetworkCatalog {
     const { kvs } = await readAll(this.store, { prefix: keys.hosts }, options);
     const hosts = kvs.map((kv) => parseValue<HostRecord>(kv));
     const up = new Set(hosts.filter(({ state }) => state === 'up').map(({ id }) => id));
-    const now = Date.now();
+    const now = this.time.wallMs();
     return holders.filter(
       ({ host, isRegistered, since }) =>
         up.has(host) && (isRegistered || now - since < abandonedAfterMs),
@@ -355,10 +357,6 @@ interface Holder {
 
 export function callOptions(context: RequestContext): CallOptions {
   return { context, timeoutMs: Math.max(1, context.deadline.remainingMs()) };
-}
-
-export function causeOf({ requestId }: RequestContext): { request: string; at: number } {
-  return { request: requestId, at: Date.now() };
 }
 
 function versioned<Record>(kv: KeyValue): Versioned<Record> {
