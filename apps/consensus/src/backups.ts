@@ -11,7 +11,7 @@ import {
 } from '@skein/contracts';
 import type { SnapshotSource } from '@skein/store';
 import type { ConsensusConfiguration } from './consensus.config';
-import type { Replica } from './replica';
+import type { RaftReplica } from './raft-replica';
 
 type BackupReply = ReplyOf<typeof backupContract>;
 
@@ -34,7 +34,7 @@ export class Backups {
   private readonly backups = new Map<string, Backup>();
 
   constructor(
-    private readonly replica: Replica,
+    private readonly replica: RaftReplica,
     private readonly config: ConsensusConfiguration,
   ) {}
 

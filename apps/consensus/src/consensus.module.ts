@@ -12,11 +12,11 @@ import type { ServiceParts } from '@skein/service-boot';
 import { Backups } from './backups';
 import type { ConsensusConfiguration } from './consensus.config';
 import { EtcdEndpoint } from './etcd-endpoint';
-import { LeaderEndpoints } from './leader-endpoints';
+import { Leadership } from './leadership';
 import { measureReplica } from './replica-metrics';
 import { statusOf } from './replica-status';
 import { Recovery } from './recovery';
-import { Replica } from './replica';
+import { RaftReplica } from './raft-replica';
 import { serveReplica, type ReplicaParts } from './requests';
 
 const replicaParts = Symbol('ReplicaParts');
@@ -33,7 +33,7 @@ export class ConsensusModule implements OnApplicationBootstrap, OnModuleDestroy 
   ): Promise<DynamicModule> {
     // Every replica is listed under this service, although only the leader serves it.
     messenger.listService('store');
-    const replica = await Replica.open({
+    const replica = await RaftReplica.open({
       config,
       messenger,
       logger,
@@ -41,7 +41,7 @@ export class ConsensusModule implements OnApplicationBootstrap, OnModuleDestroy 
         logger.fatal({ err: error }, 'the replica failed');
         process.exit(1);
       },
-      listener: (opened) => new LeaderEndpoints({ replica: opened, config, messenger, logger }),
+      listener: (opened) => new Leadership({ replica: opened, config, messenger, logger }),
     });
     measureReplica(meter, () => statusOf(replica, config));
     const parts: ReplicaParts = {

@@ -15,10 +15,10 @@ import type { Messenger } from '@skein/messaging';
 import type { ServiceLogger } from '@skein/service-boot';
 import { readAt } from '@skein/store-server';
 import type { ConsensusConfiguration } from './consensus.config';
-import type { Replica } from './replica';
+import type { RaftReplica } from './raft-replica';
 
 export interface EtcdEndpointOptions {
-  readonly replica: Replica;
+  readonly replica: RaftReplica;
   readonly config: ConsensusConfiguration;
   readonly messenger: Messenger;
   readonly logger: ServiceLogger;

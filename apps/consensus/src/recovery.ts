@@ -16,7 +16,7 @@ import { answerOf } from '@skein/store-server';
 import { elapsed } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import type { ConsensusConfiguration } from './consensus.config';
-import type { Replica } from './replica';
+import type { RaftReplica } from './raft-replica';
 import { configurationOf } from './replica-status';
 
 type RecoverReply = ReplyOf<typeof recoverContract>;
@@ -34,7 +34,7 @@ export class Recovery {
   private randomPart: number;
 
   constructor(
-    private readonly replica: Replica,
+    private readonly replica: RaftReplica,
     private readonly config: ConsensusConfiguration,
     private readonly logger: ServiceLogger,
     private readonly draw: () => number = () => randomInt(epochRandomLimit),

@@ -5,9 +5,9 @@ import { buildInfo } from '@skein/machine';
 import type { PeerStatus, RaftStatus } from '@skein/raft';
 import type { MemberStanding } from '@skein/replica';
 import type { ConsensusConfiguration } from './consensus.config';
-import type { Replica } from './replica';
+import type { RaftReplica } from './raft-replica';
 
-export function statusOf(replica: Replica, config: ConsensusConfiguration): ClusterStatus {
+export function statusOf(replica: RaftReplica, config: ConsensusConfiguration): ClusterStatus {
   const { clusterId, replicaId } = config;
   if (replica.isLocked) return lockedStatus(clusterId, replicaId);
   const { core, store, repair, size } = replica;
@@ -76,7 +76,7 @@ function lockedStatus(clusterId: string, replicaId: string): ClusterStatus {
   };
 }
 
-function membersOf({ core }: Replica, raft: RaftStatus): MemberStatus[] {
+function membersOf({ core }: RaftReplica, raft: RaftStatus): MemberStatus[] {
   const { id, role, lastIndex, durableIndex, peers } = raft;
   const self: MemberStatus = {
     id,

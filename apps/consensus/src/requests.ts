@@ -19,12 +19,12 @@ import type { Backups } from './backups';
 import type { ConsensusConfiguration } from './consensus.config';
 import type { EtcdEndpoint } from './etcd-endpoint';
 import type { Recovery } from './recovery';
-import type { Replica } from './replica';
+import type { RaftReplica } from './raft-replica';
 import { configurationOf, statusOf } from './replica-status';
 
 export interface ReplicaParts {
   readonly messenger: Pick<Messenger, 'serve'>;
-  readonly replica: Replica;
+  readonly replica: RaftReplica;
   readonly config: ConsensusConfiguration;
   readonly backups: Backups;
   readonly recovery: Recovery;

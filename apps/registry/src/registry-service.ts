@@ -13,14 +13,14 @@ import {
 } from '@skein/registry';
 import type { RunningApplication, ServiceLogger } from '@skein/service-boot';
 import type { RegistryConfig } from './registry.config';
-import type { Replica } from './replica';
+import type { ReplicaState } from './replica-state';
 import { serveRegistry, type RequestHandlers } from './requests';
 
 export interface RegistryServiceParts extends Omit<DomainParts, 'view' | 'admit' | 'isActive'> {
   readonly config: RegistryConfig;
   readonly messenger: Messenger;
   readonly logger: ServiceLogger;
-  readonly replica: Replica;
+  readonly replica: ReplicaState;
   readonly signer: HostSigner | undefined;
 }
 

@@ -19,7 +19,7 @@ import { startService } from './registry-service';
 import { hostSignerOf } from './joining/host-signer';
 import type { RegistryConfig } from './registry.config';
 import { measureView } from './view-metrics';
-import { Replica } from './replica';
+import { ReplicaState } from './replica-state';
 
 export interface RegistryParts {
   readonly config: RegistryConfig;
@@ -32,7 +32,7 @@ export interface RegistryParts {
 @Module({})
 export class RegistryModule implements OnApplicationBootstrap, OnApplicationShutdown {
   constructor(
-    @Inject(Replica) private readonly replica: Replica,
+    @Inject(ReplicaState) private readonly replica: ReplicaState,
     @Inject(ActiveReplica) private readonly activeReplica: ActiveReplica,
   ) {}
 
@@ -41,7 +41,14 @@ export class RegistryModule implements OnApplicationBootstrap, OnApplicationShut
     const time = systemTime;
     const { dataDir, replicaId, activationTtlMs: ttlMs } = config;
     const historyLimits = { maxAgeMs: config.historyMaxAgeMs, maxBytes: config.historyMaxBytes };
-    const replica = await Replica.open({ store, messenger, time, logger, dataDir, historyLimits });
+    const replica = await ReplicaState.open({
+      store,
+      messenger,
+      time,
+      logger,
+      dataDir,
+      historyLimits,
+    });
     const service = {
       config,
       messenger,
@@ -82,7 +89,7 @@ export class RegistryModule implements OnApplicationBootstrap, OnApplicationShut
     return {
       module: RegistryModule,
       providers: [
-        { provide: Replica, useValue: replica },
+        { provide: ReplicaState, useValue: replica },
         { provide: ActiveReplica, useValue: activeReplica },
       ],
     };

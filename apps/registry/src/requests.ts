@@ -47,12 +47,12 @@ import { referToActive, type Domain, type FreshView, type JoinService } from '@s
 import { AddressHistory } from './history/address-history';
 import { EventHistory } from './history/event-history';
 import { attachGathered } from './gathered-attaches';
-import type { Replica } from './replica';
+import type { ReplicaState } from './replica-state';
 
 export interface RequestHandlers {
   readonly messenger: Pick<Messenger, 'serve'>;
   readonly domain: Domain;
-  readonly replica: Replica;
+  readonly replica: ReplicaState;
   readonly joinService: JoinService;
 }
 

@@ -7,7 +7,7 @@ import { silentLogger, type Messenger } from '@skein/messaging';
 import { createMemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import { hostRecord, settled } from '../../../../libs/registry/test/records';
-import { Replica } from '../replica';
+import { ReplicaState } from '../replica-state';
 import { sameThread } from '../../test/same-thread';
 
 let dataDir: string;
@@ -25,7 +25,7 @@ it('publishes committed changes as events while the replica is active', async ()
   } as unknown as Messenger;
   const historyLimits = { maxAgeMs: Infinity, maxBytes: Infinity };
   const logger = silentLogger;
-  const replica = await Replica.open({
+  const replica = await ReplicaState.open({
     historyThread: sameThread,
     store,
     messenger,

@@ -18,7 +18,7 @@ import { Deadline, silentLogger, type Messenger, type RequestContext } from '@sk
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import { endpointRecord } from '../../../../libs/registry/test/records';
-import { Replica } from '../replica';
+import { ReplicaState } from '../replica-state';
 import { AddressHistory } from './address-history';
 import type { HistoryLimits } from './history-trimmer';
 import { sameThread } from '../../test/same-thread';
@@ -32,7 +32,7 @@ let file: string;
 let now: number;
 let clusterHistoryMs: number | undefined;
 let store: MemoryStore;
-let replica: Replica;
+let replica: ReplicaState;
 
 beforeEach(() => {
   dataDir = mkdtempSync(join(tmpdir(), 'skein-history-'));
@@ -51,7 +51,7 @@ async function start(limits: Partial<HistoryLimits> = {}): Promise<void> {
     if (clusterHistoryMs === undefined) throw new SkeinError('unavailable', 'No manager answers');
     return { historyMs: clusterHistoryMs };
   };
-  replica = await Replica.open({
+  replica = await ReplicaState.open({
     historyThread: sameThread,
     ...{ store, dataDir, logger: silentLogger, time: { ...systemTime, wallMs: () => now } },
     messenger: { request, publishEvent: () => undefined } as unknown as Messenger,

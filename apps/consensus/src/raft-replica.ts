@@ -32,14 +32,14 @@ import {
 } from './replica-start';
 import { Ticker } from './ticker';
 
-export interface ReplicaOptions {
+export interface RaftReplicaOptions {
   readonly config: ConsensusConfiguration;
   readonly messenger: Messenger;
   readonly logger: ServiceLogger;
   /** The log or the core has failed, and the process must end. Called once; the replica does nothing afterwards. */
   readonly onFailure: (error: Error) => void;
   /** Called when the log is open. Creates the listener that serves clients. */
-  readonly listener: (replica: Replica) => ReplicaListener;
+  readonly listener: (replica: RaftReplica) => ReplicaListener;
   /** See the log's option `worker`. */
   readonly logWorker?: URL | null;
 }
@@ -49,7 +49,7 @@ const handOverMs = 1_000;
 const lastWritesMs = 1_500;
 const sizeEveryMs = 5_000;
 
-export class Replica {
+export class RaftReplica {
   /** Sizes on disk, updated every few seconds. */
   size: LogSize | undefined;
   /** A later epoch of the cluster, which has replaced this replica. 0: none. */
@@ -68,7 +68,7 @@ export class Replica {
   private readonly peers: Peers;
   private readonly ticker: Ticker;
 
-  private constructor(private readonly options: ReplicaOptions) {
+  private constructor(private readonly options: RaftReplicaOptions) {
     const { messenger, config, logger } = options;
     const { clusterId, replicaId, protocolMax, tickMs, encryption, keyFile, dataDir } = config;
     this.peers = new Peers({
@@ -95,8 +95,8 @@ export class Replica {
   }
 
   /** Opens the log and restores its state, unless the replica is locked. Receives no messages before `start`. */
-  static async open(options: ReplicaOptions): Promise<Replica> {
-    const replica = new Replica(options);
+  static async open(options: RaftReplicaOptions): Promise<RaftReplica> {
+    const replica = new RaftReplica(options);
     if (options.config.encryption === 'locked') {
       options.logger.warn('the replica is locked: waiting for the key of its log');
       return replica;
@@ -207,7 +207,7 @@ export class Replica {
     await this.opened?.log.close();
   }
 
-  private get parts(): NonNullable<Replica['opened']> {
+  private get parts(): NonNullable<RaftReplica['opened']> {
     if (this.opened === undefined) {
       throw new SkeinError('locked', 'Replica is locked: its log is encrypted', {
         facts: { replicaId: this.options.config.replicaId },

@@ -8,11 +8,11 @@ import type { ReplicaFact, ReplicaListener } from '@skein/replica';
 import type { ServiceLogger } from '@skein/service-boot';
 import { StoreServer, type Delivery, type Endpoint } from '@skein/store-server';
 import type { ConsensusConfiguration } from './consensus.config';
-import type { Replica } from './replica';
+import type { RaftReplica } from './raft-replica';
 import { serveCluster } from './requests';
 
-export interface LeaderEndpointsOptions {
-  readonly replica: Replica;
+export interface LeadershipOptions {
+  readonly replica: RaftReplica;
   readonly config: ConsensusConfiguration;
   readonly messenger: Messenger;
   readonly logger: ServiceLogger;
@@ -21,13 +21,13 @@ export interface LeaderEndpointsOptions {
 /** Without a queue group, since only the leader serves these subjects. `maxPending` applies to each subject. */
 const served = { queue: null, maxPending: 4_096 } as const;
 
-export class LeaderEndpoints implements ReplicaListener {
+export class Leadership implements ReplicaListener {
   private readonly storeServer: StoreServer;
   private servings: readonly Serving[] = [];
   private isLeader = false;
   private announced = '';
 
-  constructor(private readonly options: LeaderEndpointsOptions) {
+  constructor(private readonly options: LeadershipOptions) {
     this.storeServer = new StoreServer({
       core: () => options.replica.core,
       monotonicMs: () => performance.now(),

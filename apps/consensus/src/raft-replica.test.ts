@@ -11,10 +11,10 @@ import { answerOf } from '@skein/store-server';
 import { consensusSchema } from './consensus.config';
 import { encodeMessage, encodeNotice, framesOf } from './frames';
 import { Recovery } from './recovery';
-import { Replica } from './replica';
+import { RaftReplica } from './raft-replica';
 
 const folders: string[] = [];
-const replicas: Replica[] = [];
+const replicas: RaftReplica[] = [];
 afterEach(async () => {
   for (const replica of replicas.splice(0)) await replica.stop();
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true });
@@ -57,7 +57,7 @@ async function started(
     SKEIN_HEARTBEAT_TICKS: '1',
     ...env,
   });
-  const replica = await Replica.open({
+  const replica = await RaftReplica.open({
     config,
     messenger,
     logger,
@@ -86,7 +86,7 @@ async function eventually(holds: () => boolean): Promise<void> {
   }
 }
 
-function put(replica: Replica, key: string) {
+function put(replica: RaftReplica, key: string) {
   return answerOf((answer) => replica.core.submit({ type: 'put', key, value: '1' }, answer));
 }
 

@@ -16,7 +16,7 @@ import { HistoryTrimmer, type HistoryLimits } from './history/history-trimmer';
 import { HistoryWriter } from './history/history-writer';
 import type { Time } from '@skein/basics';
 
-export interface ReplicaOptions {
+export interface ReplicaStateOptions {
   readonly store: Store;
   readonly messenger: Pick<Messenger, 'publishEvent' | 'request'>;
   readonly time: Time;
@@ -26,7 +26,7 @@ export interface ReplicaOptions {
   readonly historyThread?: (path: string) => Worker | MessagePort;
 }
 
-export class Replica {
+export class ReplicaState {
   readonly view: FreshView;
   readonly history: HistoryStore;
   readonly writer: HistoryWriter;
@@ -37,7 +37,7 @@ export class Replica {
   readonly #dataDir: string;
 
   private constructor(
-    options: ReplicaOptions,
+    options: ReplicaStateOptions,
     parts: { view: FreshView; history: HistoryStore; writer: HistoryWriter },
   ) {
     const { store, messenger, time, logger } = options;
@@ -55,11 +55,11 @@ export class Replica {
     this.#follower = new StoreFollower({ store, time, logger }, this.#following());
   }
 
-  static async open(options: ReplicaOptions): Promise<Replica> {
+  static async open(options: ReplicaStateOptions): Promise<ReplicaState> {
     const { store, time, logger, dataDir, historyThread = startHistoryThread } = options;
     mkdirSync(dataDir, { recursive: true });
     const view = new FreshView({ store, time, logger });
-    let replica: Replica | undefined = undefined;
+    let replica: ReplicaState | undefined = undefined;
     const history = connectHistory(historyThread(join(dataDir, 'registry.db')), (reason) => {
       logger.error({ reason }, 'registry.db is damaged: rebuilding the history from the store');
       replica?.writer.startOver();
@@ -70,7 +70,7 @@ export class Replica {
     const names = { networkName, endpointName };
     const writer = new HistoryWriter({ store: history, logger, ...names });
     await writer.open();
-    replica = new Replica(options, { view, history, writer });
+    replica = new ReplicaState(options, { view, history, writer });
     return replica;
   }
 
