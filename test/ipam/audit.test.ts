@@ -20,7 +20,7 @@ import {
 } from '@skein/contracts';
 import { beliefDigests, entriesOfBucket, type BeliefEntry } from '@skein/ipam';
 import { Messenger } from '@skein/messaging';
-import { createLogger, startModule } from '@skein/service-boot';
+import { createLogger, startModule, STORE } from '@skein/service-boot';
 import { createMemoryStore } from '@skein/store-client/test';
 import { silentMeter } from '@skein/telemetry';
 import { probePrefix } from '@skein/vxlan';
@@ -42,7 +42,7 @@ async function startReplica(replicaId: string): Promise<void> {
   const logger = createLogger('ipam', 'silent');
   const messenger = await Messenger.connect({ servers: [server.url], name: replicaId });
   const config = ipamConfigSchema.parse({ replicaId, ipamExcluded: '172.16.0.0/12' });
-  const module = IpamModule.of({ config, messenger, logger, store });
+  const module = { module: IpamModule, providers: [{ provide: STORE, useValue: store }] };
   const running = await startModule(module, { config, messenger, logger, meter: silentMeter });
   closers.push(async () => {
     await running.close();

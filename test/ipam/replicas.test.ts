@@ -11,7 +11,7 @@ import {
   usageContract,
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
-import { createLogger, startModule } from '@skein/service-boot';
+import { createLogger, startModule, STORE } from '@skein/service-boot';
 import { createMemoryStore } from '@skein/store-client/test';
 import { silentMeter } from '@skein/telemetry';
 import { ipamConfigSchema } from '../../apps/ipam/src/ipam.config';
@@ -31,7 +31,7 @@ async function startReplica(replicaId: string): Promise<() => Promise<void>> {
     checkReplies: true,
   });
   const config = ipamConfigSchema.parse({ replicaId });
-  const module = IpamModule.of({ config, messenger, logger, store });
+  const module = { module: IpamModule, providers: [{ provide: STORE, useValue: store }] };
   const running = await startModule(module, { config, messenger, logger, meter: silentMeter });
   await messenger.flush();
   const close = async (): Promise<void> => {

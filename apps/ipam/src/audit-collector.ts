@@ -1,5 +1,7 @@
 // Asks the actors and agents for the data that an audit compares. The audit leaves out those that do not answer, and lists them.
 
+import { Inject, Injectable } from '@nestjs/common';
+import { NetworkCatalog } from '@skein/address-service';
 import {
   actorBeliefContract,
   agentStatusContract,
@@ -13,26 +15,24 @@ import {
   type auditContract,
 } from '@skein/contracts';
 import { Auditor, type KernelBelief } from '@skein/audit';
-import type { Logger, Messenger, RequestContext } from '@skein/messaging';
+import { Messenger, type Logger, type RequestContext } from '@skein/messaging';
+import { LOGGER, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
-import type { NetworkCatalog } from '@skein/address-service';
-
-export interface AuditCollectorOptions {
-  readonly store: Store;
-  readonly messenger: Pick<Messenger, 'request'>;
-  readonly catalog: NetworkCatalog;
-  readonly logger: Logger;
-}
 
 const askTimeoutMs = 3_000;
 
+@Injectable()
 export class AuditCollector {
   private readonly auditor: Auditor;
   private running: Promise<unknown> | null = null;
 
-  constructor(private readonly options: AuditCollectorOptions) {
-    const { store, messenger, logger } = options;
+  constructor(
+    @Inject(STORE) store: Store,
+    @Inject(LOGGER) logger: Logger,
+    @Inject(Messenger) messenger: Messenger,
+    @Inject(NetworkCatalog) private readonly catalog: NetworkCatalog,
+  ) {
     this.auditor = new Auditor({
       store,
       time: systemTime,
@@ -79,7 +79,7 @@ export class AuditCollector {
     { network, ...options }: ParsedRequestOf<typeof auditContract>,
     context: RequestContext,
   ): Promise<ReplyOf<typeof auditContract>> {
-    const found = network === undefined ? null : await this.options.catalog.find(network, context);
+    const found = network === undefined ? null : await this.catalog.find(network, context);
     if (this.running !== null) {
       throw new SkeinError('overloaded', 'Another audit is running: try again when it has ended');
     }

@@ -1,76 +1,64 @@
-// Composition root of ipam: creates its parts and connects them.
+// The module of ipam.
 
 import { randomBytes } from 'node:crypto';
-import {
-  Inject,
-  Module,
-  type DynamicModule,
-  type OnApplicationBootstrap,
-  type OnApplicationShutdown,
-} from '@nestjs/common';
-import { cidr } from '@skein/ip';
-import { probePrefix } from '@skein/vxlan';
-import { stopServing, type Messenger, type Serving } from '@skein/messaging';
-import type { ServiceLogger } from '@skein/service-boot';
-import type { Store } from '@skein/store-client';
-import { systemTime } from '@skein/machine';
+import { Inject, Module, type OnApplicationShutdown } from '@nestjs/common';
 import { AddressRouter, NetworkCatalog } from '@skein/address-service';
+import { cidr } from '@skein/ip';
+import { systemTime } from '@skein/machine';
+import { Messenger, type Logger } from '@skein/messaging';
+import { CONFIG, LOGGER, ServiceTransport, STORE } from '@skein/service-boot';
+import type { Store } from '@skein/store-client';
+import { probePrefix } from '@skein/vxlan';
+import { AddressesController } from './addresses.controller';
 import { AuditCollector } from './audit-collector';
 import type { IpamConfig } from './ipam.config';
-import { serveIpam, type RequestHandlers } from './requests';
+import { NetworksController } from './networks.controller';
 import { UsageReport } from './usage-report';
 
-export interface IpamParts {
-  readonly config: IpamConfig;
-  readonly messenger: Messenger;
-  readonly logger: ServiceLogger;
-  readonly store: Store;
-}
+@Module({
+  controllers: [NetworksController, AddressesController],
+  providers: [
+    UsageReport,
+    AuditCollector,
+    {
+      provide: NetworkCatalog,
+      inject: [CONFIG, STORE],
+      useFactory: ({ ipamPools, ipamExcluded }: IpamConfig, store: Store) => {
+        // Probes have their own addresses in every network.
+        const pools = { pools: ipamPools, excluded: [...ipamExcluded, cidr(probePrefix)] };
+        return new NetworkCatalog(store, pools, systemTime, () => randomBytes(9).toString('hex'));
+      },
+    },
+    {
+      provide: AddressRouter,
+      inject: [CONFIG, STORE, LOGGER, Messenger, ServiceTransport, NetworkCatalog],
+      useFactory: (
+        config: IpamConfig,
+        store: Store,
+        logger: Logger,
+        messenger: Messenger,
+        transport: ServiceTransport,
+        catalog: NetworkCatalog,
+      ) =>
+        new AddressRouter({
+          store,
+          messenger,
+          serveActor: (networkId) => transport.begin('actor', networkId),
+          networkIdOf: async (name, context) => (await catalog.find(name, context)).record.id,
+          replica: config.replicaId,
+          restMs: config.ipamRestMs,
+          activationTtlMs: config.ipamActivationTtlMs,
+          logger,
+          time: systemTime,
+        }),
+    },
+  ],
+})
+export class IpamModule implements OnApplicationShutdown {
+  constructor(@Inject(AddressRouter) private readonly router: AddressRouter) {}
 
-const requestHandlers = Symbol('RequestHandlers');
-
-@Module({})
-export class IpamModule implements OnApplicationBootstrap, OnApplicationShutdown {
-  private servings: readonly Serving[] = [];
-
-  constructor(@Inject(requestHandlers) private readonly handlers: RequestHandlers) {}
-
-  static of(parts: IpamParts): DynamicModule {
-    const { config, messenger, logger, store } = parts;
-    // Probes have their own addresses in every network.
-    const excluded = [...config.ipamExcluded, cidr(probePrefix)];
-    const pools = { pools: config.ipamPools, excluded };
-    const catalog = new NetworkCatalog(store, pools, systemTime, () =>
-      randomBytes(9).toString('hex'),
-    );
-    const addresses = new AddressRouter({
-      store,
-      messenger,
-      actorService: () => messenger,
-      networkIdOf: async (reference, context) => (await catalog.find(reference, context)).record.id,
-      replica: config.replicaId,
-      restMs: config.ipamRestMs,
-      activationTtlMs: config.ipamActivationTtlMs,
-      logger,
-      time: systemTime,
-    });
-    const handlers: RequestHandlers = {
-      messenger,
-      catalog,
-      addresses,
-      usageReport: new UsageReport(store, catalog),
-      auditCollector: new AuditCollector({ store, messenger, catalog, logger }),
-    };
-    return { module: IpamModule, providers: [{ provide: requestHandlers, useValue: handlers }] };
-  }
-
-  onApplicationBootstrap(): void {
-    this.servings = serveIpam(this.handlers);
-  }
-
-  /** Stops after the last request was answered, while the store can still be reached. */
-  async onApplicationShutdown(): Promise<void> {
-    await stopServing(this.servings);
-    await this.handlers.addresses.stop();
+  /** Runs after the last request was answered, while the store can still be reached. */
+  onApplicationShutdown(): Promise<void> {
+    return this.router.stop();
   }
 }

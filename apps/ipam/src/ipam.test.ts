@@ -14,6 +14,9 @@ import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import type { Store } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
 import { AddressRouter, NetworkCatalog } from '@skein/address-service';
+import { ServiceTransport } from '@skein/service-boot';
+import { serveControllers } from '../../../lab/simulation/src/serve-controllers';
+import { AddressesController } from './addresses.controller';
 import { UsageReport } from './usage-report';
 
 type AnyHandler = (request: never, context: RequestContext) => unknown;
@@ -22,6 +25,8 @@ type AnyHandler = (request: never, context: RequestContext) => unknown;
 class Bus {
   readonly handlers = new Map<string, AnyHandler>();
   requests = 0;
+
+  listEndpoint(): void {}
 
   serve(contract: Contract, handler: AnyHandler, { instance }: { instance?: string } = {}) {
     const subject = contract.subject(instance);
@@ -38,9 +43,10 @@ class Bus {
     { instance, context }: { instance?: string; context?: RequestContext } = {},
   ): Promise<never> {
     this.requests += 1;
-    const handler = this.handlers.get(contract.subject(instance));
+    const subject = contract.subject(instance);
+    const handler = this.handlers.get(subject);
     if (handler === undefined) throw new SkeinError('unavailable', 'no handler');
-    return (await handler(body as never, context ?? contextOf())) as never;
+    return (await handler(body as never, { ...(context ?? contextOf()), subject })) as never;
   }
 }
 
@@ -67,10 +73,11 @@ function replica(name: string, over: { store?: Store; pools?: SubnetPools; restM
   const catalog = new NetworkCatalog(own, over.pools ?? defaultPools, systemTime, () =>
     randomBytes(9).toString('hex'),
   );
+  const transport = new ServiceTransport(bus as never);
   const router = new AddressRouter({
     store: own,
     messenger: bus as never,
-    actorService: () => bus as never,
+    serveActor: (networkId) => transport.begin('actor', networkId),
     networkIdOf: async (reference, context) => (await catalog.find(reference, context)).record.id,
     replica: name,
     restMs: over.restMs ?? 30_000,
@@ -78,6 +85,7 @@ function replica(name: string, over: { store?: Store; pools?: SubnetPools; restM
     logger: silentLogger,
     time: systemTime,
   });
+  serveControllers(transport, [new AddressesController(router)]);
   routers.push(router);
   return { catalog, router, usage: new UsageReport(own, catalog) };
 }

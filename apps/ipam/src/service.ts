@@ -1,6 +1,6 @@
 // Allocates subnets and addresses. One actor decides for each network, and requests are answered after the commit.
 
-import { openStore, service } from '@skein/service-boot';
+import { service, withStore } from '@skein/service-boot';
 import { ipamConfigSchema } from './ipam.config';
 import { IpamModule } from './ipam.module';
 
@@ -9,9 +9,5 @@ export const ipam = service({
   description: 'Subnets and addresses of networks.',
   configSchema: ipamConfigSchema,
   instanceId: (config) => config.replicaId,
-  module: async (config, parts) => {
-    const { messenger, logger } = parts;
-    const { store } = await openStore(parts);
-    return IpamModule.of({ config, messenger, logger, store });
-  },
+  module: (_config, parts) => withStore(IpamModule, parts),
 });

@@ -1,10 +1,12 @@
 // The used and free addresses of a network and their holders, read from the store at one revision without the network's actor.
 
+import { Inject, Injectable } from '@nestjs/common';
+import { callOptions, NetworkCatalog } from '@skein/address-service';
 import { keys, type AddressRecord, type ReplyOf, type usageContract } from '@skein/contracts';
 import { countUsage } from '@skein/ipam';
 import type { RequestContext } from '@skein/messaging';
+import { STORE } from '@skein/service-boot';
 import { parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
-import { callOptions, type NetworkCatalog } from '@skein/address-service';
 
 interface Addresses {
   readonly networkId: string;
@@ -12,13 +14,14 @@ interface Addresses {
   readonly all: readonly { readonly sortable: string; readonly record: AddressRecord }[];
 }
 
+@Injectable()
 export class UsageReport {
   /** Addresses of the network that a client reads page by page. */
   private latest: Addresses | undefined;
 
   constructor(
-    private readonly store: Store,
-    private readonly catalog: NetworkCatalog,
+    @Inject(STORE) private readonly store: Store,
+    @Inject(NetworkCatalog) private readonly catalog: NetworkCatalog,
   ) {}
 
   /** `cursor` is the sortable form of the last address of the previous page. */

@@ -67,7 +67,7 @@ class RecordedIpam {
     this.#router = new AddressRouter({
       store,
       messenger: { request: () => Promise.reject(new SkeinError('unavailable', 'none')) },
-      actorService: () => ({ serve: () => ({ stop: async () => undefined }) }),
+      serveActor: () => () => undefined,
       networkIdOf: async (id) => id,
       replica: 'ipam-1',
       restMs: 0,

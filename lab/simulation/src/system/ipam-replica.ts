@@ -1,10 +1,13 @@
-// One replica of the address service: the production router and network actors on the simulated network and clock.
+// One replica of the address service: the production controller, router and network actors on the simulated network and clock.
 
 import { AddressRouter } from '@skein/address-service';
-import { commandContract, commandEachContract, keys, type Compare } from '@skein/contracts';
-import { answerEach, silentLogger, type Conversations } from '@skein/messaging';
+import { keys, type Compare } from '@skein/contracts';
+import { silentLogger, type Conversations } from '@skein/messaging';
+import { ServiceTransport } from '@skein/service-boot';
 import type { Store, TransactionRequest } from '@skein/store-client';
 import type { Time } from '@skein/basics';
+import { AddressesController } from '../../../../apps/ipam/src/addresses.controller';
+import { serveControllers } from '../serve-controllers';
 import type { FencedCommit } from './checkers/activations';
 import { withTransactions } from './store-wrap';
 
@@ -24,10 +27,11 @@ export interface IpamOptions {
 
 export function startIpamReplica(options: IpamOptions): void {
   const { name, messenger, time, restMs, ttlMs, onFailure } = options;
-  const addresses = new AddressRouter({
+  const transport = new ServiceTransport(messenger);
+  const router = new AddressRouter({
     store: observed(options),
     messenger,
-    actorService: () => messenger,
+    serveActor: (networkId) => transport.begin('actor', networkId),
     networkIdOf: async (reference) => reference,
     replica: name,
     restMs,
@@ -38,11 +42,7 @@ export function startIpamReplica(options: IpamOptions): void {
     },
     time,
   });
-  messenger.serve(commandContract, (request, context) => addresses.command(request, context));
-  messenger.serve(
-    commandEachContract,
-    answerEach((request: never, context) => addresses.command(request, context)),
-  );
+  serveControllers(transport, [new AddressesController(router)]);
 }
 
 /** Reports the fencing token of each commit. */

@@ -4,13 +4,12 @@
 
 import {
   actorAllocateContract,
-  actorBeliefContract,
   actorCommandContract,
   actorReloadContract,
   actorReleaseContract,
   SkeinError,
+  type actorBeliefContract,
   type AllocationRequest,
-  type Contract,
   type ErrorCode,
   type NetworkCommand,
   type ReplyOf,
@@ -25,31 +24,16 @@ import {
   type Outcome,
   type Refusal,
 } from '@skein/ipam';
-import type {
-  Handler,
-  Logger,
-  Messenger,
-  RequestContext,
-  RequestOptions,
-  Serving,
-} from '@skein/messaging';
+import type { Logger, Messenger, RequestContext, RequestOptions } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import { elapsed, type Time } from '@skein/basics';
 import { NetworkActor, type NetworkAnswer, type NetworkMessage } from './network-actor';
 
-export interface ActorService {
-  serve<C extends Contract>(
-    contract: C,
-    handler: Handler<C>,
-    options: { readonly instance: string },
-  ): Pick<Serving, 'stop'>;
-}
-
 export interface AddressRouterOptions {
   readonly store: Store;
   readonly messenger: Pick<Messenger, 'request'>;
-  /** Serves the actors that are active here. */
-  readonly actorService: () => ActorService;
+  /** Makes an actor that is active here reachable under its own subjects. Returns a function that ends this. */
+  readonly serveActor: (networkId: string) => () => unknown;
   /** Returns the id of the network with this name or id. Throws `network_not_found`. */
   readonly networkIdOf: (reference: string, context: RequestContext) => Promise<string>;
   readonly replica: string;
@@ -89,7 +73,7 @@ const mailboxLimit = 8_192;
 
 export class AddressRouter {
   private readonly system: ActorSystem;
-  private readonly active = new Map<string, Pick<Serving, 'stop'>[]>();
+  private readonly active = new Map<string, () => unknown>();
   private readonly ids = new Map<string, string>();
 
   constructor(private readonly options: AddressRouterOptions) {
@@ -126,47 +110,34 @@ export class AddressRouter {
     return this.route(networkId, command, context, send);
   }
 
+  /** `activeHere` is the network's id if another replica has forwarded the request to its actor. */
   async allocate(
     { network, requests }: { network: string; requests: AllocationRequest[] },
     context: RequestContext,
+    activeHere?: string,
   ) {
-    const command = {
-      kind: 'allocate',
-      requests,
-      cause: causeOf(context, this.options.time),
-    } as const;
-    const { allocations = [], revision } = await this.command(
-      { network, command },
-      context,
-      (instance, options) =>
-        this.options.messenger.request(
-          actorAllocateContract,
-          { network: instance, requests },
-          options,
-        ),
-    );
+    const cause = causeOf(context, this.options.time);
+    const command = { kind: 'allocate', requests, cause } as const;
+    const send: Send = (id, options) =>
+      this.options.messenger.request(actorAllocateContract, { network: id, requests }, options);
+    const { allocations = [], revision } = await (activeHere === undefined
+      ? this.command({ network, command }, context, send)
+      : this.answerLocally(activeHere, command, context));
     return { allocations, revision };
   }
 
   async release(
     { network, endpointIds }: { network: string; endpointIds: string[] },
     context: RequestContext,
+    activeHere?: string,
   ) {
-    const command = {
-      kind: 'release',
-      endpointIds,
-      cause: causeOf(context, this.options.time),
-    } as const;
-    const { released = 0, revision } = await this.command(
-      { network, command },
-      context,
-      (instance, options) =>
-        this.options.messenger.request(
-          actorReleaseContract,
-          { network: instance, endpointIds },
-          options,
-        ),
-    );
+    const cause = causeOf(context, this.options.time);
+    const command = { kind: 'release', endpointIds, cause } as const;
+    const send: Send = (id, options) =>
+      this.options.messenger.request(actorReleaseContract, { network: id, endpointIds }, options);
+    const { released = 0, revision } = await (activeHere === undefined
+      ? this.command({ network, command }, context, send)
+      : this.answerLocally(activeHere, command, context));
     return { released, revision };
   }
 
@@ -253,7 +224,7 @@ export class AddressRouter {
     const known = this.system.find<NetworkMessage>(networkActorKind, networkId);
     if (known !== undefined) return known;
     const { store, replica, restMs, activationTtlMs, time } = this.options;
-    const onActive = (isActive: boolean): void => this.serveActor(networkId, isActive);
+    const onActive = (isActive: boolean): void => this.setActive(networkId, isActive);
     return this.system.spawn<NetworkMessage>(
       networkActorKind,
       networkId,
@@ -263,56 +234,13 @@ export class AddressRouter {
     );
   }
 
-  /** Serves an active actor under its own subject. */
-  private serveActor(networkId: string, isActive: boolean): void {
-    for (const serving of this.active.get(networkId) ?? []) void serving.stop();
-    this.active.delete(networkId);
-    if (!isActive) return;
-    const options = { instance: networkId };
-    const service = this.options.actorService();
-    this.active.set(networkId, [
-      service.serve(
-        actorCommandContract,
-        ({ command }, context) => this.answerLocally(networkId, command, context),
-        options,
-      ),
-      // Requests of replicas of version 0.1.
-      service.serve(
-        actorAllocateContract,
-        async ({ requests }, context) => {
-          const command = {
-            kind: 'allocate',
-            requests,
-            cause: causeOf(context, this.options.time),
-          } as const;
-          const { allocations = [], revision } = await this.answerLocally(
-            networkId,
-            command,
-            context,
-          );
-          return { allocations, revision };
-        },
-        options,
-      ),
-      service.serve(
-        actorReleaseContract,
-        async ({ endpointIds }, context) => {
-          const command = {
-            kind: 'release',
-            endpointIds,
-            cause: causeOf(context, this.options.time),
-          } as const;
-          const { released = 0, revision } = await this.answerLocally(networkId, command, context);
-          return { released, revision };
-        },
-        options,
-      ),
-      service.serve(actorBeliefContract, ({ bucket }) => this.belief(networkId, bucket), options),
-      service.serve(actorReloadContract, () => this.reload(networkId), options),
-    ]);
+  private setActive(networkId: string, isActive: boolean): void {
+    this.active.get(networkId)?.();
+    if (isActive) this.active.set(networkId, this.options.serveActor(networkId));
+    else this.active.delete(networkId);
   }
 
-  private async belief(
+  async belief(
     networkId: string,
     bucket: number | undefined,
   ): Promise<ReplyOf<typeof actorBeliefContract>> {
@@ -327,14 +255,14 @@ export class AddressRouter {
     return { replica, isSettled: true, digests, entries: entries as [string, number][] };
   }
 
-  private async reload(networkId: string): Promise<{ replica: string }> {
+  async reload(networkId: string): Promise<{ replica: string }> {
     const actor = this.system.find<NetworkMessage>(networkActorKind, networkId);
     await actor?.ask<null>((reply) => ({ type: 'reload', reply }), { timeoutMs: 2_000 });
     return { replica: this.options.replica };
   }
 
   /** Answers another replica, which continues its search if the actor is no longer here. */
-  private async answerLocally(
+  async answerLocally(
     networkId: string,
     command: NetworkCommand,
     context: RequestContext,
@@ -383,7 +311,7 @@ function wireReply(answer: Extract<NetworkAnswer, { outcome: unknown }>): Reply 
   return { ...reply, revision: answer.revision };
 }
 
-export function errorOf({ code, message, field, facts }: Refusal): SkeinError {
+function errorOf({ code, message, field, facts }: Refusal): SkeinError {
   return new SkeinError(code, message, {
     ...(field === undefined ? {} : { field }),
     ...(facts === undefined ? {} : { facts }),

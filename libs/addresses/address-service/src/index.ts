@@ -1,4 +1,4 @@
 // Public API: the networks in the store, and the routing of commands to the actors that allocate their addresses.
 
-export { AddressRouter, type ActorService } from './address-router';
+export { AddressRouter } from './address-router';
 export { callOptions, NetworkCatalog } from './network-catalog';

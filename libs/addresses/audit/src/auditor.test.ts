@@ -1,8 +1,8 @@
 // Repairs by the real actors of ipam, with a store in memory.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { AddressRouter, type ActorService } from '@skein/address-service';
-import { actorBeliefContract, keys, SkeinError, type ReplyOf } from '@skein/contracts';
+import { AddressRouter } from '@skein/address-service';
+import { keys, SkeinError } from '@skein/contracts';
 import { Deadline, silentLogger, type RequestContext } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { Auditor } from './auditor';
@@ -18,12 +18,8 @@ import {
 } from '../test/consistent-state';
 import { faults } from '../test/inconsistent-states';
 
-type Belief = ReplyOf<typeof actorBeliefContract>;
-type AskBelief = (request: { network: string; bucket?: number }) => Promise<Belief>;
-
 let router: AddressRouter;
-/** Reads the actor's memory, while one is active. */
-let askBelief: AskBelief | undefined;
+let isActorActive: boolean;
 /** Runs between the second check and the repairs. */
 let beforeRepair: () => Promise<unknown>;
 
@@ -35,16 +31,15 @@ const context = (): RequestContext => ({
 
 beforeEach(async () => {
   await createConsistentState();
-  askBelief = undefined;
+  isActorActive = false;
   beforeRepair = async () => undefined;
-  const serve = ((contract: unknown, handler: unknown) => {
-    if (contract === actorBeliefContract) askBelief = handler as AskBelief;
-    return { stop: async () => undefined };
-  }) as unknown as ActorService['serve'];
   router = new AddressRouter({
     store,
     messenger: { request: () => Promise.reject(new SkeinError('unavailable', 'none')) },
-    actorService: () => ({ serve }),
+    serveActor: () => {
+      isActorActive = true;
+      return () => (isActorActive = false);
+    },
     networkIdOf: async (id) => id,
     replica: 'ipam-1',
     restMs: 60_000,
@@ -61,8 +56,7 @@ const audit = (repair = true) => {
     time: { after: (_, run) => (setImmediate(run), () => undefined), wallMs: () => limits.now },
     logger: silentLogger,
     actors: {
-      belief: async (network, bucket) =>
-        (await askBelief?.({ network, ...(bucket === undefined ? {} : { bucket }) })) ?? null,
+      belief: async (network, bucket) => (isActorActive ? router.belief(network, bucket) : null),
       command: async (network, command) => {
         await beforeRepair();
         return router.command({ network, command }, context());

@@ -36,8 +36,11 @@ export function nestLogger(logger: ServiceLogger): LoggerService {
     debug: (message, ...rest) => logger.trace({ nest: text(message), ...facts(rest) }, 'nest'),
     verbose: (message, ...rest) => logger.trace({ nest: text(message), ...facts(rest) }, 'nest'),
     warn: (message, ...rest) => logger.warn({ nest: text(message), ...facts(rest) }, 'nest warns'),
-    error: (message, ...rest) =>
-      logger.error({ nest: text(message), ...facts(rest) }, 'nest fails'),
+    error: (message, ...rest) => {
+      // Nest also throws the error of a provider that can't be created, and it is logged as the reason of the failed start.
+      const level = rest.at(-1) === 'ExceptionHandler' ? 'debug' : 'error';
+      logger[level]({ nest: text(message), ...facts(rest) }, 'nest fails');
+    },
     fatal: (message, ...rest) =>
       logger.error({ nest: text(message), ...facts(rest) }, 'nest fails'),
   };

@@ -1,0 +1,71 @@
+// Requests about networks and their subnets, which need no actor.
+
+import { Controller, Inject } from '@nestjs/common';
+import { AddressRouter, NetworkCatalog } from '@skein/address-service';
+import {
+  addSubnetContract,
+  auditContract,
+  createNetworkContract,
+  deleteNetworkContract,
+  excludeContract,
+  includeContract,
+  listExclusionsContract,
+  usageContract,
+  type ParsedRequestOf,
+} from '@skein/contracts';
+import type { RequestContext } from '@skein/messaging';
+import { Serve } from '@skein/service-boot';
+import { AuditCollector } from './audit-collector';
+import { UsageReport } from './usage-report';
+
+@Controller()
+export class NetworksController {
+  constructor(
+    @Inject(NetworkCatalog) private readonly catalog: NetworkCatalog,
+    @Inject(AddressRouter) private readonly router: AddressRouter,
+    @Inject(UsageReport) private readonly usageReport: UsageReport,
+    @Inject(AuditCollector) private readonly auditCollector: AuditCollector,
+  ) {}
+
+  @Serve(createNetworkContract)
+  create(spec: ParsedRequestOf<typeof createNetworkContract>, context: RequestContext) {
+    return this.catalog.create(spec, context);
+  }
+
+  @Serve(deleteNetworkContract)
+  delete(request: ParsedRequestOf<typeof deleteNetworkContract>, context: RequestContext) {
+    return this.catalog.delete(request, context);
+  }
+
+  @Serve(addSubnetContract)
+  async addSubnet(request: ParsedRequestOf<typeof addSubnetContract>, context: RequestContext) {
+    const added = await this.catalog.addSubnet(request, context);
+    await this.router.renew(added.network.id);
+    return added;
+  }
+
+  @Serve(listExclusionsContract)
+  listExclusions(_: unknown, context: RequestContext) {
+    return this.catalog.listExclusions(context);
+  }
+
+  @Serve(excludeContract)
+  exclude(request: ParsedRequestOf<typeof excludeContract>, context: RequestContext) {
+    return this.catalog.exclude(request, context);
+  }
+
+  @Serve(includeContract)
+  include(request: ParsedRequestOf<typeof includeContract>, context: RequestContext) {
+    return this.catalog.include(request, context);
+  }
+
+  @Serve(usageContract)
+  usage(request: ParsedRequestOf<typeof usageContract>, context: RequestContext) {
+    return this.usageReport.read(request, context);
+  }
+
+  @Serve(auditContract)
+  audit(request: ParsedRequestOf<typeof auditContract>, context: RequestContext) {
+    return this.auditCollector.audit(request, context);
+  }
+}
