@@ -2,6 +2,7 @@
 // The latest part can be requested again. A backup without a request for `backupTtlMs` is dropped when the next request arrives.
 
 import { createHash, randomUUID, type Hash } from 'node:crypto';
+import { Inject, Injectable } from '@nestjs/common';
 import {
   maxBackupPieceBytes,
   SkeinError,
@@ -9,9 +10,10 @@ import {
   type backupContract,
   type ReplyOf,
 } from '@skein/contracts';
+import { CONFIG } from '@skein/service-boot';
 import type { SnapshotSource } from '@skein/store';
 import type { ConsensusConfiguration } from './consensus.config';
-import type { RaftReplica } from './raft-replica';
+import { RaftReplica } from './raft-replica';
 
 type BackupReply = ReplyOf<typeof backupContract>;
 
@@ -30,12 +32,13 @@ interface Backup {
   askedAt: number;
 }
 
+@Injectable()
 export class Backups {
   private readonly backups = new Map<string, Backup>();
 
   constructor(
-    private readonly replica: RaftReplica,
-    private readonly config: ConsensusConfiguration,
+    @Inject(RaftReplica) private readonly replica: RaftReplica,
+    @Inject(CONFIG) private readonly config: ConsensusConfiguration,
   ) {}
 
   piece({ backup: id, offset }: { backup?: string | undefined; offset: number }): BackupReply {

@@ -1,73 +1,75 @@
-// Composition root of one replica: opens its log, core and store, and starts it when everything is connected.
+// The module of one replica. It starts the replica when everything is connected.
 
-import {
-  Inject,
-  Module,
-  type DynamicModule,
-  type OnApplicationBootstrap,
-  type OnModuleDestroy,
-} from '@nestjs/common';
-import { stopServing, type Serving } from '@skein/messaging';
-import type { ServiceParts } from '@skein/service-boot';
+import { Inject, Module, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
+import { Messenger } from '@skein/messaging';
+import { CONFIG, LOGGER, METER, ServiceTransport, type ServiceLogger } from '@skein/service-boot';
+import { StoreServer } from '@skein/store-server';
+import type { Meter } from '@skein/telemetry';
 import { Backups } from './backups';
 import type { ConsensusConfiguration } from './consensus.config';
 import { EtcdEndpoint } from './etcd-endpoint';
 import { Leadership } from './leadership';
+import { RaftReplica } from './raft-replica';
+import { Recovery } from './recovery';
 import { measureReplica } from './replica-metrics';
 import { statusOf } from './replica-status';
-import { Recovery } from './recovery';
-import { RaftReplica } from './raft-replica';
-import { serveReplica, type ReplicaParts } from './requests';
+import { ReplicaController } from './replica.controller';
+import { StoreController } from './store.controller';
 
-const replicaParts = Symbol('ReplicaParts');
+const encoder = new TextEncoder();
 
-@Module({})
-export class ConsensusModule implements OnApplicationBootstrap, OnModuleDestroy {
-  private servings: readonly Serving[] = [];
-
-  constructor(@Inject(replicaParts) private readonly parts: ReplicaParts) {}
-
-  static async of(
-    config: ConsensusConfiguration,
-    { messenger, logger, meter }: ServiceParts,
-  ): Promise<DynamicModule> {
-    // Every replica is listed under this service, although only the leader serves it.
-    messenger.listService('store');
-    const replica = await RaftReplica.open({
-      config,
-      messenger,
-      logger,
-      onFailure: (error) => {
-        logger.fatal({ err: error }, 'the replica failed');
-        process.exit(1);
+@Module({
+  controllers: [StoreController, ReplicaController],
+  providers: [
+    Backups,
+    EtcdEndpoint,
+    Leadership,
+    Recovery,
+    {
+      provide: RaftReplica,
+      inject: [CONFIG, Messenger, LOGGER],
+      useFactory: (config: ConsensusConfiguration, messenger: Messenger, logger: ServiceLogger) => {
+        const onFailure = (error: Error): never => {
+          logger.fatal({ err: error }, 'the replica failed');
+          process.exit(1);
+        };
+        return RaftReplica.open({ config, messenger, logger, onFailure });
       },
-      listener: (opened) => new Leadership({ replica: opened, config, messenger, logger }),
-    });
+    },
+    {
+      provide: StoreServer,
+      inject: [RaftReplica, Messenger, ServiceTransport],
+      useFactory: (replica: RaftReplica, messenger: Messenger, transport: ServiceTransport) =>
+        new StoreServer({
+          core: () => replica.core,
+          monotonicMs: () => performance.now(),
+          soon: (run) => void setImmediate(run),
+          serve: () => transport.begin('leader'),
+          publish: ({ deliver, message }) =>
+            messenger.publishBytes(deliver, encoder.encode(JSON.stringify(message))),
+        }),
+    },
+  ],
+})
+export class ConsensusModule implements OnApplicationBootstrap, OnModuleDestroy {
+  constructor(
+    @Inject(CONFIG) config: ConsensusConfiguration,
+    @Inject(METER) meter: Meter,
+    @Inject(RaftReplica) private readonly replica: RaftReplica,
+    @Inject(Leadership) private readonly leadership: Leadership,
+    @Inject(EtcdEndpoint) private readonly etcd: EtcdEndpoint,
+  ) {
     measureReplica(meter, () => statusOf(replica, config));
-    const parts: ReplicaParts = {
-      messenger,
-      replica,
-      config,
-      backups: new Backups(replica, config),
-      recovery: new Recovery(replica, config, logger),
-      etcd: new EtcdEndpoint({ replica, config, messenger, logger }),
-    };
-    return {
-      module: ConsensusModule,
-      providers: [{ provide: replicaParts, useValue: parts }],
-    };
   }
 
   async onApplicationBootstrap(): Promise<void> {
-    this.servings = serveReplica(this.parts);
-    this.parts.replica.start();
-    await this.parts.etcd.start();
+    this.replica.start(this.leadership);
+    await this.etcd.start();
   }
 
-  /** Transfers leadership before anything else stops. */
+  /** A leader answers clients until it has transferred leadership. */
   async onModuleDestroy(): Promise<void> {
-    this.parts.etcd.stop();
-    await this.parts.replica.stop();
-    await stopServing(this.servings);
+    this.etcd.stop();
+    await this.replica.stop();
   }
 }

@@ -1,6 +1,7 @@
 // The etcd API of this replica, if it is turned on.
 
 import { createHash, timingSafeEqual } from 'node:crypto';
+import { Inject, Injectable } from '@nestjs/common';
 import {
   accessRecordSchema,
   backupContract,
@@ -11,31 +12,30 @@ import {
 } from '@skein/contracts';
 import type { EtcdApi, MemberAddress, MemberState } from '@skein/etcd-api';
 import { readCertificates, readKeyPair } from '@skein/machine';
-import type { Messenger } from '@skein/messaging';
-import type { ServiceLogger } from '@skein/service-boot';
+import { Messenger } from '@skein/messaging';
+import { CONFIG, LOGGER, type ServiceLogger } from '@skein/service-boot';
 import { readAt } from '@skein/store-server';
 import type { ConsensusConfiguration } from './consensus.config';
-import type { RaftReplica } from './raft-replica';
-
-export interface EtcdEndpointOptions {
-  readonly replica: RaftReplica;
-  readonly config: ConsensusConfiguration;
-  readonly messenger: Messenger;
-  readonly logger: ServiceLogger;
-}
+import { RaftReplica } from './raft-replica';
 
 /** How long the other members have to tell where their API is. */
 const askMembersMs = 500;
 
+@Injectable()
 export class EtcdEndpoint {
   /** Where clients reach it. */
   url: string | undefined;
   private api: EtcdApi | undefined;
 
-  constructor(private readonly options: EtcdEndpointOptions) {}
+  constructor(
+    @Inject(RaftReplica) private readonly replica: RaftReplica,
+    @Inject(CONFIG) private readonly config: ConsensusConfiguration,
+    @Inject(Messenger) private readonly messenger: Messenger,
+    @Inject(LOGGER) private readonly logger: ServiceLogger,
+  ) {}
 
   async start(): Promise<void> {
-    const { config, messenger, logger } = this.options;
+    const { config, messenger, logger } = this;
     const {
       etcdPort,
       etcdFd,
@@ -51,7 +51,7 @@ export class EtcdEndpoint {
       messenger,
       member: () => this.member(),
       members: () => this.members(),
-      readHere: (request) => readAt(this.options.replica.core, request),
+      readHere: (request) => readAt(this.replica.core, request),
       backup: (request) =>
         messenger.request(backupContract, request, { instance: config.replicaId }),
       roleOf: config.etcdAuth === 'off' ? null : (token) => this.roleOf(token),
@@ -78,7 +78,7 @@ export class EtcdEndpoint {
   }
 
   private member(): MemberState {
-    const { replica, config } = this.options;
+    const { replica, config } = this;
     const { clusterId, replicaId } = config;
     const { leader: leaderId, term, lastIndex, configuration } = replica.core.status();
     const { revision, appliedIndex, bytes, quotaBytes } = replica.store.status;
@@ -90,7 +90,7 @@ export class EtcdEndpoint {
   }
 
   private members(): Promise<MemberAddress[]> {
-    const { replica, config, messenger } = this.options;
+    const { replica, config, messenger } = this;
     const { incoming, learners } = replica.core.status().configuration;
     return Promise.all(
       [...incoming, ...learners].map(async (replicaId) => {
@@ -108,7 +108,7 @@ export class EtcdEndpoint {
     const id = /^skein-([a-z0-9]{8})-[A-Za-z0-9_-]{43}$/.exec(token)?.[1];
     if (id === undefined) return undefined;
     const key = keys.accessToken(id);
-    const { kvs } = await readAt(this.options.replica.core, { key, consistency: 'stale' });
+    const { kvs } = await readAt(this.replica.core, { key, consistency: 'stale' });
     return roleIn(kvs[0], token);
   }
 }

@@ -1,47 +1,32 @@
-// Serves the store's subjects on NATS while this replica is the leader, sends applied changes to watches, and logs what concerns an
-// operator.
+// Starts and stops the store's service with the leadership of this replica, announces the leader, and logs what concerns an operator.
 
+import { Inject, Injectable } from '@nestjs/common';
 import { leaderChangedEvent, replicaRepairedEvent } from '@skein/contracts';
-import { stopServing, type Messenger, type Serving } from '@skein/messaging';
+import { Messenger } from '@skein/messaging';
 import type { RaftStatus } from '@skein/raft';
 import type { ReplicaFact, ReplicaListener } from '@skein/replica';
-import type { ServiceLogger } from '@skein/service-boot';
-import { StoreServer, type Delivery, type Endpoint } from '@skein/store-server';
+import { CONFIG, LOGGER, type ServiceLogger } from '@skein/service-boot';
+import { StoreServer } from '@skein/store-server';
 import type { ConsensusConfiguration } from './consensus.config';
-import type { RaftReplica } from './raft-replica';
-import { serveCluster } from './requests';
+import { RaftReplica } from './raft-replica';
 
-export interface LeadershipOptions {
-  readonly replica: RaftReplica;
-  readonly config: ConsensusConfiguration;
-  readonly messenger: Messenger;
-  readonly logger: ServiceLogger;
-}
-
-/** Without a queue group, since only the leader serves these subjects. `maxPending` applies to each subject. */
-const served = { queue: null, maxPending: 4_096 } as const;
-
+@Injectable()
 export class Leadership implements ReplicaListener {
-  private readonly storeServer: StoreServer;
-  private servings: readonly Serving[] = [];
   private isLeader = false;
   private announced = '';
 
-  constructor(private readonly options: LeadershipOptions) {
-    this.storeServer = new StoreServer({
-      core: () => options.replica.core,
-      monotonicMs: () => performance.now(),
-      soon: (run) => void setImmediate(run),
-      serve: (endpoint) => this.serve(endpoint),
-      publish: (delivery) => this.publish(delivery),
-    });
-  }
+  constructor(
+    @Inject(RaftReplica) private readonly replica: RaftReplica,
+    @Inject(StoreServer) private readonly storeServer: StoreServer,
+    @Inject(CONFIG) private readonly config: ConsensusConfiguration,
+    @Inject(Messenger) private readonly messenger: Messenger,
+    @Inject(LOGGER) private readonly logger: ServiceLogger,
+  ) {}
 
   becameLeader(term: number): void {
-    const { messenger, replica, logger } = this.options;
+    const { replica, logger } = this;
     this.isLeader = true;
     this.storeServer.start();
-    this.servings = serveCluster(messenger, this.options, served);
     logger.info({ term, revision: replica.store.revision }, 'became leader');
     this.announce(replica.core.status());
   }
@@ -49,8 +34,7 @@ export class Leadership implements ReplicaListener {
   steppedDown(): void {
     this.isLeader = false;
     this.storeServer.stop();
-    void stopServing(this.servings);
-    this.options.logger.info('stepped down as leader');
+    this.logger.info('stepped down as leader');
   }
 
   caughtUp(): void {
@@ -67,7 +51,7 @@ export class Leadership implements ReplicaListener {
   }
 
   said(fact: ReplicaFact): void {
-    const { logger } = this.options;
+    const { logger } = this;
     const { kind, ...facts } = fact;
     switch (kind) {
       case 'stateDiffers':
@@ -90,7 +74,7 @@ export class Leadership implements ReplicaListener {
   }
 
   private repaired(): void {
-    const { replica, config, messenger, logger } = this.options;
+    const { replica, config, messenger, logger } = this;
     const { clusterId, replicaId } = config;
     const { repair } = replica;
     const { appliedIndex, revision } = replica.store.status;
@@ -108,17 +92,8 @@ export class Leadership implements ReplicaListener {
     });
   }
 
-  private serve({ contract, handler }: Endpoint): () => void {
-    const serving = this.options.messenger.serve(contract, handler, served);
-    return () => void serving.stop();
-  }
-
-  private publish({ deliver, message }: Delivery): void {
-    this.options.messenger.publishBytes(deliver, encoder.encode(JSON.stringify(message)));
-  }
-
   private announce({ leader, term }: RaftStatus): void {
-    const { messenger, replica, config } = this.options;
+    const { messenger, replica, config } = this;
     const { clusterId, replicaId } = config;
     const announcement = `${leader} ${term}`;
     if (announcement === this.announced) return;
@@ -133,8 +108,6 @@ export class Leadership implements ReplicaListener {
     });
   }
 }
-
-const encoder = new TextEncoder();
 
 const factMessages = {
   leaseExpired: 'lease expired',

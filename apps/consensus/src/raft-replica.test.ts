@@ -63,19 +63,18 @@ async function started(
     logger,
     onFailure: ({ message }) => failures.push(message),
     logWorker: null,
-    listener: () => ({
-      becameLeader: silent,
-      steppedDown: silent,
-      caughtUp: silent,
-      tick: silent,
-      roleChanged: silent,
-      said: silent,
-      storeReplaced: silent,
-      ...listener,
-    }),
   });
   replicas.push(replica);
-  replica.start();
+  replica.start({
+    becameLeader: silent,
+    steppedDown: silent,
+    caughtUp: silent,
+    tick: silent,
+    roleChanged: silent,
+    said: silent,
+    storeReplaced: silent,
+    ...listener,
+  });
   return { replica, failures, config };
 }
 

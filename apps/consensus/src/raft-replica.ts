@@ -1,5 +1,5 @@
 // One replica: connects the Raft core to its log, peers and clock, opens the log when its key is available, and stops everything in
-// order. Raft itself is in the core, and requests of clients are in requests.ts.
+// order. Raft itself is in the core, and requests of clients are in the controllers.
 
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
@@ -38,8 +38,6 @@ export interface RaftReplicaOptions {
   readonly logger: ServiceLogger;
   /** The log or the core has failed, and the process must end. Called once; the replica does nothing afterwards. */
   readonly onFailure: (error: Error) => void;
-  /** Called when the log is open. Creates the listener that serves clients. */
-  readonly listener: (replica: RaftReplica) => ReplicaListener;
   /** See the log's option `worker`. */
   readonly logWorker?: URL | null;
 }
@@ -60,7 +58,8 @@ export class RaftReplica {
   private bootstrap: Bootstrap | undefined;
   private lost: RepairReport | null = null;
   private rotating: Promise<void> = Promise.resolve();
-  private isStarted = false;
+  /** Set by `start`. */
+  private listener: ReplicaListener | undefined;
   private hasFailed = false;
   private sizeAt = 0;
   private readonly stuckRecovery: StuckRecovery;
@@ -135,9 +134,9 @@ export class RaftReplica {
     return this.parts.edge.latencyMs();
   }
 
-  start(): void {
-    this.isStarted = true;
-    if (!this.isLocked) this.run();
+  start(listener: ReplicaListener): void {
+    this.listener = listener;
+    if (!this.isLocked) this.run(listener);
   }
 
   /** Opens a locked log. Returns false if it was already open. Throws `wrong_key`. */
@@ -157,7 +156,7 @@ export class RaftReplica {
       this.opening = undefined;
     }
     this.options.logger.info('the replica was unlocked');
-    if (this.isStarted) this.run();
+    if (this.listener !== undefined) this.run(this.listener);
     return true;
   }
 
@@ -216,7 +215,8 @@ export class RaftReplica {
     return this.opened;
   }
 
-  private run(): void {
+  private run(listener: ReplicaListener): void {
+    this.core.listener = listener;
     this.peers.listen();
     if (this.bootstrap === undefined) this.ticker.start();
     else this.bootstrap.start();
@@ -263,7 +263,7 @@ export class RaftReplica {
   }
 
   private async openWith(key: Uint8Array | null): Promise<void> {
-    const { config, logger, logWorker, listener } = this.options;
+    const { config, logger, logWorker } = this.options;
     const { clusterId, replicaId, dataDir } = config;
     const initial = initialConfiguration(config);
     const log = await openRaftLog({
@@ -294,7 +294,6 @@ export class RaftReplica {
     const core = this.coreWith(edge, store, restored);
     this.peers.epoch = log.meta.epoch;
     this.opened = { core, log, edge };
-    core.listener = listener(this);
     if (restored.isNew && config.voters.length > 1 && !config.join) {
       this.bootstrap = this.bootstrapOf((hardState) => ({ ...restored, hardState }));
     }

@@ -2,6 +2,7 @@
 // a new epoch. Messages from replicas of the old epoch are then ignored.
 
 import { createHash, randomInt } from 'node:crypto';
+import { Inject, Injectable } from '@nestjs/common';
 import {
   asksForRetry,
   restoredMark,
@@ -11,12 +12,12 @@ import {
   type ReplyOf,
 } from '@skein/contracts';
 import { epochRandomLimit, nextEpoch } from '@skein/replica';
-import type { ServiceLogger } from '@skein/service-boot';
+import { CONFIG, LOGGER, type ServiceLogger } from '@skein/service-boot';
 import { answerOf } from '@skein/store-server';
 import { elapsed } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import type { ConsensusConfiguration } from './consensus.config';
-import type { RaftReplica } from './raft-replica';
+import { RaftReplica } from './raft-replica';
 import { configurationOf } from './replica-status';
 
 type RecoverReply = ReplyOf<typeof recoverContract>;
@@ -29,14 +30,15 @@ interface RecoverOrder {
 
 const leaderWithinMs = 3_000;
 
+@Injectable()
 export class Recovery {
   /** Random part of the next epoch. Kept until it is used, so that the confirmation creates the epoch of the preview. */
   private randomPart: number;
 
   constructor(
-    private readonly replica: RaftReplica,
-    private readonly config: ConsensusConfiguration,
-    private readonly logger: ServiceLogger,
+    @Inject(RaftReplica) private readonly replica: RaftReplica,
+    @Inject(CONFIG) private readonly config: ConsensusConfiguration,
+    @Inject(LOGGER) private readonly logger: ServiceLogger,
     private readonly draw: () => number = () => randomInt(epochRandomLimit),
   ) {
     this.randomPart = draw();

@@ -8,6 +8,6 @@ export const consensus = service({
   name: 'consensus',
   description: 'Replicated key-value store on Raft.',
   configSchema: consensusSchema,
-  module: (config, parts) => ConsensusModule.of(config, parts),
+  module: () => ({ module: ConsensusModule }),
   instanceId: ({ replicaId }) => replicaId,
 });

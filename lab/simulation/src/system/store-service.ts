@@ -1,10 +1,13 @@
-// The store's service of one simulated manager: the production store server on the simulated network.
+// The store's service of one simulated manager: the production controller and store server on the simulated network.
 
 import { leaderChangedEvent } from '@skein/contracts';
 import type { Conversations } from '@skein/messaging';
 import type { ReplicaCore, ReplicaListener } from '@skein/replica';
-import { StoreServer, type Endpoint } from '@skein/store-server';
+import { ServiceTransport } from '@skein/service-boot';
+import { StoreServer } from '@skein/store-server';
+import { StoreController } from '../../../../apps/consensus/src/store.controller';
 import type { ClusterReplica } from '../cluster/replica';
+import { serveControllers } from '../serve-controllers';
 import type { SimulatedNats } from './simulated-nats';
 import { simulatedConversations } from './simulated-transport';
 import type { Receiver } from '../place';
@@ -45,15 +48,17 @@ export class StoreService {
     const messenger = simulatedConversations(world.nats, { receiver: this.receiver, time });
     this.messenger = messenger;
     this.pending = 0;
+    const transport = new ServiceTransport(messenger);
     const server = new StoreServer({
       core: () => replica.core as ReplicaCore,
       monotonicMs: time.monotonicMs,
       soon: time.soon,
-      serve: (endpoint) => this.serve(messenger, endpoint),
+      serve: () => transport.begin('leader'),
       publish: ({ deliver, message }) =>
         messenger.publishBytes(deliver, encoder.encode(JSON.stringify(message))),
       watchLimits: { revisionsPerMessage: 50, charactersPerMessage: world.watchCharacters },
     });
+    serveControllers(transport, [new StoreController(server)], (handle) => this.call(handle));
     return {
       becameLeader: () => {
         server.start();
@@ -73,18 +78,15 @@ export class StoreService {
     if (this.pending > 0) this.world.onRun();
   }
 
-  private serve(messenger: Conversations, { contract, handler }: Endpoint): () => void {
-    const { replica } = this;
-    const answer: Endpoint['handler'] = (request, context) =>
-      new Promise((resolve, reject) => {
-        this.pending += 1;
-        const done = (): void => void (this.pending -= 1);
-        replica.call('request', () => {
-          Promise.resolve(handler(request, context)).finally(done).then(resolve, reject);
-        });
+  /** Runs a handler as a step of the replica. */
+  private call(handle: () => unknown): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      this.pending += 1;
+      const done = (): void => void (this.pending -= 1);
+      this.replica.call('request', () => {
+        Promise.resolve(handle()).finally(done).then(resolve, reject);
       });
-    const serving = messenger.serve(contract, answer, { queue: null });
-    return () => void serving.stop();
+    });
   }
 
   private announce(): void {

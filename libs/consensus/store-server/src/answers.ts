@@ -7,7 +7,7 @@ import {
   type ParsedRequestOf,
 } from '@skein/contracts';
 import type { Answer, Answered, ReplicaCore } from '@skein/replica';
-import type { RangeReply } from '@skein/store';
+import type { RangeReply, ReplyByType, StoreRequest } from '@skein/store';
 
 export function answerOf<Reply>(ask: (answer: Answer<Reply>) => void): Promise<Reply> {
   return new Promise((resolve, reject) => {
@@ -32,6 +32,14 @@ export function readAt(
       answer(confirmed.ok ? core.store.range(request) : confirmed);
     }),
   );
+}
+
+/** Resolves when a majority of managers has the write on disk. */
+export function write<R extends StoreRequest>(
+  core: ReplicaCore,
+  request: R,
+): Promise<ReplyByType[R['type']]> {
+  return answerOf((answer) => core.submit(request, answer as Parameters<typeof core.submit>[1]));
 }
 
 export function replyOf<Reply>(answered: Answered<Reply>): Reply {
