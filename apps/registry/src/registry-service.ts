@@ -1,68 +1,118 @@
-// The active replica: serves requests, sends agents their shares, decides which hosts are down, and releases addresses. All of it starts
-// and stops with the activation, whose fence is part of every commit.
+// Runs the registry while this replica is active: serves requests, sends agents their shares, decides which hosts are down, and releases
+// addresses. While the store is full, it answers only what the committed state and the history tell.
 
-import type { Compare } from '@skein/contracts';
-import { stopServing, type Messenger } from '@skein/messaging';
+import { randomInt } from 'node:crypto';
 import {
+  Inject,
+  Injectable,
+  type OnApplicationBootstrap,
+  type OnApplicationShutdown,
+} from '@nestjs/common';
+import { stateRoot, type Compare } from '@skein/contracts';
+import { systemTime as time } from '@skein/machine';
+import { Messenger, type Logger } from '@skein/messaging';
+import {
+  ActiveReplica,
+  agentPrograms,
   domainOf,
   fenced,
   JoinService,
+  networkCommands,
   startDomain,
   type DomainParts,
+  type Fence,
   type HostSigner,
+  type IdGenerator,
 } from '@skein/registry';
-import type { RunningApplication, ServiceLogger } from '@skein/service-boot';
+import { CONFIG, LOGGER, ServiceTransport, STORE } from '@skein/service-boot';
+import type { Store } from '@skein/store-client';
+import { CurrentDomain } from './current-domain';
+import { hostSignerOf } from './joining/host-signer';
 import type { RegistryConfig } from './registry.config';
-import type { ReplicaState } from './replica-state';
-import { serveRegistry, type RequestHandlers } from './requests';
+import { ReplicaState } from './replica-state';
 
-export interface RegistryServiceParts extends Omit<DomainParts, 'view' | 'admit' | 'isActive'> {
-  readonly config: RegistryConfig;
-  readonly messenger: Messenger;
-  readonly logger: ServiceLogger;
-  readonly replica: ReplicaState;
-  readonly signer: HostSigner | undefined;
-}
+type Activation = Pick<DomainParts, 'isActive' | 'onReplaced'>;
 
-export function startService(
-  parts: RegistryServiceParts,
-  fence: () => Compare,
-  isActive: () => boolean,
-): RunningApplication {
-  const handlers = handlersOf(parts, fence, isActive);
-  const { domain, replica } = handlers;
-  const stopDomain = startDomain(domain);
-  const servings = serveRegistry(handlers);
-  replica.publisher.start();
-  return {
-    close: async () => {
-      replica.publisher.stop();
-      stopDomain();
-      await stopServing(servings);
-    },
-  };
-}
+/** Never holds, so nothing could be committed with it. */
+const closedFence: Compare = { key: stateRoot, target: 'createRevision', operator: '<', value: 0 };
 
-/** Starts nothing. */
-export function handlersOf(
-  parts: RegistryServiceParts,
-  fence: () => Compare,
-  isActive: () => boolean,
-): RequestHandlers {
-  const { config, messenger, replica, store, time, ids, signer } = parts;
-  const { view } = replica;
-  const standing = config.joinTokens;
-  const joinService = new JoinService({ store, fence, time, ids, signer, standing });
-  const domain = domainOf(
-    {
-      ...parts,
-      view,
-      isActive,
-      program: fenced(parts.program, fence),
+const ids: IdGenerator = {
+  id: () => Array.from({ length: 20 }, () => randomInt(36).toString(36)).join(''),
+};
+
+@Injectable()
+export class RegistryService implements OnApplicationBootstrap, OnApplicationShutdown {
+  isServing = false;
+  private readonly signer: HostSigner | undefined;
+  private readonly activeReplica: ActiveReplica;
+
+  constructor(
+    @Inject(CONFIG) private readonly config: RegistryConfig,
+    @Inject(STORE) private readonly store: Store,
+    @Inject(LOGGER) private readonly logger: Logger,
+    @Inject(Messenger) private readonly messenger: Messenger,
+    @Inject(ServiceTransport) private readonly transport: ServiceTransport,
+    @Inject(ReplicaState) private readonly state: ReplicaState,
+    @Inject(CurrentDomain) private readonly current: CurrentDomain,
+  ) {
+    this.signer = hostSignerOf(config, time);
+    this.activeReplica = new ActiveReplica({
+      store,
+      time,
+      replicaId: config.replicaId,
+      ttlMs: config.activationTtlMs,
+      logger,
+      reached: (...given) => state.view.reached(...given),
+      startService: async (fence, isActive, onReplaced) =>
+        this.serve(fence, { isActive, onReplaced }),
+      startReading: () => {
+        this.createDomain(() => closedFence, { isActive: () => false });
+        current.isReadOnly = true;
+        return { close: transport.begin('active') };
+      },
+    });
+  }
+
+  /** The process is ready at once. The replica can become active when the store answers. */
+  onApplicationBootstrap(): void {
+    void this.state.start().then(() => this.activeReplica.start());
+  }
+
+  async onApplicationShutdown(): Promise<void> {
+    await this.activeReplica.stop();
+    await this.state.close();
+  }
+
+  private serve(fence: Fence, activation: Activation): { close(): Promise<void> } {
+    this.createDomain(fence, activation);
+    this.current.isReadOnly = false;
+    const stopDomain = startDomain(this.current.domain);
+    const endRole = this.transport.begin('active');
+    this.state.publisher.start();
+    this.isServing = true;
+    return {
+      close: () => {
+        this.isServing = false;
+        this.state.publisher.stop();
+        stopDomain();
+        return endRole();
+      },
+    };
+  }
+
+  private createDomain(fence: Fence, activation: Activation): void {
+    const { config, store, logger, messenger, signer } = this;
+    const standing = config.joinTokens;
+    const joinService = new JoinService({ store, fence, time, ids, signer, standing });
+    const parts: DomainParts = {
+      ...{ config, store, logger, messenger, time, ids, ...activation },
+      view: this.state.view,
+      send: networkCommands(messenger, time),
+      program: fenced(agentPrograms(messenger, time), fence),
       admit: (host, context) => joinService.admit(host, context),
       demandDeclares: (host, context) => joinService.demandDeclares(host, context),
-    },
-    fence,
-  );
-  return { messenger, domain, replica, joinService };
+    };
+    this.current.joinService = joinService;
+    this.current.domain = domainOf(parts, fence);
+  }
 }

@@ -1,6 +1,6 @@
 // Hosts, networks and endpoints. Sends each agent its share of the committed state and records the history.
 
-import { openStore, service } from '@skein/service-boot';
+import { service, withStore } from '@skein/service-boot';
 import { registryConfigSchema } from './registry.config';
 import { RegistryModule } from './registry.module';
 
@@ -9,8 +9,5 @@ export const registry = service({
   description: 'Hosts, networks and endpoints, and their history.',
   configSchema: registryConfigSchema,
   instanceId: (config) => config.replicaId,
-  module: async (config, parts) => {
-    const { store } = await openStore(parts);
-    return RegistryModule.of({ config, ...parts, store });
-  },
+  module: (_config, parts) => withStore(RegistryModule, parts),
 });

@@ -77,7 +77,7 @@ export class Programs {
     });
     onRun();
     replica.start();
-    return () => replica.domain !== null;
+    return () => replica.isServing;
   }
 
   private startIpam(place: Place): () => boolean {

@@ -1,19 +1,13 @@
-// One replica of the registry: the production classes, assembled as in the service, with simulated messages.
+// One replica of the registry: the production controllers and classes, assembled as in the service, with simulated messages.
 
 import {
   attachOwnContract,
   createEndpointsContract,
-  deleteEndpointContract,
-  detachOwnContract,
-  drainHostContract,
-  heartbeatContract,
-  readmitHostContract,
-  registerHostContract,
-  removeHostContract,
   type Compare,
   type Contract,
+  type ReplyOf,
 } from '@skein/contracts';
-import { silentLogger, type Conversations, type Handler, type Serving } from '@skein/messaging';
+import { silentLogger, type Conversations } from '@skein/messaging';
 import {
   agentPrograms,
   domainOf,
@@ -23,12 +17,15 @@ import {
   ActiveReplica,
   startDomain,
   StoreFollower,
-  type Domain,
   type Program,
 } from '@skein/registry';
+import { ServiceTransport } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
+import { EndpointsController } from '../../../../apps/registry/src/controllers/endpoints.controller';
+import { HostsController } from '../../../../apps/registry/src/controllers/hosts.controller';
 import type { Random } from '../random';
+import { serveControllers } from '../serve-controllers';
 import type { FencedCommit } from './checkers/activations';
 import type { AttachAnswer } from './checkers/reachability';
 import { withTransactions } from './store-wrap';
@@ -60,7 +57,12 @@ export interface RegistryAlterations {
 
 export class RegistryReplica {
   readonly view: FreshView;
-  domain: Domain | null = null;
+  isServing = false;
+  /** Without a join service, since simulated hosts need no credentials. */
+  private readonly current = { isReadOnly: false } as ConstructorParameters<
+    typeof HostsController
+  >[0];
+  private readonly transport: ServiceTransport;
   private readonly follower: StoreFollower;
   private readonly activeReplica: ActiveReplica;
 
@@ -69,6 +71,11 @@ export class RegistryReplica {
     const parts = { store, time, logger: silentLogger };
     const view = new FreshView(parts);
     this.view = view;
+    this.transport = new ServiceTransport(options.messenger);
+    const controllers = [new EndpointsController(this.current), new HostsController(this.current)];
+    serveControllers(this.transport, controllers, (handle, contract) =>
+      this.observe(handle, contract),
+    );
     this.follower = new StoreFollower(parts, {
       onState: (revision, kvs) => view.reset(revision, kvs),
       onEvents: (revisions) => view.advance(revisions),
@@ -116,46 +123,34 @@ export class RegistryReplica {
       },
       altered.fence,
     );
-    this.domain = domain;
+    this.current.domain = domain;
+    this.isServing = true;
     const end = startDomain(domain);
     if (!options.isSweeping) domain.addressRelease.stop();
-    const servings = this.serve(domain);
+    const endRole = this.transport.begin('active');
     return {
-      close: async () => {
+      close: () => {
+        this.isServing = false;
         end();
-        for (const serving of servings) void serving.stop();
-        this.domain = null;
+        return endRole();
       },
     };
   }
 
-  private serve(domain: Domain): Serving[] {
-    const { registry, attachments, detachments, ownEndpoints, removal, queries } = domain;
-    const { messenger, onAttached } = this.options;
-    const servings: Serving[] = [];
-    const serve = <C extends Contract>(contract: C, handler: Handler<C>): void =>
-      void servings.push(messenger.serve(contract, handler));
-    serve(registerHostContract, (request, context) => registry.register(request, context));
-    serve(heartbeatContract, (request) => registry.heartbeat(request));
-    serve(createEndpointsContract, async (request, context) => {
-      const { endpoints, ...attached } = await attachments.create(request, context);
-      onAttached({ endpoints, ...attached });
-      return { ...attached, endpoints: endpoints.map((each) => queries.endpoint(each)) };
-    });
-    serve(attachOwnContract, async (request, context) => {
-      const { endpoint, ...programmed } = await ownEndpoints.attach(request, context);
-      onAttached({ endpoints: [endpoint], revision: endpoint.revision, ...programmed });
-      return { ...programmed, endpoint: queries.endpoint(endpoint) };
-    });
-    serve(detachOwnContract, (request, context) => ownEndpoints.detach(request, context));
-    serve(deleteEndpointContract, (request, context) => detachments.delete(request, context));
-    serve(removeHostContract, ({ host }, context) => removal.remove(host, context));
-    serve(readmitHostContract, ({ host }, context) => removal.readmit(host, context));
-    serve(drainHostContract, async (request, context) => {
-      const host = await registry.drain(request, context);
-      return { host: queries.host(host), remaining: await removal.preview(host.id, context) };
-    });
-    return servings;
+  /** Reports the replies to attaches. */
+  private async observe(handle: () => unknown, contract: Contract): Promise<unknown> {
+    const reply = await handle();
+    if (contract === createEndpointsContract) {
+      this.options.onAttached(reply as ReplyOf<typeof createEndpointsContract>);
+    } else if (contract === attachOwnContract) {
+      const { endpoint, ...programmed } = reply as ReplyOf<typeof attachOwnContract>;
+      this.options.onAttached({
+        endpoints: [endpoint],
+        revision: endpoint.revision,
+        ...programmed,
+      });
+    }
+    return reply;
   }
 }
 

@@ -21,7 +21,7 @@ export { answerEach, RequestBatcher, type BatchedRequest } from './request-batch
 export { onBehalfOf, type OnBehalfOf, type RequestContext } from './request-context';
 export type { RequestOptions } from './requester';
 export type { ServeOptions, ServiceEndpoints } from './service-endpoints';
-export { stopServing, type Handler, type Serving } from './serving';
+export type { Handler, Serving } from './serving';
 export { defaultConnectTimeoutMs, type NatsSettings, type ServiceListing } from './settings';
 export type { Subscription } from './subscription';
 export {

@@ -46,11 +46,6 @@ export interface Serving {
   stop(): Promise<void>;
 }
 
-/** Stops all of them. Resolves when the received requests are answered. */
-export async function stopServing(servings: readonly Pick<Serving, 'stop'>[]): Promise<void> {
-  await Promise.all(servings.map((serving) => serving.stop()));
-}
-
 /** Limit of concurrent requests on one subject. */
 export const defaultMaxPending = 1_024;
 const maxRequestIdLength = 128;

@@ -1,0 +1,80 @@
+// Attaches and detaches endpoints, for users and for the container runtimes of hosts, and declares services.
+
+import { Controller, Inject, UseGuards } from '@nestjs/common';
+import {
+  attachOwnContract,
+  createEndpointsContract,
+  createEndpointsEachContract,
+  declareServiceContract,
+  deleteEndpointContract,
+  describeOwnContract,
+  detachOwnContract,
+  gatheredAttachesContract,
+  withdrawServiceContract,
+  type ParsedRequestOf,
+} from '@skein/contracts';
+import { answerEach, type RequestContext } from '@skein/messaging';
+import { referToActive } from '@skein/registry';
+import { Serve } from '@skein/service-boot';
+import { ActivationGuard, CurrentDomain } from '../current-domain';
+import { attachGathered } from '../gathered-attaches';
+
+/** These requests wait for hosts, so many more of them are pending at once. */
+const waitingForHosts = { role: 'active', maxPending: 4_096 } as const;
+
+@Controller()
+@UseGuards(ActivationGuard)
+export class EndpointsController {
+  constructor(@Inject(CurrentDomain) private readonly current: CurrentDomain) {}
+
+  @Serve(createEndpointsContract, waitingForHosts)
+  async create(request: ParsedRequestOf<typeof createEndpointsContract>, context: RequestContext) {
+    const { attachments, queries } = this.current.domain;
+    const { endpoints, ...attached } = await attachments.create(request, context);
+    return { ...attached, endpoints: endpoints.map((each) => queries.endpoint(each)) };
+  }
+
+  @Serve(createEndpointsEachContract, { role: 'active' })
+  createEach(message: unknown, context: RequestContext) {
+    return referToActive(answerEach(this.create.bind(this)))(message, context);
+  }
+
+  @Serve(gatheredAttachesContract, { role: 'active' })
+  gathered(request: ParsedRequestOf<typeof gatheredAttachesContract>, context: RequestContext) {
+    return attachGathered(this.create.bind(this))(request, context);
+  }
+
+  @Serve(deleteEndpointContract, waitingForHosts)
+  delete(request: ParsedRequestOf<typeof deleteEndpointContract>, context: RequestContext) {
+    return this.current.domain.detachments.delete(request, context);
+  }
+
+  @Serve(attachOwnContract, { role: 'active' })
+  async attachOwn(request: ParsedRequestOf<typeof attachOwnContract>, context: RequestContext) {
+    const { ownEndpoints, queries } = this.current.domain;
+    const { endpoint, ...programmed } = await ownEndpoints.attach(request, context);
+    return { ...programmed, endpoint: queries.endpoint(endpoint) };
+  }
+
+  @Serve(describeOwnContract, { role: 'active' })
+  async describeOwn(request: ParsedRequestOf<typeof describeOwnContract>, context: RequestContext) {
+    const { ownEndpoints, queries } = this.current.domain;
+    const { endpoint, taken } = await ownEndpoints.describe(request, context);
+    return { endpoint: queries.endpoint(endpoint), taken, revision: endpoint.revision };
+  }
+
+  @Serve(detachOwnContract, { role: 'active' })
+  detachOwn(request: ParsedRequestOf<typeof detachOwnContract>, context: RequestContext) {
+    return this.current.domain.ownEndpoints.detach(request, context);
+  }
+
+  @Serve(declareServiceContract, { role: 'active' })
+  declare(request: ParsedRequestOf<typeof declareServiceContract>, context: RequestContext) {
+    return this.current.domain.services.declare(request, context);
+  }
+
+  @Serve(withdrawServiceContract, { role: 'active' })
+  withdraw(request: ParsedRequestOf<typeof withdrawServiceContract>, context: RequestContext) {
+    return this.current.domain.services.withdraw(request, context);
+  }
+}

@@ -1,0 +1,94 @@
+// The life of a host: joining, registration, heartbeats, its networks, and its removal.
+
+import { Controller, Inject, UseGuards } from '@nestjs/common';
+import {
+  createJoinTokenContract,
+  declareNetworkContract,
+  drainHostContract,
+  enrolmentContract,
+  heartbeatContract,
+  joinContract,
+  readmitHostContract,
+  registerHostContract,
+  removeHostContract,
+  renewCredentialContract,
+  revokeJoinTokenContract,
+  type ParsedRequestOf,
+} from '@skein/contracts';
+import type { RequestContext } from '@skein/messaging';
+import { Serve } from '@skein/service-boot';
+import { ActivationGuard, CurrentDomain } from '../current-domain';
+
+/** Requests to join need no credential, so few of them may be pending. */
+const joining = { role: 'active', maxPending: 64 } as const;
+
+@Controller()
+@UseGuards(ActivationGuard)
+export class HostsController {
+  constructor(@Inject(CurrentDomain) private readonly current: CurrentDomain) {}
+
+  @Serve(createJoinTokenContract, { role: 'active' })
+  createToken(request: ParsedRequestOf<typeof createJoinTokenContract>, context: RequestContext) {
+    return this.current.joinService.create(request, context);
+  }
+
+  @Serve(revokeJoinTokenContract, { role: 'active' })
+  revokeToken(request: ParsedRequestOf<typeof revokeJoinTokenContract>, context: RequestContext) {
+    return this.current.joinService.revoke(request, context);
+  }
+
+  @Serve(joinContract, joining)
+  join(request: ParsedRequestOf<typeof joinContract>, context: RequestContext) {
+    return this.current.joinService.join(request, context);
+  }
+
+  @Serve(renewCredentialContract, joining)
+  renew(request: ParsedRequestOf<typeof renewCredentialContract>, context: RequestContext) {
+    return this.current.joinService.renew(request, context);
+  }
+
+  @Serve(registerHostContract, { role: 'active' })
+  register(request: ParsedRequestOf<typeof registerHostContract>, context: RequestContext) {
+    return this.current.domain.registry.register(request, context);
+  }
+
+  @Serve(heartbeatContract, { role: 'active' })
+  heartbeat(request: ParsedRequestOf<typeof heartbeatContract>) {
+    const { registry, enrolments } = this.current.domain;
+    const reply = registry.heartbeat(request);
+    return enrolments.isNew(request) ? { ...reply, isEnrolmentNew: true as const } : reply;
+  }
+
+  @Serve(enrolmentContract, { role: 'active' })
+  enrolment(request: ParsedRequestOf<typeof enrolmentContract>, { deadline }: RequestContext) {
+    const { host, network, cursor } = request;
+    const { enrolments } = this.current.domain;
+    if (network === undefined) return enrolments.of(host, deadline, cursor);
+    return enrolments.one(host, network, deadline);
+  }
+
+  @Serve(declareNetworkContract, { role: 'active' })
+  declareNetwork(request: ParsedRequestOf<typeof declareNetworkContract>, context: RequestContext) {
+    return this.current.domain.enrolments.declare(request, context);
+  }
+
+  @Serve(drainHostContract, { role: 'active' })
+  async drain(request: ParsedRequestOf<typeof drainHostContract>, context: RequestContext) {
+    const { registry, queries, removal } = this.current.domain;
+    const host = await registry.drain(request, context);
+    return { host: queries.host(host), remaining: await removal.preview(host.id, context) };
+  }
+
+  @Serve(removeHostContract, { role: 'active' })
+  async remove(request: ParsedRequestOf<typeof removeHostContract>, context: RequestContext) {
+    const { removal } = this.current.domain;
+    if (!request.dryRun) return removal.remove(request.host, context, request.ifRevisions);
+    const preview = await removal.preview(request.host, context);
+    return { revision: preview.revision, releasedEndpoints: 0, preview };
+  }
+
+  @Serve(readmitHostContract, { role: 'active' })
+  readmit({ host }: ParsedRequestOf<typeof readmitHostContract>, context: RequestContext) {
+    return this.current.domain.removal.readmit(host, context);
+  }
+}

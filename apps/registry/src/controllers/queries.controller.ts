@@ -1,0 +1,110 @@
+// Reads of the committed state and the history. They have no guard, so they are also answered while the store is full.
+
+import { Controller, Inject } from '@nestjs/common';
+import {
+  addressHistoryContract,
+  eventsContract,
+  getEndpointContract,
+  getHostContract,
+  getNetworkContract,
+  getServiceContract,
+  hostNetworksContract,
+  listEndpointsContract,
+  listHostsContract,
+  listJoinTokensContract,
+  listNetworksContract,
+  listServicesContract,
+  type ParsedRequestOf,
+} from '@skein/contracts';
+import type { RequestContext } from '@skein/messaging';
+import { Serve } from '@skein/service-boot';
+import { CurrentDomain } from '../current-domain';
+import { AddressHistory } from '../history/address-history';
+import { EventHistory } from '../history/event-history';
+import { ReplicaState } from '../replica-state';
+
+@Controller()
+export class QueriesController {
+  private readonly addresses: AddressHistory;
+  private readonly events: EventHistory;
+
+  constructor(
+    @Inject(CurrentDomain) private readonly current: CurrentDomain,
+    @Inject(ReplicaState) private readonly state: ReplicaState,
+  ) {
+    const { view, history, writer } = state;
+    this.addresses = new AddressHistory({ view, store: history, writer });
+    this.events = new EventHistory(view, history, writer);
+  }
+
+  @Serve(listNetworksContract, { role: 'active' })
+  networks(request: ParsedRequestOf<typeof listNetworksContract>) {
+    return this.current.domain.queries.networks(request);
+  }
+
+  @Serve(getNetworkContract, { role: 'active' })
+  async network(request: ParsedRequestOf<typeof getNetworkContract>, { deadline }: RequestContext) {
+    const { view, queries } = this.current.domain;
+    await view.demandReached(request.atLeast ?? 0, deadline);
+    return queries.network(await view.findNetwork(request.network, deadline));
+  }
+
+  @Serve(listEndpointsContract, { role: 'active' })
+  async endpoints(request: ParsedRequestOf<typeof listEndpointsContract>, context: RequestContext) {
+    const { view, queries } = this.current.domain;
+    const network = await view.findNetwork(request.network, context.deadline);
+    return queries.endpoints(network.id, request);
+  }
+
+  @Serve(getEndpointContract, { role: 'active' })
+  async endpoint(request: ParsedRequestOf<typeof getEndpointContract>, context: RequestContext) {
+    const { view, queries } = this.current.domain;
+    const network = await view.findNetwork(request.network, context.deadline);
+    return queries.endpoint(
+      await view.findEndpoint(network.id, request.endpoint, context.deadline),
+    );
+  }
+
+  @Serve(listHostsContract, { role: 'active' })
+  hosts(request: ParsedRequestOf<typeof listHostsContract>) {
+    return { ...this.current.domain.queries.hosts(request), historyFault: this.state.historyFault };
+  }
+
+  @Serve(getHostContract, { role: 'active' })
+  async host({ host }: ParsedRequestOf<typeof getHostContract>, { deadline }: RequestContext) {
+    return this.current.domain.queries.host(await this.state.view.findHost(host, deadline));
+  }
+
+  @Serve(hostNetworksContract, { role: 'active' })
+  async networksOf(
+    { host }: ParsedRequestOf<typeof hostNetworksContract>,
+    { deadline }: RequestContext,
+  ) {
+    return this.current.domain.queries.hostNetworks(await this.state.view.findHost(host, deadline));
+  }
+
+  @Serve(listServicesContract, { role: 'active' })
+  services(request: ParsedRequestOf<typeof listServicesContract>, context: RequestContext) {
+    return this.current.domain.services.list(request, context);
+  }
+
+  @Serve(getServiceContract, { role: 'active' })
+  service(request: ParsedRequestOf<typeof getServiceContract>, context: RequestContext) {
+    return this.current.domain.services.get(request, context);
+  }
+
+  @Serve(listJoinTokensContract, { role: 'active' })
+  joinTokens(page: ParsedRequestOf<typeof listJoinTokensContract>, context: RequestContext) {
+    return this.current.joinService.list(context, page);
+  }
+
+  @Serve(addressHistoryContract, { role: 'active' })
+  addressHistory(request: ParsedRequestOf<typeof addressHistoryContract>, context: RequestContext) {
+    return this.addresses.of(request, context);
+  }
+
+  @Serve(eventsContract, { role: 'active' })
+  eventHistory(request: ParsedRequestOf<typeof eventsContract>) {
+    return this.events.since(request);
+  }
+}
