@@ -65,6 +65,17 @@ const secureContextOnly = [
   ]),
 ];
 
+const zodImport = {
+  selector: 'ImportDeclaration[source.value="zod"][importKind="value"] > [imported.name="z"]',
+  message: 'Write `import * as z`, so that the bundles contain only the used parts of Zod.',
+};
+
+const serveCall = {
+  selector:
+    'CallExpression[callee.property.name="serve"]:matches([arguments.0.name=/contract$/i], [callee.object.name="messenger"], [callee.object.property.name="messenger"])',
+  message: 'Answer a contract with a method of a controller, under `@Serve`.',
+};
+
 export default tseslint.config(
   {
     ignores: ['**/dist/**', '**/node_modules/**', '**/generated/**', '.nx/**', '.skein/**'],
@@ -89,14 +100,7 @@ export default tseslint.config(
         { argsIgnorePattern: '^_', varsIgnorePattern: '^_' },
       ],
       '@typescript-eslint/consistent-type-imports': ['error', { fixStyle: 'inline-type-imports' }],
-      'no-restricted-syntax': [
-        'error',
-        {
-          selector:
-            'ImportDeclaration[source.value="zod"][importKind="value"] > [imported.name="z"]',
-          message: 'Write `import * as z`, so that the bundles contain only the used parts of Zod.',
-        },
-      ],
+      'no-restricted-syntax': ['error', zodImport],
       '@nx/enforce-module-boundaries': [
         'error',
         {
@@ -134,6 +138,11 @@ export default tseslint.config(
       'libs/platform/cli-output/src/colors.ts',
     ],
     rules: { 'skein/one-reader': 'off', 'skein/one-writer': 'off' },
+  },
+  {
+    files: ['{apps,libs,lab}/**/src/**/*.ts'],
+    ignores: ['**/*.test.ts', 'libs/messages/messaging/**', '**/service-transport.ts'],
+    rules: { 'no-restricted-syntax': ['error', zodImport, serveCall] },
   },
   {
     // Tests may use the fixtures of other projects.

@@ -1,10 +1,12 @@
-// The lint rules that keep all input in one reader and all output in one writer, run with the repository's own configuration.
+// The lint rules that keep all input in one reader, all output in one writer and all replies in one transport,
+// run with the repository's own configuration.
 
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from '@jest/globals';
 
 const root = new URL('../..', import.meta.url).pathname;
 const [reader, writer] = ['skein/one-reader', 'skein/one-writer'];
+const syntax = 'no-restricted-syntax';
 const command = 'apps/cli/src/commands/planted.ts';
 
 /** File, code, and the rule that refuses it. */
@@ -30,6 +32,8 @@ const planted: [string, string, string | null][] = [
   ['apps/host-agent/src/planted.ts', "import { readFileSync } from 'node:fs';", reader],
   ['libs/store/store-etcd/src/planted.ts', "import { readFileSync } from 'node:fs';", reader],
   ['libs/platform/machine/src/files/planted.ts', 'console.error(name);', writer],
+  ['apps/ipam/src/planted.ts', 'this.#messenger.serve(one, handler);', syntax],
+  ['lab/bench/src/planted.ts', 'server.serve(putContract, handler);', syntax],
   [command, "import { existsSync, writeFileSync } from 'node:fs';", null],
   [command, 'writeSync(file, text); child.stdout.pipe(log); process.stdin.isTTY;', null],
   ['libs/platform/machine/src/files/planted.ts', "import { readFileSync } from 'node:fs';", null],
@@ -39,7 +43,7 @@ const planted: [string, string, string | null][] = [
 const script = `
   import { ESLint } from 'eslint';
   const eslint = new ESLint({
-    ruleFilter: ({ ruleId }) => ruleId.startsWith('skein/'),
+    ruleFilter: ({ ruleId }) => ruleId.startsWith('skein/') || ruleId === '${syntax}',
     overrideConfig: { languageOptions: { parserOptions: { projectService: false } } },
   });
   const found = [];

@@ -48,6 +48,18 @@ describe('the NATS services protocol', () => {
     }
   });
 
+  it.each([
+    ['store', 'skein.v1.store.range'],
+    ['consensus', 'skein.v1.consensus.cluster-status'],
+  ])('every manager lists all endpoints of %s, whichever leads', async (name, subject) => {
+    const infos = await collect(client().info(name));
+    const names = infos.map(({ endpoints }) => endpoints.map((each) => each.name));
+    expect(names).toEqual([names[0], names[0], names[0]]);
+    for (const { endpoints } of infos) {
+      expect(endpoints.map((each) => each.subject)).toContain(subject);
+    }
+  });
+
   it('STATS count requests and errors', async () => {
     const requestsOf = async () => {
       const stats = await collect(client().stats('ipam'));
