@@ -10,7 +10,7 @@ import {
 } from '@skein/authority';
 import * as contracts from '@skein/contracts';
 import { roles, type Contract, type EventContract, type Role } from '@skein/contracts';
-import { routes } from '../../apps/gateway/src/routes/index';
+import { routes } from '../../apps/gateway/src/controllers/index';
 
 export type Token = Role | 'none';
 export const tokens: readonly Token[] = ['none', ...roles];

@@ -25,14 +25,14 @@ import type { OpenedStore, ServiceLogger } from '@skein/service-boot';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { measureEtcd } from './etcd-metrics';
 import type { GatewayConfig } from './gateway.config';
-import { dashboardFolder } from './http/dashboard';
-import { mountEdge, sendProblem, type EdgeParts } from './http/edge';
+import { dashboardFolder } from './controllers/dashboard.controller';
+import { mountEdge, sendProblem, type EdgeParts } from './http/http-hooks';
 import { EventFeed } from './http/event-feed';
 import { Idempotency } from './http/idempotency';
 import { RetryingMessenger } from './http/retrying-messenger';
 import { TokenCache } from './http/token-cache';
 import { authenticator } from './http/tokens';
-import { routes } from './routes/index';
+import { routes } from './controllers/index';
 
 const edgeParts = Symbol('EdgeParts');
 

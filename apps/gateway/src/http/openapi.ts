@@ -4,7 +4,7 @@ import { errorCodes, type ErrorCode } from '@skein/contracts';
 import * as z from 'zod';
 import type { oas31, ZodOpenApiOperationObject, ZodOpenApiResponsesObject } from 'zod-openapi';
 import { problemSchema, problemType } from './problem';
-import type { Route } from './router';
+import type { Route } from './route';
 
 /** Errors that any route can return. */
 const alwaysPossible: readonly ErrorCode[] = [

@@ -1,7 +1,7 @@
 // The HTML pages for home, operations and errors. They are self-contained: they load nothing.
 
 import { errorCodes, type ErrorHelp } from '@skein/contracts';
-import type { Route } from './router';
+import type { Route } from './route';
 
 const style = `
 :root{color-scheme:light dark}

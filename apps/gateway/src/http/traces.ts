@@ -3,7 +3,7 @@
 
 import type { Tracing } from '@skein/messaging';
 import type { FastifyInstance } from 'fastify';
-import { fastifyPath, type Route } from './router';
+import { fastifyPath, type Route } from './route';
 
 export function traceRequests(
   fastify: FastifyInstance,

@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it } from '@jest/globals';
 import type { Watch } from '@skein/store-client';
-import type { StreamContext } from './router';
+import type { StreamContext } from './route';
 import { streamWatch } from './watch-feed';
 
 const watch = { opened: Promise.resolve(41), close: () => undefined } as Watch;

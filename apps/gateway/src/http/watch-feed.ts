@@ -6,7 +6,7 @@ import type { ServerResponse } from 'node:http';
 import { SkeinError, type RevisionEvents } from '@skein/contracts';
 import type { Watch } from '@skein/store-client';
 import { cutOff, tooSlow } from './cut-off';
-import type { StreamContext } from './router';
+import type { StreamContext } from './route';
 
 export const maxWatchReaders = 256;
 /** Unread data after which a slow client is disconnected. */

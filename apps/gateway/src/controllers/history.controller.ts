@@ -9,7 +9,7 @@ import {
   SkeinError,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { defineRoute, type Route } from '../http/router';
+import { defineRoute, type Route } from '../http/route';
 import { maxRevision, networkParam, noParams, present, queryInteger } from '../http/shapes';
 
 const holdingExample = {

@@ -14,7 +14,7 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { undoneSince } from '../http/resume';
-import { defineRoute, type Route } from '../http/router';
+import { defineRoute, type Route } from '../http/route';
 import { networkParam, noQuery, pageQuery, present } from '../http/shapes';
 
 const params = z.strictObject({ network: networkParam });

@@ -15,7 +15,7 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { unknownIf, unknownOutcome } from '../http/resume';
-import { defineRoute, type Route } from '../http/router';
+import { defineRoute, type Route } from '../http/route';
 import { noParams, noQuery, present, queryInteger } from '../http/shapes';
 
 /** Longer than an election, but short, so that the user soon learns that there is no leader. */

@@ -5,8 +5,8 @@ import { SkeinError, type ErrorHelp } from '@skein/contracts';
 import { parseBody, type Tracing } from '@skein/messaging';
 import type { PrometheusMeter } from '@skein/telemetry';
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { eventsQuery } from '../routes/history';
-import { mountDashboard } from './dashboard';
+import { eventsQuery } from '../controllers/history.controller';
+import { mountDashboard } from '../controllers/dashboard.controller';
 import { checkReadiness } from './readiness';
 import { demandSize, limitRates } from './limits';
 import type { EventFeed } from './event-feed';
@@ -25,7 +25,7 @@ import {
   routeContext,
   type Route,
   type RouterParts,
-} from './router';
+} from './route';
 import { parseJson } from './json';
 import { demandHost, demandUtf8Query } from './unreadable';
 

@@ -20,7 +20,7 @@ import {
 import * as z from 'zod';
 import { measureAttach } from '../http/metrics';
 import { renameField } from '../http/rename-field';
-import { defineRoute, type Route, type RouteContext } from '../http/router';
+import { defineRoute, type Route, type RouteContext } from '../http/route';
 import {
   endpointParam,
   networkParam,

@@ -15,7 +15,7 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { undoneSince } from '../http/resume';
-import { defineRoute, type Route } from '../http/router';
+import { defineRoute, type Route } from '../http/route';
 import { hostParam, noParams, noQuery, pageQuery, present, queryFlag } from '../http/shapes';
 
 const params = z.strictObject({ host: hostParam });

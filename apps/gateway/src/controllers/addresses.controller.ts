@@ -12,7 +12,7 @@ import {
   type SubnetTable,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { defineRoute, type Route } from '../http/router';
+import { defineRoute, type Route } from '../http/route';
 import { noParams, noQuery, pageQuery, present, isSameCidr } from '../http/shapes';
 
 const exclusionExample = {

@@ -11,7 +11,7 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { unknownIf } from '../http/resume';
-import { defineRoute, type Route } from '../http/router';
+import { defineRoute, type Route } from '../http/route';
 import { noParams, noQuery, pageQuery, present, queryFlag } from '../http/shapes';
 
 const leaseParams = z.strictObject({

@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals';
 import { errorCodes } from '@skein/contracts';
-import { methodsOf } from '../http/edge';
+import { methodsOf } from '../http/http-hooks';
 import { errorsOf, openApiDocument } from '../http/openapi';
-import { fastifyPath } from '../http/router';
-import { bigSum } from './networks';
-import { parseAt } from './history';
+import { fastifyPath } from '../http/route';
+import { bigSum } from './networks.controller';
+import { parseAt } from './history.controller';
 import { routes } from './index';
 
 const document = await openApiDocument(routes);

@@ -16,7 +16,7 @@ import {
 } from '@skein/contracts';
 import { prefixEnd } from '@skein/store';
 import * as z from 'zod';
-import { defineRoute, type Route } from '../http/router';
+import { defineRoute, type Route } from '../http/route';
 import { maxRevision, noParams, noQuery, present, queryFlag, queryInteger } from '../http/shapes';
 import { streamWatch } from '../http/watch-feed';
 import { wholeHistory } from './whole-history';

@@ -21,7 +21,7 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { renameField } from '../http/rename-field';
-import { defineRoute, type Route, type RouteContext, type RouteReply } from '../http/router';
+import { defineRoute, type Route, type RouteContext, type RouteReply } from '../http/route';
 import {
   networkParam,
   noParams,

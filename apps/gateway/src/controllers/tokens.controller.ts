@@ -9,7 +9,7 @@ import {
   roles,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { defineRoute, type Route } from '../http/router';
+import { defineRoute, type Route } from '../http/route';
 import { noParams, noQuery, pageQuery } from '../http/shapes';
 
 const tokenExample = {

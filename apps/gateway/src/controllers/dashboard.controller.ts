@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { SkeinError } from '@skein/contracts';
 import { builtFile, readOwnFile } from '@skein/machine';
 import type { FastifyInstance } from 'fastify';
-import { preferred } from './preference';
+import { preferred } from '../http/preference';
 
 /** Nothing from other origins, no inline scripts or styles, no embedding in frames. */
 export const contentSecurityPolicy = [

@@ -1,7 +1,7 @@
 // Routes for the reachability and the traffic between hosts in the overlay.
 
 import { reachabilityContract, trafficContract } from '@skein/contracts';
-import { defineRoute, type Route } from '../http/router';
+import { defineRoute, type Route } from '../http/route';
 import { noParams, noQuery } from '../http/shapes';
 
 const getReachability = defineRoute({

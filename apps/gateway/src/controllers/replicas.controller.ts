@@ -14,7 +14,7 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { streamBackup } from '../http/backup-stream';
-import { defineRoute, type Route } from '../http/router';
+import { defineRoute, type Route } from '../http/route';
 import { noParams, noQuery, present } from '../http/shapes';
 
 const statusTimeoutMs = 2_000;
