@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
-import { startGateway, type GatewayProcess } from './gateway-process';
+import { startGateway, type GatewayProcess, type RequestOptions } from './gateway-process';
 import { startStandIns, type StandIns } from './stand-in-services';
 
 let nats: NatsServer;
@@ -152,6 +152,24 @@ describe('gateway', () => {
     const operator = await gateway.fetch('/v1/kv/txn', { ...txn, token: 'operator' });
     expect(operator.status).toBe(403);
     expect((await gateway.fetch('/v1/kv/txn', txn)).status).toBe(200);
+  });
+
+  it('checks token, role, JSON, path, query, body and idempotency key in this order', async () => {
+    const used = { 'idempotency-key': 'order' };
+    await create('order', used);
+    const send = async (path: string, options: RequestOptions): Promise<unknown> => {
+      const { body } = await gateway.fetch(path, { method: 'POST', headers: used, ...options });
+      return body.field ?? body.code;
+    };
+    const [wrong, right] = ['/v1/networks//subnets?q=1', '/v1/networks/web/subnets'];
+    expect(await send(wrong, { text: '{', token: 'none' })).toBe('unauthenticated');
+    expect(await send(wrong, { text: '{', token: 'viewer' })).toBe('forbidden');
+    expect(await send(wrong, { text: '{' })).toBe('malformed_json');
+    expect(await send(wrong, { body: {} })).toBe('network');
+    expect(await send(`/v1/networks/${'x'.repeat(256)}/subnets?q=1`, {})).toBe('network');
+    expect(await send(`${right}?q=1`, { body: {} })).toBe('q');
+    expect(await send(right, { body: {} })).toBe('cidr');
+    expect(await send(right, { body: { cidr: '10.2.0.0/24' } })).toBe('Idempotency-Key');
   });
 
   it('executes a request with an idempotency key once and repeats its answer', async () => {

@@ -1,40 +1,41 @@
-// Composition root of the gateway: creates its parts and connects them.
+// The gateway's module: its controllers, the guard and the filter of all routes, and the providers that they use.
 
 import {
-  Catch,
   Inject,
   Module,
-  type ArgumentsHost,
   type DynamicModule,
-  type ExceptionFilter,
   type OnModuleDestroy,
   type OnModuleInit,
 } from '@nestjs/common';
-import { HttpAdapterHost } from '@nestjs/core';
+import { APP_FILTER, APP_GUARD } from '@nestjs/core';
+import { clusterStatusContract, eventsContract, subjectPrefix } from '@skein/contracts';
+import { Messenger } from '@skein/messaging';
 import {
-  clusterStatusContract,
-  createEndpointsEachContract,
-  eventsContract,
-  parseErrorHelp,
-  subjectPrefix,
-} from '@skein/contracts';
-import { builtFile, readOwnFile, systemTime } from '@skein/machine';
-import { RequestBatcher, type Messenger } from '@skein/messaging';
-import type { PrometheusMeter } from '@skein/telemetry';
-import type { OpenedStore, ServiceLogger } from '@skein/service-boot';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+  CONFIG,
+  LOGGER,
+  METER,
+  STORE,
+  type OpenedStore,
+  type ServiceLogger,
+} from '@skein/service-boot';
+import type { Store } from '@skein/store-client';
+import type { Meter, PrometheusMeter } from '@skein/telemetry';
+import { DashboardController } from './controllers/dashboard.controller';
+import { apiControllers } from './controllers/index';
+import { PagesController } from './controllers/pages.controller';
+import { StatusController } from './controllers/status.controller';
 import { measureEtcd } from './etcd-metrics';
 import type { GatewayConfig } from './gateway.config';
-import { dashboardFolder } from './controllers/dashboard.controller';
-import { mountEdge, sendProblem, type EdgeParts } from './http/http-hooks';
+import { ContextPipe } from './http/context.pipe';
 import { EventFeed } from './http/event-feed';
+import { HttpHooks } from './http/http-hooks';
 import { Idempotency } from './http/idempotency';
+import { ProblemFilter } from './http/problem.filter';
 import { RetryingMessenger } from './http/retrying-messenger';
+import { RolesGuard } from './http/roles.guard';
+import { Streams } from './http/streams';
 import { TokenCache } from './http/token-cache';
-import { authenticator } from './http/tokens';
-import { routes } from './controllers/index';
-
-const edgeParts = Symbol('EdgeParts');
+import { ZodPipe } from './http/zod.pipe';
 
 export interface GatewayParts extends OpenedStore {
   readonly messenger: Messenger;
@@ -42,84 +43,69 @@ export interface GatewayParts extends OpenedStore {
   readonly meter: PrometheusMeter;
 }
 
-@Module({})
+@Module({
+  controllers: [...apiControllers, DashboardController, PagesController, StatusController],
+  providers: [
+    { provide: APP_GUARD, useExisting: RolesGuard },
+    { provide: APP_FILTER, useClass: ProblemFilter },
+    RolesGuard,
+    ZodPipe,
+    ContextPipe,
+    HttpHooks,
+    Streams,
+    {
+      provide: Idempotency,
+      inject: [STORE],
+      useFactory: (store: Store) => new Idempotency(store),
+    },
+    {
+      provide: TokenCache,
+      inject: [STORE, LOGGER],
+      useFactory: (store: Store, logger: ServiceLogger) =>
+        new TokenCache({ store, warn: (facts, message) => logger.warn(facts, message) }),
+    },
+    {
+      provide: EventFeed,
+      inject: [Messenger, RetryingMessenger],
+      useFactory: (messenger: Messenger, retrying: RetryingMessenger) =>
+        new EventFeed({
+          history: (request, requestId) => retrying.request(eventsContract, request, { requestId }),
+          subscribe: (handler) => messenger.subscribeEvent(`${subjectPrefix}.event.>`, handler),
+        }),
+    },
+  ],
+})
 export class GatewayModule implements OnModuleInit, OnModuleDestroy {
   constructor(
-    @Inject(edgeParts) private readonly parts: EdgeParts,
-    @Inject(HttpAdapterHost) private readonly host: HttpAdapterHost,
+    @Inject(TokenCache) private readonly tokens: TokenCache,
+    @Inject(EventFeed) private readonly events: EventFeed,
+    @Inject(METER) private readonly meter: Meter,
   ) {}
 
   static of(config: GatewayConfig, parts: GatewayParts): DynamicModule {
+    const { messenger, requests, store, isExternal, logger, meter } = parts;
+    if (isExternal) measureEtcd(meter, () => requests.request(clusterStatusContract, {}));
     return {
       module: GatewayModule,
-      providers: [{ provide: edgeParts, useFactory: () => makeParts(config, parts) }],
-      exports: [edgeParts],
+      providers: [
+        { provide: CONFIG, useValue: config },
+        { provide: LOGGER, useValue: logger },
+        { provide: METER, useValue: meter },
+        { provide: STORE, useValue: store },
+        { provide: Messenger, useValue: messenger },
+        { provide: RetryingMessenger, useValue: new RetryingMessenger(requests) },
+      ],
     };
   }
 
   onModuleInit(): void {
-    mountEdge(this.host.httpAdapter.getInstance<FastifyInstance>(), this.parts);
+    this.tokens.start();
+    this.meter.gauge('eventReaders', () => this.events.readers);
   }
 
   /** Closes open streams, which would delay the shutdown. */
   onModuleDestroy(): void {
-    this.parts.events.close();
-    this.parts.tokens.close();
-  }
-
-  /** Answers errors that Nest itself throws, such as an unknown path. */
-  filter(): ExceptionFilter {
-    return new ProblemFilter(this.parts);
-  }
-}
-
-@Catch()
-class ProblemFilter implements ExceptionFilter {
-  constructor(private readonly parts: EdgeParts) {}
-
-  catch(thrown: unknown, host: ArgumentsHost): void {
-    const http = host.switchToHttp();
-    const request = http.getRequest<FastifyRequest>();
-    void sendProblem(this.parts, thrown, request, http.getResponse<FastifyReply>());
-  }
-}
-
-function makeParts(config: GatewayConfig, parts: GatewayParts): EdgeParts {
-  const { messenger, requests, store, isExternal, logger, meter } = parts;
-  const retrying = new RetryingMessenger(requests);
-  const events = new EventFeed({
-    history: (request, requestId) => retrying.request(eventsContract, request, { requestId }),
-    subscribe: (handler) => messenger.subscribeEvent(`${subjectPrefix}.event.>`, handler),
-  });
-  const warn = (facts: object, message: string): void => logger.warn(facts, message);
-  const tokens = new TokenCache({ store, warn });
-  tokens.start();
-  meter.gauge('eventReaders', () => events.readers);
-  if (isExternal) measureEtcd(meter, () => requests.request(clusterStatusContract, {}));
-  return {
-    messenger: retrying,
-    store,
-    tokens,
-    authenticate: authenticator(config.tokens, tokens),
-    requestsPerSecond: config.requestsPerSecond,
-    attaches: new RequestBatcher(retrying, createEndpointsEachContract, systemTime),
-    idempotency: new Idempotency(store),
-    routes,
-    events,
-    meter,
-    tracing: messenger.tracing,
-    errorHelp: readErrorHelp,
-    dashboard: dashboardFolder(),
-    warn,
-    inform: (facts, message) => logger.info(facts, message),
-  };
-}
-
-/** docs/errors.md is beside dist/, in a checkout and in an image. Without it, the error page shows only the codes. */
-function readErrorHelp() {
-  try {
-    return parseErrorHelp(readOwnFile(builtFile('../docs/errors.md')));
-  } catch {
-    return [];
+    this.events.close();
+    this.tokens.close();
   }
 }

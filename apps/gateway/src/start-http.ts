@@ -11,8 +11,8 @@ import { readKeyPair } from '@skein/machine';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { nestLogger, type ServiceLogger } from '@skein/service-boot';
 import type { GatewayConfig } from './gateway.config';
-import { GatewayModule } from './gateway.module';
-import { problemContentType, toProblem, toSkeinError } from './http/problem';
+import { HttpHooks } from './http/http-hooks';
+import { sendProblem, toSkeinError } from './http/problem';
 import {
   answerUnreadable,
   refuseExpectations,
@@ -51,23 +51,17 @@ export async function startHttp(
     },
     routerOptions: { maxParamLength: 256, ignoreTrailingSlash: false },
     // A URL that can't be decoded is answered before any hook runs.
-    frameworkErrors: (thrown: Error, request: FastifyRequest, reply: FastifyReply) => {
-      const problem = toProblem(toSkeinError(thrown), request.id);
-      void reply
-        .code(problem.status)
-        .header('x-request-id', request.id)
-        .type(problemContentType)
-        .send(JSON.stringify(problem));
-    },
+    frameworkErrors: (thrown: Error, request: FastifyRequest, reply: FastifyReply) =>
+      sendProblem(reply.header('x-request-id', request.id), toSkeinError(thrown)),
   });
   const application = await NestFactory.create<NestFastifyApplication>(module, adapter, {
     bodyParser: false,
     logger: nestLogger(logger),
     abortOnError: false,
   });
-  application.useGlobalFilters(application.get(GatewayModule).filter());
-  await application.init();
   const fastify = adapter.getInstance();
+  await application.get(HttpHooks).addTo(fastify);
+  await application.init();
   await fastify.ready();
   const server = fastify.server as Server;
   refuseExpectations(server);

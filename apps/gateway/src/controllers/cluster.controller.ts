@@ -1,6 +1,7 @@
 // Routes for the Raft group, answered by its leader: status, members, alarms, settings. Routes that ask a single replica and
-// work without a leader are in replicas.ts.
+// work without a leader are in replicas.controller.ts.
 
+import { Controller } from '@nestjs/common';
 import {
   alarmSchema,
   alarmsContract,
@@ -15,14 +16,18 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { unknownIf, unknownOutcome } from '../http/resume';
-import { defineRoute, type Route } from '../http/route';
-import { noParams, noQuery, present, queryInteger } from '../http/shapes';
+import type { Body, Input, Params, Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { queryInteger } from '../http/shapes';
 
 /** Longer than an election, but short, so that the user soon learns that there is no leader. */
 const statusTimeoutMs = 2_000;
 
-const memberParam = idSchema.meta({ description: 'Id of a manager.', example: 'm4' });
-const expectedIndexQuery = z.strictObject({
+const memberParams = z.strictObject({
+  member: idSchema.meta({ description: 'Id of a manager.', example: 'm4' }),
+});
+type Member = Params<typeof memberParams>;
+const indexQuery = z.strictObject({
   expectedIndex: queryInteger(
     { min: 0, max: Number.MAX_SAFE_INTEGER },
     'Fails if the cluster configuration no longer has this log index.',
@@ -47,19 +52,54 @@ const memberExample = {
   isRecovering: false,
 };
 
-const getCluster = defineRoute({
-  method: 'GET',
-  path: '/v1/cluster',
-  operation: 'getCluster',
-  tag: 'cluster',
-  summary: 'Returns the status of the managers, as reported by their leader.',
-  role: 'viewer',
-  params: noParams,
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'Status of the cluster.',
-    schema: clusterStatusSchema.meta({ id: 'Cluster' }),
+const changed = {
+  returns: 'The new cluster configuration.',
+  reply: changeMembersContract.reply,
+  example: { configuration: configurationExample, index: 1043 },
+};
+const changeErrors = [
+  'no_leader',
+  'change_in_progress',
+  'configuration_changed',
+  'term_not_opened',
+] as const;
+
+/** A learner becomes a voter, or the other way round. */
+const shift = {
+  role: 'admin',
+  params: memberParams,
+  body: z.strictObject({ expectedIndex: z.int().min(0).optional() }),
+  bodyExample: {},
+  ...changed,
+  isUnkeyed: true,
+} as const;
+
+const settingsExample = {
+  quotaBytes: 2_147_483_648,
+  historyRevisions: 20_000,
+  historyMs: 0,
+  revision: 1032,
+};
+
+const memberBody = z.strictObject({
+  id: idSchema,
+  learner: z.boolean().optional(),
+  expectedIndex: z.int().min(0).optional(),
+});
+const leaderBody = z.strictObject({ to: idSchema.optional() });
+const alarmQuery = z.strictObject({
+  alarm: alarmSchema.shape.alarm,
+  replica: idSchema.optional().meta({ description: 'Replica that the alarm belongs to.' }),
+});
+
+@Controller()
+@Tag('cluster')
+export class ClusterController {
+  @Route('GET', '/v1/cluster', {
+    summary: 'Returns the status of the managers, as reported by their leader.',
+    role: 'viewer',
+    returns: 'Status of the cluster.',
+    reply: clusterStatusSchema.meta({ id: 'Cluster' }),
     example: {
       clusterId: 'c-7d1f',
       replicaId: 'm1',
@@ -72,265 +112,148 @@ const getCluster = defineRoute({
       revision: 1031,
       members: [memberExample],
     },
-  },
-  errors: ['precondition_failed', 'no_leader'],
-  handle: async (_request, { ask }) => {
-    const body = await ask(clusterStatusContract, {}, { timeoutMs: statusTimeoutMs });
-    return { body, revision: body.revision };
-  },
-});
+    hasEtag: true,
+    errors: ['precondition_failed', 'no_leader'],
+  })
+  getCluster(_: Input, { ask }: RouteContext) {
+    return ask(clusterStatusContract, {}, { timeoutMs: statusTimeoutMs });
+  }
 
-const listMembers = defineRoute({
-  method: 'GET',
-  path: '/v1/cluster/members',
-  operation: 'listMembers',
-  tag: 'cluster',
-  summary: 'Lists the managers: voters, learners and their replication progress.',
-  role: 'viewer',
-  params: noParams,
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'The members, and the cluster configuration if the leader reports it.',
-    schema: clusterStatusSchema.pick({ leaderId: true, configuration: true, members: true }),
+  @Route('GET', '/v1/cluster/members', {
+    summary: 'Lists the managers: voters, learners and their replication progress.',
+    role: 'viewer',
+    returns: 'The members, and the cluster configuration if the leader reports it.',
+    reply: clusterStatusSchema.pick({ leaderId: true, configuration: true, members: true }),
     example: { leaderId: 'm1', configuration: configurationExample, members: [memberExample] },
-  },
-  errors: ['no_leader'],
-  handle: async (_request, { ask }) => {
-    const cluster = await ask(clusterStatusContract, {}, { timeoutMs: statusTimeoutMs });
-    const { leaderId, configuration, members } = cluster;
-    return { body: present({ leaderId, configuration, members }) };
-  },
-});
+    errors: ['no_leader'],
+  })
+  async listMembers(input: Input, context: RouteContext) {
+    const { leaderId, configuration, members } = await this.getCluster(input, context);
+    return { leaderId, configuration, members };
+  }
 
-const changed = {
-  description: 'The new cluster configuration.',
-  schema: changeMembersContract.reply,
-  example: { configuration: configurationExample, index: 1043 },
-};
-const changeErrors = [
-  'no_leader',
-  'change_in_progress',
-  'configuration_changed',
-  'term_not_opened',
-] as const;
-
-const addMember = defineRoute({
-  method: 'POST',
-  path: '/v1/cluster/members',
-  operation: 'addMember',
-  tag: 'cluster',
-  summary: 'Adds a manager.',
-  description:
-    'Adds a manager. It is a learner unless `learner` is false: it receives the log and does not vote until promoted. ' +
-    'Start its process afterwards with SKEIN_JOIN=1 and an empty data directory.',
-  role: 'admin',
-  params: noParams,
-  query: noQuery,
-  body: z.strictObject({
-    id: idSchema,
-    learner: z.boolean().optional(),
-    expectedIndex: z.int().min(0).optional(),
-  }),
-  bodyExample: { id: 'm4' },
-  success: { status: 201, ...changed },
-  errors: ['learner_behind', ...changeErrors, 'invalid_configuration'],
-  handle: async ({ body }, { ask }) => ({
-    body: await ask(changeMembersContract, { action: 'add', ...present(body) }),
-    location: `/v1/cluster/replicas/${body.id}`,
-  }),
-  resume: (earlier) => earlier.run().catch(unknownIf('configuration_changed')),
-});
-
-const removeMember = defineRoute({
-  method: 'DELETE',
-  path: '/v1/cluster/members/{member}',
-  operation: 'removeMember',
-  tag: 'cluster',
-  summary: 'Removes a manager, voter or learner.',
-  role: 'admin',
-  params: z.strictObject({ member: memberParam }),
-  query: expectedIndexQuery,
-  success: { status: 200, ...changed },
-  errors: [...changeErrors, 'member_not_found', 'invalid_configuration'],
-  handle: async ({ params: { member }, query }, { ask }) => ({
-    body: await ask(changeMembersContract, { action: 'remove', id: member, ...present(query) }),
-  }),
-});
-
-const shiftBody = z.strictObject({ expectedIndex: z.int().min(0).optional() });
-
-/** A learner becomes a voter, or the other way round. */
-const shiftMember = (
-  action: 'promote' | 'demote',
-  spec: { operation: string; summary: string; error: 'learner_behind' | 'invalid_configuration' },
-) =>
-  defineRoute({
-    method: 'POST',
-    path: `/v1/cluster/members/{member}:${action}`,
-    operation: spec.operation,
-    tag: 'cluster',
-    summary: spec.summary,
+  @Route('POST', '/v1/cluster/members', {
+    summary: 'Adds a manager.',
+    description:
+      'Adds a manager. It is a learner unless `learner` is false: it receives the log and does not vote until promoted. ' +
+      'Start its process afterwards with SKEIN_JOIN=1 and an empty data directory.',
     role: 'admin',
-    params: z.strictObject({ member: memberParam }),
-    query: noQuery,
-    body: shiftBody,
-    bodyExample: {},
-    success: { status: 200, ...changed },
-    errors: [...changeErrors, 'member_not_found', spec.error],
-    isUnkeyed: true,
-    handle: async ({ params: { member }, body }, { ask }) => ({
-      body: await ask(changeMembersContract, { action, id: member, ...present(body) }),
-    }),
-  });
+    body: memberBody,
+    bodyExample: { id: 'm4' },
+    status: 201,
+    ...changed,
+    location: (_, { body }) => `/v1/cluster/replicas/${body.id}`,
+    errors: ['learner_behind', ...changeErrors, 'invalid_configuration'],
+    resume: (earlier) => earlier.run().catch(unknownIf('configuration_changed')),
+  })
+  addMember({ body }: Body<typeof memberBody>, { ask }: RouteContext) {
+    return ask(changeMembersContract, { action: 'add', ...body });
+  }
 
-const promoteMember = shiftMember('promote', {
-  operation: 'promoteMember',
-  summary: 'Promotes a learner to voter. Refused until it has nearly caught up.',
-  error: 'learner_behind',
-});
+  @Route('DELETE', '/v1/cluster/members/{member}', {
+    summary: 'Removes a manager, voter or learner.',
+    role: 'admin',
+    params: memberParams,
+    query: indexQuery,
+    ...changed,
+    errors: [...changeErrors, 'member_not_found', 'invalid_configuration'],
+  })
+  removeMember({ params, query }: Member & Query<typeof indexQuery>, { ask }: RouteContext) {
+    return ask(changeMembersContract, { action: 'remove', id: params.member, ...query });
+  }
 
-const demoteMember = shiftMember('demote', {
-  operation: 'demoteMember',
-  summary: 'Demotes a voter to learner.',
-  error: 'invalid_configuration',
-});
+  @Route('POST', '/v1/cluster/members/{member}:promote', {
+    ...shift,
+    summary: 'Promotes a learner to voter. Refused until it has nearly caught up.',
+    errors: [...changeErrors, 'member_not_found', 'learner_behind'],
+  })
+  promoteMember({ params, body }: Member & Body<typeof shift.body>, { ask }: RouteContext) {
+    return ask(changeMembersContract, { action: 'promote', id: params.member, ...body });
+  }
 
-const transferLeadership = defineRoute({
-  method: 'POST',
-  path: '/v1/cluster/leader',
-  operation: 'transferLeadership',
-  tag: 'cluster',
-  summary: 'Transfers leadership to the given member, or to the most up-to-date one.',
-  role: 'admin',
-  params: noParams,
-  query: noQuery,
-  body: z.strictObject({ to: idSchema.optional() }),
-  bodyExample: { to: 'm2' },
-  success: {
-    status: 200,
-    description: 'The former leader, the new leader and its term.',
-    schema: z.object({ from: idSchema, to: idSchema, term: z.int() }),
+  @Route('POST', '/v1/cluster/members/{member}:demote', {
+    ...shift,
+    summary: 'Demotes a voter to learner.',
+    errors: [...changeErrors, 'member_not_found', 'invalid_configuration'],
+  })
+  demoteMember({ params, body }: Member & Body<typeof shift.body>, { ask }: RouteContext) {
+    return ask(changeMembersContract, { action: 'demote', id: params.member, ...body });
+  }
+
+  @Route('POST', '/v1/cluster/leader', {
+    summary: 'Transfers leadership to the given member, or to the most up-to-date one.',
+    role: 'admin',
+    body: leaderBody,
+    bodyExample: { to: 'm2' },
+    returns: 'The former leader, the new leader and its term.',
+    reply: z.object({ from: idSchema, to: idSchema, term: z.int() }),
     example: { from: 'm1', to: 'm2', term: 5 },
-  },
-  errors: ['member_not_found', 'already_leader', 'no_successor', 'no_leader'],
-  handle: async ({ body }, { ask }) => ({
-    body: await ask(transferLeadershipContract, present(body)),
-  }),
-  // Without a target, leadership would move a second time.
-  resume: (earlier, { body }) =>
-    body.to === undefined ? Promise.reject(unknownOutcome()) : earlier.run(),
-});
+    errors: ['member_not_found', 'already_leader', 'no_successor', 'no_leader'],
+    // Without a target, leadership would move a second time.
+    resume: (earlier, { body }) =>
+      body.to === undefined ? Promise.reject(unknownOutcome()) : earlier.run(),
+  })
+  transferLeadership({ body }: Body<typeof leaderBody>, { ask }: RouteContext) {
+    return ask(transferLeadershipContract, body);
+  }
 
-const listAlarms = defineRoute({
-  method: 'GET',
-  path: '/v1/cluster/alarms',
-  operation: 'listAlarms',
-  tag: 'cluster',
-  summary: 'Lists active alarms and the size of the store.',
-  role: 'viewer',
-  params: noParams,
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'Active alarms, the size of the store and its quota.',
-    schema: alarmsContract.reply,
+  @Route('GET', '/v1/cluster/alarms', {
+    summary: 'Lists active alarms and the size of the store.',
+    role: 'viewer',
+    returns: 'Active alarms, the size of the store and its quota.',
+    reply: alarmsContract.reply,
     example: {
       revision: 1031,
       alarms: [{ alarm: 'nospace', at: 1_795_000_000_000 }],
       bytes: 2_147_483_700,
       quotaBytes: 2_147_483_648,
     },
-  },
-  errors: ['no_leader'],
-  handle: async (_request, { ask }) => ({ body: await ask(alarmsContract, {}) }),
-});
+    errors: ['no_leader'],
+  })
+  listAlarms(_: Input, { ask }: RouteContext) {
+    return ask(alarmsContract, {});
+  }
 
-const clearAlarm = defineRoute({
-  method: 'DELETE',
-  path: '/v1/cluster/alarms',
-  operation: 'clearAlarm',
-  tag: 'cluster',
-  summary: 'Clears an alarm. It is raised again if its cause persists.',
-  role: 'admin',
-  params: noParams,
-  query: z.strictObject({
-    alarm: alarmSchema.shape.alarm,
-    replica: idSchema.optional().meta({ description: 'Replica that the alarm belongs to.' }),
-  }),
-  success: {
-    status: 200,
-    description: 'Whether the alarm was active.',
-    schema: clearAlarmContract.reply,
+  @Route('DELETE', '/v1/cluster/alarms', {
+    summary: 'Clears an alarm. It is raised again if its cause persists.',
+    role: 'admin',
+    query: alarmQuery,
+    returns: 'Whether the alarm was active.',
+    reply: clearAlarmContract.reply,
     example: { revision: 1032, changed: true },
-  },
-  errors: ['no_leader'],
-  handle: async ({ query }, { ask }) => ({ body: await ask(clearAlarmContract, present(query)) }),
-});
+    errors: ['no_leader'],
+  })
+  clearAlarm({ query }: Query<typeof alarmQuery>, { ask }: RouteContext) {
+    return ask(clearAlarmContract, query);
+  }
 
-const settingsExample = {
-  quotaBytes: 2_147_483_648,
-  historyRevisions: 20_000,
-  historyMs: 0,
-  revision: 1032,
-};
-
-const getSettings = defineRoute({
-  method: 'GET',
-  path: '/v1/cluster/settings',
-  operation: 'getSettings',
-  tag: 'cluster',
-  summary: 'Returns the settings of the store.',
-  role: 'viewer',
-  params: noParams,
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'The settings.',
-    schema: settingsContract.reply,
+  @Route('GET', '/v1/cluster/settings', {
+    summary: 'Returns the settings of the store.',
+    role: 'viewer',
+    returns: 'The settings.',
+    reply: settingsContract.reply,
     example: settingsExample,
-  },
-  errors: ['precondition_failed', 'no_leader'],
-  isStill: true,
-  handle: async (_request, { ask }) => {
-    const body = await ask(settingsContract, {});
-    return { body, revision: body.revision };
-  },
-});
+    hasEtag: true,
+    isStill: true,
+    errors: ['precondition_failed', 'no_leader'],
+  })
+  getSettings(_: Input, { ask }: RouteContext) {
+    return ask(settingsContract, {});
+  }
 
-const setSettings = defineRoute({
-  method: 'POST',
-  path: '/v1/cluster/settings',
-  operation: 'setSettings',
-  tag: 'cluster',
-  summary: 'Changes the given settings of the store and leaves the others unchanged.',
-  role: 'admin',
-  params: noParams,
-  query: noQuery,
-  body: setSettingsContract.request,
-  needsBody: true,
-  bodyExample: { quotaBytes: 2_147_483_648 },
-  success: {
-    status: 200,
-    description: 'All settings after the change.',
-    schema: setSettingsContract.reply,
+  @Route('POST', '/v1/cluster/settings', {
+    summary: 'Changes the given settings of the store and leaves the others unchanged.',
+    role: 'admin',
+    body: setSettingsContract.request,
+    needsBody: true,
+    bodyExample: { quotaBytes: 2_147_483_648 },
+    returns: 'All settings after the change.',
+    reply: setSettingsContract.reply,
     example: settingsExample,
-  },
-  errors: ['no_leader', 'version_unsupported'],
-  isUnkeyed: true,
-  handle: async ({ body }, { ask }) => ({ body: await ask(setSettingsContract, present(body)) }),
-});
-
-export const clusterRoutes: readonly Route[] = [
-  getCluster,
-  listMembers,
-  addMember,
-  removeMember,
-  promoteMember,
-  demoteMember,
-  transferLeadership,
-  listAlarms,
-  clearAlarm,
-  getSettings,
-  setSettings,
-];
+    errors: ['no_leader', 'version_unsupported'],
+    isUnkeyed: true,
+  })
+  setSettings({ body }: Body<typeof setSettingsContract.request>, { ask }: RouteContext) {
+    return ask(setSettingsContract, body);
+  }
+}

@@ -5,9 +5,11 @@
 import { createReadStream, existsSync, readdirSync } from 'node:fs';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Controller, Get, Headers, Param, Res } from '@nestjs/common';
 import { SkeinError } from '@skein/contracts';
 import { builtFile, readOwnFile } from '@skein/machine';
-import type { FastifyInstance } from 'fastify';
+import type { FastifyReply } from 'fastify';
+import { homePage, htmlType } from '../http/pages';
 import { preferred } from '../http/preference';
 
 /** Nothing from other origins, no inline scripts or styles, no embedding in frames. */
@@ -31,31 +33,42 @@ const headers = {
   'cache-control': 'no-cache',
 };
 
-/** Folder of the built page; undefined if it has not been built. */
-export function dashboardFolder(): string | undefined {
-  const folder = fileURLToPath(builtFile('dashboard'));
-  return existsSync(`${folder}/index.html`) ? folder : undefined;
-}
+@Controller()
+export class DashboardController {
+  readonly #folder = fileURLToPath(builtFile('dashboard'));
+  /** Undefined if the page has not been built. */
+  readonly #document: string | undefined;
+  /** Only files that existed at the start are served, by exact name, so a request cannot reach other paths. */
+  readonly #names: ReadonlySet<string> = new Set();
 
-export function mountDashboard(scope: FastifyInstance, folder: string): void {
-  const document = readOwnFile(`${folder}/index.html`);
-  scope.get('/', (_request, reply) =>
-    reply.headers(headers).type('text/html; charset=utf-8').send(document),
-  );
-  // Only files that existed at the start are served, by exact name, so a request cannot reach other paths.
-  const names = new Set(readdirSync(`${folder}/assets`));
-  scope.get<{ Params: { name: string } }>('/assets/:name', (request, reply) => {
-    const { name } = request.params;
+  constructor() {
+    if (!existsSync(`${this.#folder}/index.html`)) return;
+    this.#document = readOwnFile(`${this.#folder}/index.html`);
+    this.#names = new Set(readdirSync(`${this.#folder}/assets`));
+  }
+
+  @Get()
+  page(@Res({ passthrough: true }) reply: FastifyReply): string {
+    void reply.type(htmlType).headers(this.#document === undefined ? {} : headers);
+    return this.#document ?? homePage();
+  }
+
+  @Get('assets/:name')
+  asset(
+    @Param('name') name: string,
+    @Headers('accept-encoding') accepted: string | undefined,
+    @Res() reply: FastifyReply,
+  ): void {
     const mediaType = mediaTypes[extname(name)];
-    if (mediaType === undefined || !names.has(name))
-      throw new SkeinError('route_not_found', `Path ${request.url} not found`);
-    const form = compressedForm(request.headers['accept-encoding'], name, names);
+    if (mediaType === undefined || !this.#names.has(name))
+      throw new SkeinError('route_not_found', `Asset ${name} not found`);
+    const form = compressedForm(accepted, name, this.#names);
     if (form !== undefined) void reply.header('content-encoding', form.encoding);
-    return reply
+    void reply
       .headers({ 'cache-control': 'public, max-age=31536000, immutable', vary: 'accept-encoding' })
       .type(mediaType)
-      .send(createReadStream(`${folder}/assets/${form?.name ?? name}`));
-  });
+      .send(createReadStream(`${this.#folder}/assets/${form?.name ?? name}`));
+  }
 }
 
 const mediaTypes: Readonly<Record<string, string>> = {
@@ -66,7 +79,7 @@ const mediaTypes: Readonly<Record<string, string>> = {
 
 /** The compressed form that the browser prefers, of those that were built. If it has no preference, the smaller one. */
 function compressedForm(
-  accepted: string | string[] | undefined,
+  accepted: string | undefined,
   name: string,
   names: ReadonlySet<string>,
 ): { readonly name: string; readonly encoding: string } | undefined {

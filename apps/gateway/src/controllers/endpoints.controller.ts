@@ -1,7 +1,9 @@
 // Routes to attach, list and detach the endpoints of a network. `registry` does the work.
 
+import { Controller, Inject } from '@nestjs/common';
 import {
   createEndpointsContract,
+  createEndpointsEachContract,
   deleteEndpointContract,
   endpointSpecSchema,
   endpointViewSchema,
@@ -12,26 +14,30 @@ import {
   listEndpointsContract,
   maxBatch,
   networkFaultSchema,
+  referenceSchema,
   revisionSchema,
   SkeinError,
   type EndpointSpec,
   type ErrorCode,
+  type RequestOf,
 } from '@skein/contracts';
+import { systemTime } from '@skein/machine';
+import { RequestBatcher } from '@skein/messaging';
+import { METER } from '@skein/service-boot';
+import type { Meter } from '@skein/telemetry';
 import * as z from 'zod';
+import { Idempotency } from '../http/idempotency';
 import { measureAttach } from '../http/metrics';
 import { renameField } from '../http/rename-field';
-import { defineRoute, type Route, type RouteContext } from '../http/route';
-import {
-  endpointParam,
-  networkParam,
-  noQuery,
-  pageQuery,
-  present,
-  waitQuery,
-} from '../http/shapes';
+import { RetryingMessenger } from '../http/retrying-messenger';
+import type { Body, Params, Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { networkParams, pageQuery, waitQuery, type InNetwork, type Paged } from '../http/shapes';
 
-const params = z.strictObject({ network: networkParam });
-const one = z.strictObject({ network: networkParam, endpoint: endpointParam });
+const endpointParams = networkParams.extend({
+  endpoint: referenceSchema.meta({ description: 'Name or id of an endpoint.', example: 'a' }),
+});
+type Attach = InNetwork & Query<typeof waitQuery>;
 const endpointSchema = endpointViewSchema.meta({ id: 'Endpoint' });
 
 const behindSchema = z.array(idSchema).meta({
@@ -82,198 +88,159 @@ const attachMarginMs = 12_000;
 
 /** The gateway chooses the ids, so that the request can be sent again if a service ends before it answers. */
 function attachRequest(
-  network: string,
+  { params, query }: Attach,
   endpoints: EndpointSpec[],
-  waitMs: number,
-  newId: RouteContext['newId'],
+  { newId }: RouteContext,
 ) {
-  return { network, endpoints, endpointIds: endpoints.map((_, index) => newId(index)), waitMs };
+  const waitMs = query.wait ?? defaultWaitMs;
+  const endpointIds = endpoints.map((_, index) => newId(index));
+  const request = { network: params.network, endpoints, endpointIds, waitMs };
+  return { request, timeoutMs: waitMs + attachMarginMs };
 }
 
-function attachOne(
-  { attaches, withKey, requestId, newId, meter }: RouteContext,
-  network: string,
-  endpoint: EndpointSpec,
-  waitMs: number,
-) {
-  const request = attachRequest(network, [endpoint], waitMs, newId);
-  const timeoutMs = waitMs + attachMarginMs;
-  const attached = withKey((once) => {
-    const body = once === undefined ? request : { ...request, once };
-    const lane = `${waitMs} ${network}`;
-    return attaches.request(lane, { body, requestId, timeoutMs });
-  });
-  return measureAttach(meter, attached);
-}
+const batchBody = z.strictObject({ endpoints: z.array(endpointSpecSchema).min(1).max(maxBatch) });
 
-const listEndpoints = defineRoute({
-  method: 'GET',
-  path: '/v1/networks/{network}/endpoints',
-  operation: 'listEndpoints',
-  tag: 'endpoints',
-  summary: 'Lists the endpoints of a network.',
-  role: 'viewer',
-  params,
-  query: z.strictObject(pageQuery),
-  success: {
-    status: 200,
-    description: 'A page of endpoints. `cursor` is set if there are more.',
-    schema: listEndpointsContract.reply,
+@Controller()
+@Tag('endpoints')
+export class EndpointsController {
+  /** Attach requests that arrive at the same time share a message. */
+  readonly #attaches: RequestBatcher<typeof createEndpointsContract>;
+
+  constructor(
+    @Inject(RetryingMessenger) messenger: RetryingMessenger,
+    @Inject(Idempotency) private readonly idempotency: Idempotency,
+    @Inject(METER) private readonly meter: Meter,
+  ) {
+    this.#attaches = new RequestBatcher(messenger, createEndpointsEachContract, systemTime);
+  }
+
+  @Route('GET', '/v1/networks/{network}/endpoints', {
+    summary: 'Lists the endpoints of a network.',
+    role: 'viewer',
+    params: networkParams,
+    query: pageQuery,
+    returns: 'A page of endpoints. `cursor` is set if there are more.',
+    reply: listEndpointsContract.reply,
     example: { endpoints: [endpointExample], revision: 20 },
-  },
-  errors: ['network_not_found'],
-  handle: async ({ params: { network }, query }, { ask }) => ({
-    body: await ask(listEndpointsContract, { network, ...present(query) }),
-  }),
-});
+    errors: ['network_not_found'],
+  })
+  listEndpoints({ params, query }: InNetwork & Paged, { ask }: RouteContext) {
+    return ask(listEndpointsContract, { ...params, ...query });
+  }
 
-const createEndpoint = defineRoute({
-  method: 'POST',
-  path: '/v1/networks/{network}/endpoints',
-  operation: 'createEndpoint',
-  tag: 'endpoints',
-  summary: 'Attaches an endpoint.',
-  description:
-    'Attaches an endpoint. Answers when every live host of the network has programmed it, or when `wait` has passed; `behind` then ' +
-    'lists the hosts that have not. Without a sandbox, the endpoint has no interface until a container runtime joins it.',
-  role: 'operator',
-  params,
-  query: z.strictObject(waitQuery),
-  body: endpointSpecSchema,
-  bodyExample: { host: 'h1', name: 'a', sandbox: { netns: '/run/netns/a' } },
-  success: {
+  @Route('POST', '/v1/networks/{network}/endpoints', {
+    summary: 'Attaches an endpoint.',
+    description:
+      'Attaches an endpoint. Answers when every live host of the network has programmed it, or when `wait` has passed; `behind` then ' +
+      'lists the hosts that have not. Without a sandbox, the endpoint has no interface until a container runtime joins it.',
+    role: 'operator',
+    params: networkParams,
+    query: waitQuery,
+    body: endpointSpecSchema,
+    bodyExample: { host: 'h1', name: 'a', sandbox: { netns: '/run/netns/a' } },
     status: 201,
-    description: 'The endpoint.',
-    schema: attachedSchema,
+    returns: 'The endpoint.',
+    reply: attachedSchema,
     example: { ...endpointExample, behind: [] },
-  },
-  errors: [...attachErrors, 'endpoint_gone'],
-  commitsKey: true,
-  handle: async ({ params: { network }, query, body }, context) => {
-    const reply = await attachOne(context, network, body, query.wait ?? defaultWaitMs).catch(
+    location: ({ networkId, id }) => `/v1/networks/${networkId}/endpoints/${id}`,
+    hasEtag: true,
+    errors: [...attachErrors, 'endpoint_gone'],
+    commitsKey: true,
+  })
+  async createEndpoint(input: Attach & Body<typeof endpointSpecSchema>, context: RouteContext) {
+    const { request, timeoutMs } = attachRequest(input, [input.body], context);
+    const lane = `${request.waitMs} ${request.network}`;
+    const attach = (body: RequestOf<typeof createEndpointsContract>) =>
+      this.#attaches.request(lane, { body, requestId: context.requestId, timeoutMs });
+    const attached =
+      input.keyed === undefined
+        ? attach(request)
+        : this.idempotency.committing(input.keyed, (once) => attach({ ...request, once }));
+    const reply = await measureAttach(this.meter, attached).catch(
       renameField(/^(requests|endpoints)\.0\./, ''),
     );
     const endpoint = reply.endpoints[0];
     if (endpoint === undefined) throw new Error('the registry answered without the endpoint');
+    if (reply.isReplayed === true) context.markReplayed();
     const { behind, hostFaults } = reply;
     const faults = reply.faults.filter((fault) => fault.endpointId === endpoint.id);
-    return {
-      body: {
-        ...endpoint,
-        behind,
-        ...(hostFaults === undefined ? {} : { hostFaults }),
-        ...(faults.length === 0 ? {} : { faults }),
-      },
-      location: `/v1/networks/${endpoint.networkId}/endpoints/${endpoint.id}`,
-      revision: endpoint.revision,
-      ...(reply.isReplayed === true ? { isReplayed: true } : {}),
-    };
-  },
-});
+    return { ...endpoint, behind, hostFaults, ...(faults.length === 0 ? {} : { faults }) };
+  }
 
-const createEndpoints = defineRoute({
-  method: 'POST',
-  path: '/v1/networks/{network}/endpoints:batch',
-  operation: 'createEndpoints',
-  tag: 'endpoints',
-  summary: 'Attaches several endpoints, all or nothing.',
-  role: 'operator',
-  params,
-  query: z.strictObject(waitQuery),
-  body: z.strictObject({ endpoints: z.array(endpointSpecSchema).min(1).max(maxBatch) }),
-  bodyExample: {
-    endpoints: [
-      { host: 'h1', name: 'a' },
-      { host: 'h2', name: 'b' },
-    ],
-  },
-  success: {
+  @Route('POST', '/v1/networks/{network}/endpoints:batch', {
+    summary: 'Attaches several endpoints, all or nothing.',
+    role: 'operator',
+    params: networkParams,
+    query: waitQuery,
+    body: batchBody,
+    bodyExample: {
+      endpoints: [
+        { host: 'h1', name: 'a' },
+        { host: 'h2', name: 'b' },
+      ],
+    },
     status: 201,
-    description: 'The endpoints, in the order of the request.',
-    schema: createEndpointsContract.reply,
+    returns: 'The endpoints, in the order of the request.',
+    reply: createEndpointsContract.reply,
     example: { endpoints: [endpointExample], revision: 19, behind: [], faults: [] },
-  },
-  errors: [...attachErrors, 'endpoint_gone'],
-  handle: async ({ params: { network }, query, body }, { ask, newId }) => {
-    const request = attachRequest(network, body.endpoints, query.wait ?? defaultWaitMs, newId);
-    const timeoutMs = request.waitMs + attachMarginMs;
-    return {
-      body: await ask(createEndpointsContract, request, { timeoutMs }).catch(
-        renameField(/^requests\./, 'endpoints.'),
-      ),
-      location: `/v1/networks/${encodeURIComponent(network)}/endpoints`,
-    };
-  },
-  // The registry recognizes the ids, but forgets those of detached endpoints.
-  resume: async (earlier, { params: { network }, body }, { ask, newId }) => {
-    const { id } = await ask(getNetworkContract, { network });
-    const own = new Set(body.endpoints.map((_, index) => keys.endpoint(id, newId(index))));
-    for await (const { type, kv } of earlier.changes({ key: keys.endpoints(id), prefix: true })) {
-      if (type !== 'delete' || !own.has(kv.key)) continue;
-      throw new SkeinError(
-        'endpoint_gone',
-        'An endpoint was attached with this key and has been detached',
-      );
-    }
-    return earlier.run();
-  },
-});
+    location: (_, { params }) => `/v1/networks/${encodeURIComponent(params.network)}/endpoints`,
+    errors: [...attachErrors, 'endpoint_gone'],
+    // The registry recognizes the ids, but forgets those of detached endpoints.
+    resume: async (earlier, { params: { network }, body }, { ask, newId }) => {
+      const { id } = await ask(getNetworkContract, { network });
+      const own = new Set(body.endpoints.map((_, index) => keys.endpoint(id, newId(index))));
+      for await (const { type, kv } of earlier.changes({ key: keys.endpoints(id), prefix: true })) {
+        if (type !== 'delete' || !own.has(kv.key)) continue;
+        throw new SkeinError(
+          'endpoint_gone',
+          'An endpoint was attached with this key and has been detached',
+        );
+      }
+      return earlier.run();
+    },
+  })
+  createEndpoints(input: Attach & Body<typeof batchBody>, context: RouteContext) {
+    const { request, timeoutMs } = attachRequest(input, input.body.endpoints, context);
+    return context
+      .ask(createEndpointsContract, request, { timeoutMs })
+      .catch(renameField(/^requests\./, 'endpoints.'));
+  }
 
-const getEndpoint = defineRoute({
-  method: 'GET',
-  path: '/v1/networks/{network}/endpoints/{endpoint}',
-  operation: 'getEndpoint',
-  tag: 'endpoints',
-  summary: 'Returns an endpoint.',
-  role: 'viewer',
-  params: one,
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'The endpoint.',
-    schema: endpointSchema,
+  @Route('GET', '/v1/networks/{network}/endpoints/{endpoint}', {
+    summary: 'Returns an endpoint.',
+    role: 'viewer',
+    params: endpointParams,
+    returns: 'The endpoint.',
+    reply: endpointSchema,
     example: endpointExample,
-  },
-  errors: ['precondition_failed', 'network_not_found', 'endpoint_not_found'],
-  handle: async ({ params: reference }, { ask }) => {
-    const body = await ask(getEndpointContract, reference);
-    return { body, revision: body.revision };
-  },
-});
+    hasEtag: true,
+    errors: ['precondition_failed', 'network_not_found', 'endpoint_not_found'],
+  })
+  getEndpoint({ params }: Params<typeof endpointParams>, { ask }: RouteContext) {
+    return ask(getEndpointContract, params);
+  }
 
-const deleteEndpoint = defineRoute({
-  method: 'DELETE',
-  path: '/v1/networks/{network}/endpoints/{endpoint}',
-  operation: 'deleteEndpoint',
-  tag: 'endpoints',
-  summary:
-    'Detaches an endpoint. Its addresses become free when its host has removed the interface and they have rested for 30 seconds.',
-  role: 'operator',
-  params: one,
-  query: z.strictObject(waitQuery),
-  success: {
-    status: 200,
-    description: 'Revision of the deletion.',
-    schema: z.object({
+  @Route('DELETE', '/v1/networks/{network}/endpoints/{endpoint}', {
+    summary:
+      'Detaches an endpoint. Its addresses become free when its host has removed the interface and they have rested for 30 seconds.',
+    role: 'operator',
+    params: endpointParams,
+    query: waitQuery,
+    returns: 'Revision of the deletion.',
+    reply: z.object({
       revision: revisionSchema,
       behind: behindSchema,
       hostFaults: hostFaultsSchema,
     }),
     example: { revision: 21, behind: [] },
-  },
-  errors: ['network_not_found', 'endpoint_not_found', 'precondition_failed', 'unknown_outcome'],
-  handle: async ({ params: reference, query }, { ask, newId, precondition }) => {
+    errors: ['network_not_found', 'endpoint_not_found', 'precondition_failed', 'unknown_outcome'],
+  })
+  deleteEndpoint(
+    { params, query, precondition }: Params<typeof endpointParams> & Query<typeof waitQuery>,
+    { ask, newId }: RouteContext,
+  ) {
     const waitMs = query.wait ?? defaultWaitMs;
-    const timeoutMs = waitMs + attachMarginMs;
-    const request = { ...reference, waitMs, ...precondition, command: newId() };
-    return { body: await ask(deleteEndpointContract, request, { timeoutMs }) };
-  },
-});
-
-export const endpointRoutes: readonly Route[] = [
-  listEndpoints,
-  createEndpoint,
-  createEndpoints,
-  getEndpoint,
-  deleteEndpoint,
-];
+    const request = { ...params, waitMs, ...precondition, command: newId() };
+    return ask(deleteEndpointContract, request, { timeoutMs: waitMs + attachMarginMs });
+  }
+}

@@ -1,5 +1,6 @@
 // Routes for the holders of an address, the path between two endpoints, and events. http/event-feed.ts streams new events.
 
+import { Controller, Inject } from '@nestjs/common';
 import {
   addressHistoryContract,
   addressSchema,
@@ -9,8 +10,12 @@ import {
   SkeinError,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { defineRoute, type Route } from '../http/route';
-import { maxRevision, networkParam, noParams, present, queryInteger } from '../http/shapes';
+import { EventFeed } from '../http/event-feed';
+import { preferred } from '../http/preference';
+import type { Params, Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { maxRevision, networkParam, queryInteger } from '../http/shapes';
+import { resumeRevision, Streams } from '../http/streams';
 
 const holdingExample = {
   address: '10.1.0.2',
@@ -37,72 +42,7 @@ export function parseAt(text: string): { atRevision: number } | { atTime: number
   );
 }
 
-const showAddress = defineRoute({
-  method: 'GET',
-  path: '/v1/addresses/{address}',
-  operation: 'showAddress',
-  tag: 'history',
-  summary:
-    'Returns the current holder of an address and its earlier holders, with time and request.',
-  role: 'viewer',
-  params: z.strictObject({ address: addressSchema.meta({ example: '10.1.0.2' }) }),
-  query: z.strictObject({
-    network: networkParam.optional(),
-    at: z
-      .string()
-      .min(1)
-      .max(40)
-      .optional()
-      .meta({ description: 'Revision or RFC 3339 time to look at. Default: now.', example: '19' }),
-  }),
-  success: {
-    status: 200,
-    description: 'The current holder in each network, and earlier holders, latest first.',
-    schema: addressHistoryContract.reply,
-    example: { address: '10.1.0.2', revision: 21, holders: [holdingExample], past: [] },
-  },
-  errors: [
-    'precondition_failed',
-    'address_not_found',
-    'network_not_found',
-    'revision_future',
-    'revision_compacted',
-  ],
-  handle: async ({ params: { address }, query: { network, at } }, { ask }) => {
-    const body = await ask(addressHistoryContract, {
-      address,
-      ...(network === undefined ? {} : { network }),
-      ...(at === undefined ? {} : parseAt(at)),
-    });
-    return { body, revision: body.revision };
-  },
-});
-
-const explain = defineRoute({
-  method: 'GET',
-  path: '/v1/explain',
-  operation: 'explain',
-  tag: 'history',
-  summary:
-    'Traces the path between two endpoints or services: checks the committed state and what the hosts have programmed.',
-  role: 'viewer',
-  params: noParams,
-  query: z.strictObject({ network: networkParam, from: referenceSchema, to: referenceSchema }),
-  success: {
-    status: 200,
-    description: 'The checks in order. `ok` is true if all of them passed.',
-    schema: explainContract.reply,
-    example: {
-      revision: 21,
-      ok: true,
-      steps: [{ step: 'endpoint a', ok: true, detail: 'live on h1', facts: {} }],
-    },
-  },
-  errors: ['network_not_found', 'endpoint_not_found'],
-  handle: async ({ query }, { ask }) => ({ body: await ask(explainContract, query) }),
-});
-
-export const eventsQuery = z.strictObject({
+const eventsQuery = z.strictObject({
   from: queryInteger(
     { min: 0, max: maxRevision },
     'First revision to send. Default: only new events. `Last-Event-ID` takes precedence.',
@@ -115,33 +55,106 @@ export const eventsQuery = z.strictObject({
   limit: queryInteger({ min: 1, max: 1_000 }, 'Maximum number of events per JSON page.').optional(),
 });
 
-const streamEvents = defineRoute({
-  method: 'GET',
-  path: '/v1/events',
-  operation: 'streamEvents',
-  tag: 'history',
-  summary: 'Streams events, starting at a revision.',
-  description:
-    'Streams events as server-sent events: past events first, then new ones. The last event of each revision has the revision as its `id`; ' +
-    'the stream starts with the id that it continues from. To resume after an event, send its id as `Last-Event-ID`. ' +
-    'If the gateway closes a stream because the client reads too slowly or its token has expired, the last event is `cutoff` with the ' +
-    'reason; a client that resumes misses nothing. With `Accept: application/json`, the answer is one page of past events instead.',
-  role: 'viewer',
-  params: noParams,
-  query: eventsQuery,
-  success: {
-    status: 200,
-    description: 'Event stream. Each event is JSON in `data`.',
-    mediaType: 'text/event-stream',
-    asJson: { schema: eventsContract.reply, example: { events: [], revision: 18 } },
-    schema: z.string(),
-    example:
-      'id: 18\ndata: {"revision":18,"position":0,"at":1795000000000,"type":"network.created","subject":"n-3f9a","body":{}}\n\n',
-  },
-  errors: ['revision_compacted', 'revision_future'],
-  handle: async ({ query: { from = 0, ...rest } }, { ask }) => ({
-    body: await ask(eventsContract, { from, ...present(rest) }),
-  }),
+const addressParams = z.strictObject({ address: addressSchema.meta({ example: '10.1.0.2' }) });
+const addressQuery = z.strictObject({
+  network: networkParam.optional(),
+  at: z
+    .string()
+    .min(1)
+    .max(40)
+    .optional()
+    .meta({ description: 'Revision or RFC 3339 time to look at. Default: now.', example: '19' }),
+});
+const explainQuery = z.strictObject({
+  network: networkParam,
+  from: referenceSchema,
+  to: referenceSchema,
 });
 
-export const historyRoutes: readonly Route[] = [showAddress, explain, streamEvents];
+@Controller()
+@Tag('history')
+export class HistoryController {
+  constructor(
+    @Inject(Streams) private readonly streams: Streams,
+    @Inject(EventFeed) private readonly feed: EventFeed,
+  ) {}
+
+  @Route('GET', '/v1/addresses/{address}', {
+    summary:
+      'Returns the current holder of an address and its earlier holders, with time and request.',
+    role: 'viewer',
+    params: addressParams,
+    query: addressQuery,
+    returns: 'The current holder in each network, and earlier holders, latest first.',
+    reply: addressHistoryContract.reply,
+    example: { address: '10.1.0.2', revision: 21, holders: [holdingExample], past: [] },
+    hasEtag: true,
+    errors: [
+      'precondition_failed',
+      'address_not_found',
+      'network_not_found',
+      'revision_future',
+      'revision_compacted',
+    ],
+  })
+  showAddress(
+    { params, query: { at, ...rest } }: Params<typeof addressParams> & Query<typeof addressQuery>,
+    { ask }: RouteContext,
+  ) {
+    return ask(addressHistoryContract, {
+      ...params,
+      ...rest,
+      ...(at === undefined ? {} : parseAt(at)),
+    });
+  }
+
+  @Route('GET', '/v1/explain', {
+    summary:
+      'Traces the path between two endpoints or services: checks the committed state and what the hosts have programmed.',
+    role: 'viewer',
+    query: explainQuery,
+    returns: 'The checks in order. `ok` is true if all of them passed.',
+    reply: explainContract.reply,
+    example: {
+      revision: 21,
+      ok: true,
+      steps: [{ step: 'endpoint a', ok: true, detail: 'live on h1', facts: {} }],
+    },
+    errors: ['network_not_found', 'endpoint_not_found'],
+  })
+  explain({ query }: Query<typeof explainQuery>, { ask }: RouteContext) {
+    return ask(explainContract, query);
+  }
+
+  @Route('GET', '/v1/events', {
+    summary: 'Streams events, starting at a revision.',
+    description:
+      'Streams events as server-sent events: past events first, then new ones. The last event of each revision has the revision as its `id`; ' +
+      'the stream starts with the id that it continues from. To resume after an event, send its id as `Last-Event-ID`. ' +
+      'If the gateway closes a stream because the client reads too slowly or its token has expired, the last event is `cutoff` with the ' +
+      'reason; a client that resumes misses nothing. With `Accept: application/json`, the answer is one page of past events instead.',
+    role: 'viewer',
+    query: eventsQuery,
+    returns: 'Event stream. Each event is JSON in `data`.',
+    reply: z.string(),
+    example:
+      'id: 18\ndata: {"revision":18,"position":0,"at":1795000000000,"type":"network.created","subject":"n-3f9a","body":{}}\n\n',
+    mediaType: 'text/event-stream',
+    asJson: { schema: eventsContract.reply, example: { events: [], revision: 18 } },
+    errors: ['revision_compacted', 'revision_future'],
+  })
+  streamEvents({ query }: Query<typeof eventsQuery>, context: RouteContext) {
+    const { method, headers } = context.request;
+    const wanted = preferred(headers.accept, ['text/event-stream', 'application/json']);
+    if (method === 'GET' && wanted === 'application/json')
+      return context.ask(eventsContract, { from: 0, ...query });
+    return this.streams.open(context, ({ response, takeOver, requestId, tokenEnd }) => {
+      const from = resumeRevision(context) ?? query.from;
+      return this.feed.stream(
+        response,
+        { from, prefix: query.prefix, requestId, tokenEnd },
+        takeOver,
+      );
+    });
+  }
+}

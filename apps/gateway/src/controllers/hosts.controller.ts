@@ -1,5 +1,6 @@
 // Routes for hosts: state, networks, draining and removal.
 
+import { Controller } from '@nestjs/common';
 import {
   drainHostContract,
   getHostContract,
@@ -10,15 +11,20 @@ import {
   keys,
   listHostsContract,
   readmitHostContract,
+  referenceSchema,
   removeHostContract,
   type RemovedHostRecord,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { undoneSince } from '../http/resume';
-import { defineRoute, type Route } from '../http/route';
-import { hostParam, noParams, noQuery, pageQuery, present, queryFlag } from '../http/shapes';
+import { undoneSince, type Resumption } from '../http/resume';
+import type { Params, Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { emptyBody, pageQuery, queryFlag, type Paged } from '../http/shapes';
 
-const params = z.strictObject({ host: hostParam });
+const hostParams = z.strictObject({
+  host: referenceSchema.meta({ description: 'Name or id of a host.', example: 'h1' }),
+});
+type OfHost = Params<typeof hostParams>;
 const hostSchema = hostViewSchema.meta({ id: 'Host' });
 
 const hostExample = {
@@ -39,42 +45,6 @@ const hostExample = {
   repairs: 0,
 };
 
-const listHosts = defineRoute({
-  method: 'GET',
-  path: '/v1/hosts',
-  operation: 'listHosts',
-  tag: 'hosts',
-  summary: 'Lists hosts.',
-  role: 'viewer',
-  params: noParams,
-  query: z.strictObject(pageQuery),
-  success: {
-    status: 200,
-    description: 'A page of hosts. `cursor` is set if there are more.',
-    schema: listHostsContract.reply,
-    example: { hosts: [hostExample], revision: 21 },
-  },
-  errors: [],
-  handle: async ({ query }, { ask }) => ({ body: await ask(listHostsContract, present(query)) }),
-});
-
-const getHost = defineRoute({
-  method: 'GET',
-  path: '/v1/hosts/{host}',
-  operation: 'getHost',
-  tag: 'hosts',
-  summary: 'Returns a host.',
-  role: 'viewer',
-  params,
-  query: noQuery,
-  success: { status: 200, description: 'The host.', schema: hostSchema, example: hostExample },
-  errors: ['precondition_failed', 'host_not_found'],
-  handle: async ({ params: { host } }, { ask }) => {
-    const body = await ask(getHostContract, { host });
-    return { body, revision: body.revision };
-  },
-});
-
 const holdingsExample = {
   host: 'h1',
   name: 'h1',
@@ -87,91 +57,24 @@ const holdingsExample = {
   ],
 };
 
-const removeHost = defineRoute({
-  method: 'DELETE',
-  path: '/v1/hosts/{host}',
-  operation: 'removeHost',
-  tag: 'hosts',
-  summary: 'Removes a host that is down, with its endpoints.',
-  role: 'operator',
-  params,
-  query: z.strictObject({
-    dryRun: queryFlag('Only list what would be removed.').optional(),
-  }),
-  success: {
-    status: 200,
-    description: 'Revision of the removal, or with `dryRun`, what would be removed.',
-    schema: removeHostContract.reply,
-    example: { revision: 43, releasedEndpoints: 0, preview: holdingsExample },
-  },
-  errors: [
-    'host_not_found',
-    'host_in_use',
-    'unavailable',
-    'precondition_failed',
-    'unknown_outcome',
-  ],
-  handle: async ({ params: { host }, query: { dryRun = false } }, { ask, precondition }) => ({
-    body: await ask(removeHostContract, { host, dryRun, ...precondition }),
-  }),
-});
-
-const readmitHost = defineRoute({
-  method: 'POST',
-  path: '/v1/hosts/{host}:readmit',
-  operation: 'readmitHost',
-  tag: 'hosts',
-  summary: 'Allows a removed host to register again without a reboot.',
-  role: 'operator',
-  params: z.strictObject({ host: idSchema.meta({ description: 'Id of a host.', example: 'h1' }) }),
-  query: noQuery,
-  body: z.strictObject({}),
-  bodyExample: {},
-  success: {
-    status: 200,
-    description: 'Revision from which the host can register again.',
-    schema: readmitHostContract.reply,
-    example: { revision: 45 },
-  },
-  errors: ['host_not_found', 'unknown_outcome'],
-  handle: async ({ params: { host } }, { ask }) => ({
-    body: await ask(readmitHostContract, { host }),
-  }),
-  resume: (earlier, { params: { host } }) =>
-    earlier.unlessWritten<RemovedHostRecord>(
-      { key: keys.removedHost(host) },
-      ({ isReadmitted }, revision) => (isReadmitted === true ? { body: { revision } } : undefined),
-    ),
-});
-
-function drainRoute(verb: 'drain' | 'undrain', operation: string, summary: string) {
-  const isDraining = verb === 'drain';
-  return defineRoute({
-    method: 'POST',
-    path: `/v1/hosts/{host}:${verb}`,
-    operation,
-    tag: 'hosts',
-    summary,
+function drainOptions(isDraining: boolean) {
+  return {
     role: 'operator',
-    params,
-    query: noQuery,
-    body: z.strictObject({}),
-    bodyExample: {},
-    success: {
-      status: 200,
-      description: 'The host and its remaining endpoints.',
-      schema: drainHostContract.reply,
-      example: {
-        host: isDraining ? { ...hostExample, isDraining } : hostExample,
-        remaining: { ...holdingsExample, state: 'up' as const },
-      },
+    params: hostParams,
+    ...emptyBody,
+    returns: 'The host and its remaining endpoints.',
+    reply: drainHostContract.reply,
+    example: {
+      host: isDraining ? { ...hostExample, isDraining } : hostExample,
+      remaining: { ...holdingsExample, state: 'up' },
     },
     errors: ['host_not_found', 'unknown_outcome'],
-    handle: async ({ params: { host } }, { ask }) => ({
-      body: await ask(drainHostContract, { host, isDraining }),
-    }),
-    resume: async (earlier, { params: { host } }, { ask }) => {
-      const { id } = await ask(getHostContract, { host });
+    resume: async <Reply>(
+      earlier: Resumption<Reply>,
+      { params }: OfHost,
+      { ask }: RouteContext,
+    ) => {
+      const { id } = await ask(getHostContract, params);
       const states: boolean[] = [];
       for await (const { type, kv } of earlier.changes({ key: keys.host(id) })) {
         if (type === 'put')
@@ -180,54 +83,120 @@ function drainRoute(verb: 'drain' | 'undrain', operation: string, summary: strin
       if (states.includes(isDraining) && states.at(-1) !== isDraining) throw undoneSince();
       return earlier.run();
     },
-  });
+  } as const;
 }
 
-const drainHost = drainRoute(
-  'drain',
-  'drainHost',
-  'Drains a host: it accepts no new endpoints and keeps those it has, which are listed.',
-);
-const undrainHost = drainRoute(
-  'undrain',
-  'undrainHost',
-  'Allows new endpoints on a drained host again.',
-);
+const removeQuery = z.strictObject({
+  dryRun: queryFlag('Only list what would be removed.').optional(),
+});
+const idParams = z.strictObject({
+  host: idSchema.meta({ description: 'Id of a host.', example: 'h1' }),
+});
 
-const hostNetworks = defineRoute({
-  method: 'GET',
-  path: '/v1/hosts/{host}/networks',
-  operation: 'hostNetworks',
-  tag: 'hosts',
-  summary:
-    'Lists the networks that a host has endpoints on, and the revision that it has programmed.',
-  role: 'viewer',
-  params,
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'Networks of the host.',
-    schema: hostNetworksContract.reply,
+@Controller()
+@Tag('hosts')
+export class HostsController {
+  @Route('GET', '/v1/hosts', {
+    summary: 'Lists hosts.',
+    role: 'viewer',
+    query: pageQuery,
+    returns: 'A page of hosts. `cursor` is set if there are more.',
+    reply: listHostsContract.reply,
+    example: { hosts: [hostExample], revision: 21 },
+  })
+  listHosts({ query }: Paged, { ask }: RouteContext) {
+    return ask(listHostsContract, query);
+  }
+
+  @Route('GET', '/v1/hosts/{host}', {
+    summary: 'Returns a host.',
+    role: 'viewer',
+    params: hostParams,
+    returns: 'The host.',
+    reply: hostSchema,
+    example: hostExample,
+    hasEtag: true,
+    errors: ['precondition_failed', 'host_not_found'],
+  })
+  getHost({ params }: OfHost, { ask }: RouteContext) {
+    return ask(getHostContract, params);
+  }
+
+  @Route('DELETE', '/v1/hosts/{host}', {
+    summary: 'Removes a host that is down, with its endpoints.',
+    role: 'operator',
+    params: hostParams,
+    query: removeQuery,
+    returns: 'Revision of the removal, or with `dryRun`, what would be removed.',
+    reply: removeHostContract.reply,
+    example: { revision: 43, releasedEndpoints: 0, preview: holdingsExample },
+    errors: [
+      'host_not_found',
+      'host_in_use',
+      'unavailable',
+      'precondition_failed',
+      'unknown_outcome',
+    ],
+  })
+  removeHost(
+    { params, query, precondition }: OfHost & Query<typeof removeQuery>,
+    { ask }: RouteContext,
+  ) {
+    return ask(removeHostContract, { ...params, dryRun: false, ...query, ...precondition });
+  }
+
+  @Route('POST', '/v1/hosts/{host}:readmit', {
+    summary: 'Allows a removed host to register again without a reboot.',
+    role: 'operator',
+    params: idParams,
+    ...emptyBody,
+    returns: 'Revision from which the host can register again.',
+    reply: readmitHostContract.reply,
+    example: { revision: 45 },
+    errors: ['host_not_found', 'unknown_outcome'],
+    resume: (earlier, { params: { host } }) =>
+      earlier.unlessWritten<RemovedHostRecord>(
+        { key: keys.removedHost(host) },
+        ({ isReadmitted }, revision) => (isReadmitted === true ? { revision } : undefined),
+      ),
+  })
+  readmitHost({ params }: Params<typeof idParams>, { ask }: RouteContext) {
+    return ask(readmitHostContract, params);
+  }
+
+  @Route('POST', '/v1/hosts/{host}:drain', {
+    summary: 'Drains a host: it accepts no new endpoints and keeps those it has, which are listed.',
+    ...drainOptions(true),
+  })
+  drainHost({ params }: OfHost, { ask }: RouteContext) {
+    return ask(drainHostContract, { ...params, isDraining: true });
+  }
+
+  @Route('POST', '/v1/hosts/{host}:undrain', {
+    summary: 'Allows new endpoints on a drained host again.',
+    ...drainOptions(false),
+  })
+  undrainHost({ params }: OfHost, { ask }: RouteContext) {
+    return ask(drainHostContract, { ...params, isDraining: false });
+  }
+
+  @Route('GET', '/v1/hosts/{host}/networks', {
+    summary:
+      'Lists the networks that a host has endpoints on, and the revision that it has programmed.',
+    role: 'viewer',
+    params: hostParams,
+    returns: 'Networks of the host.',
+    reply: hostNetworksContract.reply,
     example: {
       host: 'h1',
       programmed: 21,
       revision: 21,
       networks: [{ id: 'n-3f9a', name: 'web', vni: 1_000_001, endpoints: 2 }],
     },
-  },
-  errors: ['precondition_failed', 'host_not_found'],
-  handle: async ({ params: { host } }, { ask }) => {
-    const body = await ask(hostNetworksContract, { host });
-    return { body, revision: body.revision };
-  },
-});
-
-export const hostRoutes: readonly Route[] = [
-  listHosts,
-  getHost,
-  removeHost,
-  readmitHost,
-  drainHost,
-  undrainHost,
-  hostNetworks,
-];
+    hasEtag: true,
+    errors: ['precondition_failed', 'host_not_found'],
+  })
+  hostNetworks({ params }: OfHost, { ask }: RouteContext) {
+    return ask(hostNetworksContract, params);
+  }
+}

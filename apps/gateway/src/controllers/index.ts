@@ -1,32 +1,35 @@
-// All routes, in the order of the API documentation.
+// The controllers of the API and their routes, in the order of the documentation.
 
-import type { Route } from '../http/route';
-import { addressRoutes } from './addresses.controller';
-import { clusterRoutes } from './cluster.controller';
-import { endpointRoutes } from './endpoints.controller';
-import { historyRoutes } from './history.controller';
-import { hostRoutes } from './hosts.controller';
-import { joinTokenRoutes } from './join-tokens.controller';
-import { kvRoutes } from './kv.controller';
-import { leaseRoutes } from './leases.controller';
-import { networkRoutes } from './networks.controller';
-import { reachabilityRoutes } from './reachability.controller';
-import { replicaRoutes } from './replicas.controller';
-import { serviceRoutes } from './services.controller';
-import { tokenRoutes } from './tokens.controller';
+import type { TaggedRoute } from '../http/route';
+import { routesOf } from '../http/route.decorator';
+import { AddressesController } from './addresses.controller';
+import { ClusterController } from './cluster.controller';
+import { EndpointsController } from './endpoints.controller';
+import { HistoryController } from './history.controller';
+import { HostsController } from './hosts.controller';
+import { JoinTokensController } from './join-tokens.controller';
+import { KvController } from './kv.controller';
+import { LeasesController } from './leases.controller';
+import { NetworksController } from './networks.controller';
+import { ReachabilityController } from './reachability.controller';
+import { ReplicasController } from './replicas.controller';
+import { ServicesController } from './services.controller';
+import { TokensController } from './tokens.controller';
 
-export const routes: readonly Route[] = [
-  ...networkRoutes,
-  ...addressRoutes,
-  ...endpointRoutes,
-  ...serviceRoutes,
-  ...hostRoutes,
-  ...reachabilityRoutes,
-  ...joinTokenRoutes,
-  ...tokenRoutes,
-  ...historyRoutes,
-  ...clusterRoutes,
-  ...replicaRoutes,
-  ...kvRoutes,
-  ...leaseRoutes,
+export const apiControllers = [
+  NetworksController,
+  AddressesController,
+  EndpointsController,
+  ServicesController,
+  HostsController,
+  ReachabilityController,
+  JoinTokensController,
+  TokensController,
+  HistoryController,
+  ClusterController,
+  ReplicasController,
+  KvController,
+  LeasesController,
 ];
+
+export const routes: readonly TaggedRoute[] = apiControllers.flatMap(routesOf);

@@ -1,5 +1,6 @@
 // Routes for direct access to the keys of the store.
 
+import { Controller, Inject } from '@nestjs/common';
 import {
   compactContract,
   consistencySchema,
@@ -11,13 +12,19 @@ import {
   rangeReplySchema,
   replicaRangeContract,
   SkeinError,
+  transactionContract,
   transactionReplySchema,
   transactionRequestSchema,
 } from '@skein/contracts';
+import { STORE } from '@skein/service-boot';
 import { prefixEnd } from '@skein/store';
+import type { Store } from '@skein/store-client';
 import * as z from 'zod';
-import { defineRoute, type Route } from '../http/route';
-import { maxRevision, noParams, noQuery, present, queryFlag, queryInteger } from '../http/shapes';
+import { Idempotency } from '../http/idempotency';
+import type { Body, Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { maxRevision, queryFlag, queryInteger } from '../http/shapes';
+import { resumeRevision, Streams } from '../http/streams';
 import { streamWatch } from '../http/watch-feed';
 import { wholeHistory } from './whole-history';
 
@@ -63,71 +70,95 @@ const kvExample = {
   version: 1,
 };
 
-const readKeys = defineRoute({
-  method: 'GET',
-  path: '/v1/kv',
-  operation: 'readKeys',
-  tag: 'store',
-  summary: 'Gets a key or a range of keys.',
-  role: 'viewer',
-  params: noParams,
-  query: z.strictObject({
-    ...spanQuery,
-    rangeEnd: keyText
-      .optional()
-      .meta({ description: 'End of the range that starts at `key`, exclusive.' }),
-    limit: queryInteger({ min: 1, max: 10_000 }, 'Maximum number of keys.').optional(),
-    cursor: keyText
-      .optional()
-      .meta({ description: '`cursor` of the previous page. Only supported when sorted by key.' }),
-    revision: revisionQuery('Read at this revision.'),
-    keysOnly: queryFlag('Return keys without values.').optional(),
-    countOnly: queryFlag('Return only the number of keys.').optional(),
-    sort: z
-      .enum(['key', 'version', 'createRevision', 'modRevision', 'value'])
-      .optional()
-      .meta({ description: 'Field to sort by. Default: key.' }),
-    order: z.enum(['ascending', 'descending']).optional(),
-    minModRevision: revisionQuery('Only keys last modified at this revision or later.'),
-    maxModRevision: revisionQuery('Only keys last modified at this revision or earlier.'),
-    minCreateRevision: revisionQuery('Only keys created at this revision or later.'),
-    maxCreateRevision: revisionQuery('Only keys created at this revision or earlier.'),
-    consistency: consistencySchema.optional().meta({
-      description:
-        '`linearizable` (default): the latest data. `lease`: the same, answered by the leader alone while its lease is valid. `bounded`: ' +
-        'data at most `maxStalenessMs` old. `stale`: data of any age.',
-    }),
-    maxStalenessMs: queryInteger(
-      { min: 0, max: 3_600_000 },
-      'Maximum age of the data for `bounded`.',
-    ).optional(),
-    replica: idSchema
-      .optional()
-      .meta({ description: 'Read from this replica instead of the leader.' }),
-  }),
-  success: {
-    status: 200,
+const rangeQuery = z.strictObject({
+  ...spanQuery,
+  rangeEnd: keyText
+    .optional()
+    .meta({ description: 'End of the range that starts at `key`, exclusive.' }),
+  limit: queryInteger({ min: 1, max: 10_000 }, 'Maximum number of keys.').optional(),
+  cursor: keyText
+    .optional()
+    .meta({ description: '`cursor` of the previous page. Only supported when sorted by key.' }),
+  revision: revisionQuery('Read at this revision.'),
+  keysOnly: queryFlag('Return keys without values.').optional(),
+  countOnly: queryFlag('Return only the number of keys.').optional(),
+  sort: z
+    .enum(['key', 'version', 'createRevision', 'modRevision', 'value'])
+    .optional()
+    .meta({ description: 'Field to sort by. Default: key.' }),
+  order: z.enum(['ascending', 'descending']).optional(),
+  minModRevision: revisionQuery('Only keys last modified at this revision or later.'),
+  maxModRevision: revisionQuery('Only keys last modified at this revision or earlier.'),
+  minCreateRevision: revisionQuery('Only keys created at this revision or later.'),
+  maxCreateRevision: revisionQuery('Only keys created at this revision or earlier.'),
+  consistency: consistencySchema.optional().meta({
     description:
+      '`linearizable` (default): the latest data. `lease`: the same, answered by the leader alone while its lease is valid. `bounded`: ' +
+      'data at most `maxStalenessMs` old. `stale`: data of any age.',
+  }),
+  maxStalenessMs: queryInteger(
+    { min: 0, max: 3_600_000 },
+    'Maximum age of the data for `bounded`.',
+  ).optional(),
+  replica: idSchema
+    .optional()
+    .meta({ description: 'Read from this replica instead of the leader.' }),
+});
+const txnBody = transactionRequestSchema.omit({ once: true });
+const historyQuery = z.strictObject({
+  ...spanQuery,
+  from: revisionQuery('First revision to list. Default: the oldest that has not been compacted.'),
+  limit: queryInteger(
+    { min: 1, max: maxHistoryRevisions },
+    'Maximum number of revisions.',
+  ).optional(),
+  previous: queryFlag('Include the previous values.').optional(),
+});
+const watchQuery = z.strictObject({
+  ...spanQuery,
+  from: revisionQuery('First revision to send. Default: only new events.'),
+  previous: queryFlag('Include the previous values.').optional(),
+  progress: queryFlag('Send the current revision while nothing changes.').optional(),
+  filter: z
+    .enum(['noput', 'nodelete'])
+    .optional()
+    .meta({ description: 'Leave out put events or delete events.' }),
+});
+
+@Controller()
+@Tag('store')
+export class KvController {
+  constructor(
+    @Inject(STORE) private readonly store: Store,
+    @Inject(Idempotency) private readonly idempotency: Idempotency,
+    @Inject(Streams) private readonly streams: Streams,
+  ) {}
+
+  @Route('GET', '/v1/kv', {
+    summary: 'Gets a key or a range of keys.',
+    role: 'viewer',
+    query: rangeQuery,
+    returns:
       'The keys. `more` is true if `limit` was reached; `cursor` then continues a list sorted by key. To read all pages at the same ' +
       'revision, send the `revision` of the first page.',
-    schema: rangeReplySchema.extend({ cursor: z.string().optional() }),
+    reply: rangeReplySchema.extend({ cursor: z.string().optional() }),
     example: { revision: 21, kvs: [kvExample], count: 1, more: false },
-  },
-  errors: [
-    'no_leader',
-    'revision_compacted',
-    'revision_future',
-    'key_invalid',
-    'too_stale',
-    'member_not_found',
-  ],
-  handle: async ({ query }, { ask }) => {
+    errors: [
+      'no_leader',
+      'revision_compacted',
+      'revision_future',
+      'key_invalid',
+      'too_stale',
+      'member_not_found',
+    ],
+  })
+  async readKeys({ query }: Query<typeof rangeQuery>, { ask }: RouteContext) {
     const { key, prefix, limit = 1_000, sort, order, cursor, replica, ...rest } = query;
     const isByKey = (sort ?? 'key') === 'key' && (order ?? 'ascending') === 'ascending';
     const asked = {
       ...spanAfter(cursor, isByKey, { key, prefix, rangeEnd: rest.rangeEnd }),
       limit,
-      ...present(rest),
+      ...rest,
       ...(sort === undefined && order === undefined
         ? {}
         : { sort: { by: sort ?? 'key', order: order ?? 'ascending' } }),
@@ -138,84 +169,55 @@ const readKeys = defineRoute({
         : await ask(replicaRangeContract, asked, { instance: replica });
     const last = reply.kvs.at(-1);
     const hasNextPage = reply.more && isByKey && last !== undefined;
-    return { body: { ...reply, ...(hasNextPage ? { cursor: last.key } : {}) } };
-  },
-});
+    return { ...reply, ...(hasNextPage ? { cursor: last.key } : {}) };
+  }
 
-const transaction = defineRoute({
-  method: 'POST',
-  path: '/v1/kv/txn',
-  operation: 'transaction',
-  tag: 'store',
-  summary:
-    'Runs a transaction: compares, then applies one of two lists of operations atomically, at one revision.',
-  role: 'admin',
-  params: noParams,
-  query: noQuery,
-  body: transactionRequestSchema.omit({ once: true }),
-  needsBody: true,
-  bodyExample: {
-    compare: [{ key: 'greeting', target: 'version', operator: '=', value: 0 }],
-    success: [{ type: 'put', key: 'greeting', value: 'hello' }],
-    failure: [{ type: 'range', key: 'greeting' }],
-  },
-  success: {
-    status: 200,
-    description: 'Whether the comparisons succeeded, and the results of the operations.',
-    schema: transactionReplySchema,
+  @Route('POST', '/v1/kv/txn', {
+    summary:
+      'Runs a transaction: compares, then applies one of two lists of operations atomically, at one revision.',
+    role: 'admin',
+    body: txnBody,
+    needsBody: true,
+    bodyExample: {
+      compare: [{ key: 'greeting', target: 'version', operator: '=', value: 0 }],
+      success: [{ type: 'put', key: 'greeting', value: 'hello' }],
+      failure: [{ type: 'range', key: 'greeting' }],
+    },
+    returns: 'Whether the comparisons succeeded, and the results of the operations.',
+    reply: transactionReplySchema,
     example: { succeeded: true, revision: 22, results: [{ type: 'put' }] },
-  },
-  errors: ['key_invalid', 'key_not_found', 'lease_not_found', 'no_space', 'version_unsupported'],
-  commitsKey: true,
-  handle: async ({ body }, { transact }) => {
-    const { reply, isReplayed } = await transact(body);
-    return { body: reply, isReplayed };
-  },
-});
+    errors: ['key_invalid', 'key_not_found', 'lease_not_found', 'no_space', 'version_unsupported'],
+    commitsKey: true,
+  })
+  async transaction({ body, keyed }: Body<typeof txnBody>, { ask, markReplayed }: RouteContext) {
+    const run = (transaction: typeof body) => ask(transactionContract, transaction);
+    if (keyed === undefined) return run(body);
+    const { reply, isReplayed } = await this.idempotency.transaction(keyed, body, run);
+    if (isReplayed) markReplayed();
+    return reply;
+  }
 
-const compact = defineRoute({
-  method: 'POST',
-  path: '/v1/kv:compact',
-  operation: 'compact',
-  tag: 'store',
-  summary: 'Discards the history up to a revision. Current values are kept.',
-  role: 'admin',
-  params: noParams,
-  query: noQuery,
-  body: compactContract.request,
-  bodyExample: { revision: 20 },
-  success: {
-    status: 200,
-    description: 'Current revision of the store, and the last compacted revision.',
-    schema: compactContract.reply,
+  @Route('POST', '/v1/kv:compact', {
+    summary: 'Discards the history up to a revision. Current values are kept.',
+    role: 'admin',
+    body: compactContract.request,
+    bodyExample: { revision: 20 },
+    returns: 'Current revision of the store, and the last compacted revision.',
+    reply: compactContract.reply,
     example: { revision: 22, compactRevision: 20 },
-  },
-  errors: ['no_leader', 'revision_compacted', 'revision_future'],
-  isUnkeyed: true,
-  handle: async ({ body }, { ask }) => ({ body: await ask(compactContract, body) }),
-});
+    errors: ['no_leader', 'revision_compacted', 'revision_future'],
+    isUnkeyed: true,
+  })
+  compact({ body }: Body<typeof compactContract.request>, { ask }: RouteContext) {
+    return ask(compactContract, body);
+  }
 
-const keyHistory = defineRoute({
-  method: 'GET',
-  path: '/v1/kv/history',
-  operation: 'keyHistory',
-  tag: 'store',
-  summary: 'Lists the revisions of a key, or of all keys with a prefix, oldest first.',
-  role: 'viewer',
-  params: noParams,
-  query: z.strictObject({
-    ...spanQuery,
-    from: revisionQuery('First revision to list. Default: the oldest that has not been compacted.'),
-    limit: queryInteger(
-      { min: 1, max: maxHistoryRevisions },
-      'Maximum number of revisions.',
-    ).optional(),
-    previous: queryFlag('Include the previous values.').optional(),
-  }),
-  success: {
-    status: 200,
-    description: 'The revisions. `nextRevision` is set if there are more.',
-    schema: historyContract.reply.omit({ nextEvent: true }),
+  @Route('GET', '/v1/kv/history', {
+    summary: 'Lists the revisions of a key, or of all keys with a prefix, oldest first.',
+    role: 'viewer',
+    query: historyQuery,
+    returns: 'The revisions. `nextRevision` is set if there are more.',
+    reply: historyContract.reply.omit({ nextEvent: true }),
     example: {
       revision: 21,
       compactRevision: 3,
@@ -223,67 +225,35 @@ const keyHistory = defineRoute({
         { revision: 18, at: 1_795_000_000_000, events: [{ type: 'put', kv: kvExample }] },
       ],
     },
-  },
-  errors: ['no_leader', 'revision_compacted', 'revision_future', 'key_invalid'],
-  handle: async ({ query: { key, prefix, from, ...rest } }, { ask }) => ({
-    body: await wholeHistory((request) => ask(historyContract, request), {
-      ...spanOf({ key, prefix }),
-      ...present({ fromRevision: from, ...rest }),
-    }),
-  }),
-});
+    errors: ['no_leader', 'revision_compacted', 'revision_future', 'key_invalid'],
+  })
+  keyHistory({ query }: Query<typeof historyQuery>, { ask }: RouteContext) {
+    const { key, prefix, from: fromRevision, ...rest } = query;
+    const asked = { ...spanOf({ key, prefix }), fromRevision, ...rest };
+    return wholeHistory((request) => ask(historyContract, request), asked);
+  }
 
-const watchKeys = defineRoute({
-  method: 'GET',
-  path: '/v1/kv/watch',
-  operation: 'watchKeys',
-  tag: 'store',
-  summary: 'Watches a key, or all keys with a prefix.',
-  description:
-    'Watches keys as server-sent events: `opened` with the revision of the store, then `revision` for each revision that changes a watched key, with all ' +
-    'of its events; `progress` if requested; `compacted` if the next revision has been compacted. `id` is the revision. ' +
-    'To resume after an event, send its id as `Last-Event-ID`. If the gateway closes a stream because the client reads too slowly or its token ' +
-    'has expired, the last event is `cutoff` with the reason.',
-  role: 'viewer',
-  params: noParams,
-  query: z.strictObject({
-    ...spanQuery,
-    from: revisionQuery('First revision to send. Default: only new events.'),
-    previous: queryFlag('Include the previous values.').optional(),
-    progress: queryFlag('Send the current revision while nothing changes.').optional(),
-    filter: z
-      .enum(['noput', 'nodelete'])
-      .optional()
-      .meta({ description: 'Leave out put events or delete events.' }),
-  }),
-  success: {
-    status: 200,
-    description: 'Event stream.',
-    mediaType: 'text/event-stream',
-    schema: z.string(),
+  @Route('GET', '/v1/kv/watch', {
+    summary: 'Watches a key, or all keys with a prefix.',
+    description:
+      'Watches keys as server-sent events: `opened` with the revision of the store, then `revision` for each revision that changes a watched key, with all ' +
+      'of its events; `progress` if requested; `compacted` if the next revision has been compacted. `id` is the revision. ' +
+      'To resume after an event, send its id as `Last-Event-ID`. If the gateway closes a stream because the client reads too slowly or its token ' +
+      'has expired, the last event is `cutoff` with the reason.',
+    role: 'viewer',
+    query: watchQuery,
+    returns: 'Event stream.',
+    reply: z.string(),
     example: 'event: revision\nid: 18\ndata: {"revision":18,"at":1795000000000,"events":[]}\n\n',
-  },
-  errors: ['no_leader', 'revision_compacted', 'key_invalid'],
-  handle: () => Promise.reject(new Error('a watch is streamed')),
-  stream: ({ query: { key, prefix, from, filter, ...rest } }, context) => {
-    spanOf({ key, prefix });
-    return streamWatch(
-      {
-        ...present({ key, prefix, ...rest }),
-        fromRevision: resumeRevision(context.lastEventId) ?? from,
-        ...(filter === undefined ? {} : { filters: [filter] }),
-      },
-      context,
-    );
-  },
-});
-
-function resumeRevision(lastEventId: string | undefined): number | undefined {
-  if (lastEventId === undefined || lastEventId === '') return undefined;
-  if (/^\d{1,15}$/.test(lastEventId)) return Number(lastEventId) + 1;
-  throw new SkeinError('invalid_request', 'Invalid Last-Event-ID: expected a revision', {
-    field: 'Last-Event-ID',
-  });
+    mediaType: 'text/event-stream',
+    errors: ['no_leader', 'revision_compacted', 'key_invalid'],
+  })
+  watchKeys({ query: { from, filter, ...rest } }: Query<typeof watchQuery>, context: RouteContext) {
+    return this.streams.open(context, (stream) => {
+      spanOf(rest);
+      const fromRevision = resumeRevision(context) ?? from;
+      const filters = filter === undefined ? undefined : [filter];
+      return streamWatch(this.store, { ...rest, fromRevision, filters }, stream);
+    });
+  }
 }
-
-export const kvRoutes: readonly Route[] = [readKeys, transaction, compact, keyHistory, watchKeys];

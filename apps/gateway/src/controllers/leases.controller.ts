@@ -1,5 +1,6 @@
 // Routes for leases of the store. A lease's keys are deleted with it.
 
+import { Controller } from '@nestjs/common';
 import {
   grantLeaseContract,
   keepAliveContract,
@@ -11,77 +12,63 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { unknownIf } from '../http/resume';
-import { defineRoute, type Route } from '../http/route';
-import { noParams, noQuery, pageQuery, present, queryFlag } from '../http/shapes';
+import type { Body, Params, Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { emptyBody, pageQuery, queryFlag, type Paged } from '../http/shapes';
 
 const leaseParams = z.strictObject({
   lease: leaseIdSchema.meta({ description: 'Name of a lease.', example: 'l1' }),
 });
+type OfLease = Params<typeof leaseParams>;
 
-const listLeases = defineRoute({
-  method: 'GET',
-  path: '/v1/leases',
-  operation: 'listLeases',
-  tag: 'store',
-  summary: 'Lists leases and their remaining time.',
-  description:
-    'Lists leases and their remaining time. Leases with `owner` `skein` are internal: users cannot renew or revoke them.',
-  role: 'viewer',
-  params: noParams,
-  query: z.strictObject(pageQuery),
-  success: {
-    status: 200,
-    description: 'A page of leases, sorted by name. `cursor` is set if there are more.',
-    schema: leasesContract.reply.extend({ cursor: z.string().optional() }),
+const grantBody = grantLeaseContract.request.omit({ once: true });
+const keysQuery = z.strictObject({ keys: queryFlag('Also list the attached keys.').optional() });
+
+@Controller()
+@Tag('store')
+export class LeasesController {
+  @Route('GET', '/v1/leases', {
+    summary: 'Lists leases and their remaining time.',
+    description:
+      'Lists leases and their remaining time. Leases with `owner` `skein` are internal: users cannot renew or revoke them.',
+    role: 'viewer',
+    query: pageQuery,
+    returns: 'A page of leases, sorted by name. `cursor` is set if there are more.',
+    reply: leasesContract.reply.extend({ cursor: z.string().optional() }),
     example: { leases: [{ lease: 'l1', ttlMs: 60_000, grant: 7, remainingMs: 41_250, keys: 2 }] },
-  },
-  errors: ['no_leader'],
-  handle: async ({ query: { limit = 100, cursor } }, { ask }) => {
+    errors: ['no_leader'],
+  })
+  async listLeases({ query: { limit = 100, cursor } }: Paged, { ask }: RouteContext) {
     const { leases } = await ask(leasesContract, {});
     const { items, ...rest } = pageOf(leases, ({ lease }) => lease, { limit, cursor });
-    return { body: { leases: items, ...rest } };
-  },
-});
+    return { leases: items, ...rest };
+  }
 
-const grantLease = defineRoute({
-  method: 'POST',
-  path: '/v1/leases',
-  operation: 'grantLease',
-  tag: 'store',
-  summary: 'Grants a lease, with a given name or one that the store chooses.',
-  role: 'operator',
-  params: noParams,
-  query: noQuery,
-  body: grantLeaseContract.request.omit({ once: true }),
-  bodyExample: { ttlMs: 60_000 },
-  success: {
+  @Route('POST', '/v1/leases', {
+    summary: 'Grants a lease, with a given name or one that the store chooses.',
+    role: 'operator',
+    body: grantBody,
+    bodyExample: { ttlMs: 60_000 },
     status: 201,
-    description: 'The lease.',
-    schema: grantLeaseContract.reply,
+    returns: 'The lease.',
+    reply: grantLeaseContract.reply,
     example: { lease: 'l1', ttlMs: 60_000, revision: 1031 },
-  },
-  errors: ['no_leader', 'lease_exists', 'no_space'],
-  handle: async ({ body }, { ask }) => {
-    const granted = await ask(grantLeaseContract, present(body));
-    return { body: granted, location: `/v1/leases/${encodeURIComponent(granted.lease)}` };
-  },
-  // A lease does not record who granted it. An earlier one without a given name is known to no client, and expires empty.
-  resume: (earlier) => earlier.run().catch(unknownIf('lease_exists')),
-});
+    location: ({ lease }) => `/v1/leases/${encodeURIComponent(lease)}`,
+    errors: ['no_leader', 'lease_exists', 'no_space'],
+    // A lease does not record who granted it. An earlier one without a given name is known to no client, and expires empty.
+    resume: (earlier) => earlier.run().catch(unknownIf('lease_exists')),
+  })
+  grantLease({ body }: Body<typeof grantBody>, { ask }: RouteContext) {
+    return ask(grantLeaseContract, body);
+  }
 
-const showLease = defineRoute({
-  method: 'GET',
-  path: '/v1/leases/{lease}',
-  operation: 'showLease',
-  tag: 'store',
-  summary: 'Returns the remaining time of a lease and the number of keys attached to it.',
-  role: 'viewer',
-  params: leaseParams,
-  query: z.strictObject({ keys: queryFlag('Also list the attached keys.').optional() }),
-  success: {
-    status: 200,
-    description: 'The lease.',
-    schema: leaseTimeToLiveContract.reply,
+  @Route('GET', '/v1/leases/{lease}', {
+    summary: 'Returns the remaining time of a lease and the number of keys attached to it.',
+    role: 'viewer',
+    params: leaseParams,
+    query: keysQuery,
+    returns: 'The lease.',
+    reply: leaseTimeToLiveContract.reply,
     example: {
       lease: 'l1',
       ttlMs: 60_000,
@@ -90,62 +77,37 @@ const showLease = defineRoute({
       keys: 1,
       attached: ['greeting'],
     },
-  },
-  errors: ['no_leader', 'lease_not_found'],
-  handle: async ({ params: { lease }, query: { keys } }, { ask }) => ({
-    body: await ask(leaseTimeToLiveContract, present({ lease, keys })),
-  }),
-});
+    errors: ['no_leader', 'lease_not_found'],
+  })
+  showLease({ params, query }: OfLease & Query<typeof keysQuery>, { ask }: RouteContext) {
+    return ask(leaseTimeToLiveContract, { ...params, ...query });
+  }
 
-const keepLease = defineRoute({
-  method: 'POST',
-  path: '/v1/leases/{lease}:keepalive',
-  operation: 'keepLeaseAlive',
-  tag: 'store',
-  summary: 'Renews a lease for its full time-to-live.',
-  role: 'operator',
-  params: leaseParams,
-  query: noQuery,
-  body: z.strictObject({}),
-  bodyExample: {},
-  success: {
-    status: 200,
-    description: 'The lease and its time-to-live.',
-    schema: keepAliveContract.reply,
+  @Route('POST', '/v1/leases/{lease}:keepalive', {
+    summary: 'Renews a lease for its full time-to-live.',
+    role: 'operator',
+    params: leaseParams,
+    ...emptyBody,
+    returns: 'The lease and its time-to-live.',
+    reply: keepAliveContract.reply,
     example: { lease: 'l1', ttlMs: 60_000 },
-  },
-  errors: ['no_leader', 'lease_not_found'],
-  isUnkeyed: true,
-  handle: async ({ params: { lease } }, { ask }) => ({
-    body: await ask(keepAliveContract, { lease }),
-  }),
-});
+    errors: ['no_leader', 'lease_not_found'],
+    isUnkeyed: true,
+  })
+  keepLeaseAlive({ params }: OfLease, { ask }: RouteContext) {
+    return ask(keepAliveContract, params);
+  }
 
-const revokeLease = defineRoute({
-  method: 'DELETE',
-  path: '/v1/leases/{lease}',
-  operation: 'revokeLease',
-  tag: 'store',
-  summary: 'Revokes a lease and deletes the keys attached to it.',
-  role: 'operator',
-  params: leaseParams,
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'Number of deleted keys.',
-    schema: revokeLeaseContract.reply,
+  @Route('DELETE', '/v1/leases/{lease}', {
+    summary: 'Revokes a lease and deletes the keys attached to it.',
+    role: 'operator',
+    params: leaseParams,
+    returns: 'Number of deleted keys.',
+    reply: revokeLeaseContract.reply,
     example: { revision: 1040, deleted: 2 },
-  },
-  errors: ['no_leader', 'lease_not_found'],
-  handle: async ({ params: { lease } }, { ask }) => ({
-    body: await ask(revokeLeaseContract, { lease }),
-  }),
-});
-
-export const leaseRoutes: readonly Route[] = [
-  listLeases,
-  grantLease,
-  showLease,
-  keepLease,
-  revokeLease,
-];
+    errors: ['no_leader', 'lease_not_found'],
+  })
+  revokeLease({ params }: OfLease, { ask }: RouteContext) {
+    return ask(revokeLeaseContract, params);
+  }
+}

@@ -1,5 +1,6 @@
 // Routes for networks, their subnets and the holders of their addresses.
 
+import { Controller } from '@nestjs/common';
 import {
   addressRecordSchema,
   addSubnetContract,
@@ -21,19 +22,18 @@ import {
 } from '@skein/contracts';
 import * as z from 'zod';
 import { renameField } from '../http/rename-field';
-import { defineRoute, type Route, type RouteContext, type RouteReply } from '../http/route';
+import type { Body, Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
 import {
-  networkParam,
-  noParams,
-  noQuery,
-  pageQuery,
-  present,
-  queryFlag,
   isSameCidr,
+  networkParams,
+  pageQuery,
+  queryFlag,
+  type InNetwork,
+  type Paged,
 } from '../http/shapes';
 
 const networkSchema = networkViewSchema.meta({ id: 'Network' });
-const params = z.strictObject({ network: networkParam });
 
 const networkExample = {
   id: 'n-3f9a',
@@ -52,180 +52,15 @@ const networkExample = {
   hosts: ['h1', 'h2'],
 };
 
-const listNetworks = defineRoute({
-  method: 'GET',
-  path: '/v1/networks',
-  operation: 'listNetworks',
-  tag: 'networks',
-  summary: 'Lists networks.',
-  role: 'viewer',
-  params: noParams,
-  query: z.strictObject(pageQuery),
-  success: {
-    status: 200,
-    description: 'A page of networks. `cursor` is set if there are more.',
-    schema: listNetworksContract.reply,
-    example: { networks: [networkExample], revision: 20 },
-  },
-  errors: [],
-  handle: async ({ query }, { ask }) => ({ body: await ask(listNetworksContract, present(query)) }),
-});
-
-const createNetwork = defineRoute({
-  method: 'POST',
-  path: '/v1/networks',
-  operation: 'createNetwork',
-  tag: 'networks',
-  summary: 'Creates a network. If no subnet is given, one is allocated from the default pools.',
-  role: 'operator',
-  params: noParams,
-  query: noQuery,
-  body: networkSpecSchema,
-  bodyExample: { name: 'web', subnets: [{ cidr: '10.1.0.0/24' }] },
-  success: {
-    status: 201,
-    description: 'The network.',
-    schema: networkSchema,
-    example: networkExample,
-  },
-  errors: [
-    'network_name_taken',
-    'limit_reached',
-    'subnet_malformed',
-    'subnet_overlap',
-    'subnet_excluded',
-    'subnet_routed',
-    'subnets_exhausted',
-    'vni_taken',
-    'address_outside_subnet',
-    'address_reserved',
-  ],
-  handle: async ({ body }, { ask }) => {
-    const { network, revision } = await ask(createNetworkContract, body);
-    return replyWith(ask, network, revision);
-  },
-  resume: (earlier, { body }, { ask, requestId }) =>
-    earlier.unlessWritten<NetworkRecord>(
-      { key: keys.networks, prefix: true },
-      (network, revision) =>
-        network.name === body.name && network.created.request === requestId
-          ? replyWith(ask, network, revision)
-          : undefined,
-    ),
-});
-
-const getNetwork = defineRoute({
-  method: 'GET',
-  path: '/v1/networks/{network}',
-  operation: 'getNetwork',
-  tag: 'networks',
-  summary: 'Returns a network.',
-  role: 'viewer',
-  params,
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'The network.',
-    schema: networkSchema,
-    example: networkExample,
-  },
-  errors: ['precondition_failed', 'network_not_found'],
-  handle: async ({ params: { network } }, { ask }) => {
-    const body = await ask(getNetworkContract, { network });
-    return { body, revision: body.revision };
-  },
-});
-
-const deleteNetwork = defineRoute({
-  method: 'DELETE',
-  path: '/v1/networks/{network}',
-  operation: 'deleteNetwork',
-  tag: 'networks',
-  summary: 'Deletes a network that has no endpoints.',
-  role: 'operator',
-  params,
-  query: z.strictObject({
-    force: queryFlag('Also delete its endpoints on hosts that are down.').optional(),
-  }),
-  success: {
-    status: 200,
-    description: 'Revision of the deletion.',
-    schema: z.object({ revision: revisionSchema, releasedEndpoints: z.int() }),
-    example: { revision: 42, releasedEndpoints: 0 },
-  },
-  errors: ['network_not_found', 'network_in_use', 'precondition_failed', 'unknown_outcome'],
-  handle: async ({ params: { network }, query: { force = false } }, { ask, precondition }) => ({
-    body: await ask(deleteNetworkContract, { network, force, ...precondition }),
-  }),
-});
-
-const addSubnet = defineRoute({
-  method: 'POST',
-  path: '/v1/networks/{network}/subnets',
-  operation: 'addSubnet',
-  tag: 'networks',
-  summary: 'Adds a subnet to an existing network.',
-  role: 'operator',
-  params,
-  query: noQuery,
-  body: subnetSpecSchema,
-  bodyExample: { cidr: '10.2.0.0/24', range: '10.2.0.128/25' },
-  success: {
-    status: 201,
-    description: 'The network with the new subnet.',
-    schema: networkSchema,
-    example: networkExample,
-  },
-  errors: [
-    'network_not_found',
-    'subnet_malformed',
-    'subnet_overlap',
-    'subnet_excluded',
-    'subnet_routed',
-    'address_outside_subnet',
-    'address_reserved',
-    'precondition_failed',
-  ],
-  handle: async ({ params: { network }, body }, { ask, precondition }) => {
-    const added = await ask(addSubnetContract, { network, subnet: body, ...precondition }).catch(
-      renameField(/^subnet\./, ''),
-    );
-    return replyWith(ask, added.network, added.revision);
-  },
-  resume: (earlier, { params, body }, { ask, requestId }) =>
-    earlier.unlessWritten<NetworkRecord>(
-      { key: keys.networks, prefix: true },
-      async (network, revision) => {
-        const isNamed =
-          params.network === network.id || params.network.toLowerCase() === network.name;
-        if (!isNamed || !isSameCidr(network.subnets.at(-1)?.cidr, body.cidr)) return undefined;
-        // The subnet's gateway address was written with it, and names the request.
-        const span = { key: keys.addresses(network.id), prefix: true, limit: 1 };
-        const { kvs } = await ask(rangeContract, { ...span, revision, minModRevision: revision });
-        const isOwn = kvs.some(
-          ({ value }) => addressRecordSchema.parse(JSON.parse(value)).cause.request === requestId,
-        );
-        return isOwn ? replyWith(ask, network, revision) : undefined;
-      },
-    ),
-});
-
 /** The change is committed: if the registry, which adds hosts and endpoints, does not answer, the record alone is the answer. */
-async function replyWith(
+function viewOf(
   ask: RouteContext['ask'],
   network: NetworkRecord,
   revision: number,
-): Promise<RouteReply> {
+): Promise<NetworkView> {
   const request = { network: network.id, atLeast: revision };
-  const view: NetworkView = await ask(getNetworkContract, request, { timeoutMs: 2_000 }).catch(
-    () => ({
-      ...network,
-      revision,
-      endpoints: 0,
-      hosts: [],
-    }),
-  );
-  return { body: view, location: `/v1/networks/${network.id}`, revision: view.revision };
+  const alone = { ...network, revision, endpoints: 0, hosts: [] };
+  return ask(getNetworkContract, request, { timeoutMs: 2_000 }).catch(() => alone);
 }
 
 const usageSchema = z.object({
@@ -250,19 +85,153 @@ const usageSchema = z.object({
   cursor: z.string().optional(),
 });
 
-const networkAddresses = defineRoute({
-  method: 'GET',
-  path: '/v1/networks/{network}/addresses',
-  operation: 'networkAddresses',
-  tag: 'networks',
-  summary: 'Returns the address usage of a network and the holder of each address.',
-  role: 'viewer',
-  params,
-  query: z.strictObject(pageQuery),
-  success: {
-    status: 200,
-    description: 'Address usage of the network, and a page of holders.',
-    schema: usageSchema,
+export function bigSum(parts: readonly (number | string)[]): number | string {
+  const sum = parts.reduce<bigint>((total, part) => total + BigInt(part), 0n);
+  return sum <= BigInt(Number.MAX_SAFE_INTEGER) ? Number(sum) : String(sum);
+}
+
+const deleteQuery = z.strictObject({
+  force: queryFlag('Also delete its endpoints on hosts that are down.').optional(),
+});
+
+@Controller()
+@Tag('networks')
+export class NetworksController {
+  @Route('GET', '/v1/networks', {
+    summary: 'Lists networks.',
+    role: 'viewer',
+    query: pageQuery,
+    returns: 'A page of networks. `cursor` is set if there are more.',
+    reply: listNetworksContract.reply,
+    example: { networks: [networkExample], revision: 20 },
+  })
+  listNetworks({ query }: Paged, { ask }: RouteContext) {
+    return ask(listNetworksContract, query);
+  }
+
+  @Route('POST', '/v1/networks', {
+    summary: 'Creates a network. If no subnet is given, one is allocated from the default pools.',
+    role: 'operator',
+    body: networkSpecSchema,
+    bodyExample: { name: 'web', subnets: [{ cidr: '10.1.0.0/24' }] },
+    status: 201,
+    returns: 'The network.',
+    reply: networkSchema,
+    example: networkExample,
+    location: ({ id }) => `/v1/networks/${id}`,
+    hasEtag: true,
+    errors: [
+      'network_name_taken',
+      'limit_reached',
+      'subnet_malformed',
+      'subnet_overlap',
+      'subnet_excluded',
+      'subnet_routed',
+      'subnets_exhausted',
+      'vni_taken',
+      'address_outside_subnet',
+      'address_reserved',
+    ],
+    resume: (earlier, { body }, { ask, requestId }) =>
+      earlier.unlessWritten<NetworkRecord>(
+        { key: keys.networks, prefix: true },
+        (network, revision) =>
+          network.name === body.name && network.created.request === requestId
+            ? viewOf(ask, network, revision)
+            : undefined,
+      ),
+  })
+  async createNetwork({ body }: Body<typeof networkSpecSchema>, { ask }: RouteContext) {
+    const { network, revision } = await ask(createNetworkContract, body);
+    return viewOf(ask, network, revision);
+  }
+
+  @Route('GET', '/v1/networks/{network}', {
+    summary: 'Returns a network.',
+    role: 'viewer',
+    params: networkParams,
+    returns: 'The network.',
+    reply: networkSchema,
+    example: networkExample,
+    hasEtag: true,
+    errors: ['precondition_failed', 'network_not_found'],
+  })
+  getNetwork({ params }: InNetwork, { ask }: RouteContext) {
+    return ask(getNetworkContract, params);
+  }
+
+  @Route('DELETE', '/v1/networks/{network}', {
+    summary: 'Deletes a network that has no endpoints.',
+    role: 'operator',
+    params: networkParams,
+    query: deleteQuery,
+    returns: 'Revision of the deletion.',
+    reply: z.object({ revision: revisionSchema, releasedEndpoints: z.int() }),
+    example: { revision: 42, releasedEndpoints: 0 },
+    errors: ['network_not_found', 'network_in_use', 'precondition_failed', 'unknown_outcome'],
+  })
+  deleteNetwork(
+    { params, query, precondition }: InNetwork & Query<typeof deleteQuery>,
+    { ask }: RouteContext,
+  ) {
+    return ask(deleteNetworkContract, { ...params, force: false, ...query, ...precondition });
+  }
+
+  @Route('POST', '/v1/networks/{network}/subnets', {
+    summary: 'Adds a subnet to an existing network.',
+    role: 'operator',
+    params: networkParams,
+    body: subnetSpecSchema,
+    bodyExample: { cidr: '10.2.0.0/24', range: '10.2.0.128/25' },
+    status: 201,
+    returns: 'The network with the new subnet.',
+    reply: networkSchema,
+    example: networkExample,
+    location: ({ id }) => `/v1/networks/${id}`,
+    hasEtag: true,
+    errors: [
+      'network_not_found',
+      'subnet_malformed',
+      'subnet_overlap',
+      'subnet_excluded',
+      'subnet_routed',
+      'address_outside_subnet',
+      'address_reserved',
+      'precondition_failed',
+    ],
+    resume: (earlier, { params, body }, { ask, requestId }) =>
+      earlier.unlessWritten<NetworkRecord>(
+        { key: keys.networks, prefix: true },
+        async (network, revision) => {
+          const isNamed =
+            params.network === network.id || params.network.toLowerCase() === network.name;
+          if (!isNamed || !isSameCidr(network.subnets.at(-1)?.cidr, body.cidr)) return undefined;
+          // The subnet's gateway address was written with it, and names the request.
+          const span = { key: keys.addresses(network.id), prefix: true, limit: 1 };
+          const { kvs } = await ask(rangeContract, { ...span, revision, minModRevision: revision });
+          const isOwn = kvs.some(
+            ({ value }) => addressRecordSchema.parse(JSON.parse(value)).cause.request === requestId,
+          );
+          return isOwn ? viewOf(ask, network, revision) : undefined;
+        },
+      ),
+  })
+  async addSubnet(
+    { params, body, precondition }: InNetwork & Body<typeof subnetSpecSchema>,
+    { ask }: RouteContext,
+  ) {
+    const request = { ...params, subnet: body, ...precondition };
+    const added = await ask(addSubnetContract, request).catch(renameField(/^subnet\./, ''));
+    return viewOf(ask, added.network, added.revision);
+  }
+
+  @Route('GET', '/v1/networks/{network}/addresses', {
+    summary: 'Returns the address usage of a network and the holder of each address.',
+    role: 'viewer',
+    params: networkParams,
+    query: pageQuery,
+    returns: 'Address usage of the network, and a page of holders.',
+    reply: usageSchema,
     example: {
       network: 'n-3f9a',
       revision: 20,
@@ -273,16 +242,14 @@ const networkAddresses = defineRoute({
       subnets: [{ cidr: '10.1.0.0/24', total: 254, used: 2, resting: 0, reserved: 1 }],
       holders: [],
     },
-  },
-  errors: ['precondition_failed', 'network_not_found'],
-  handle: async ({ params: { network }, query }, { ask }) => {
-    const { networkId, subnets, ...usage } = await ask(usageContract, {
-      network,
-      ...present(query),
-    });
+    hasEtag: true,
+    errors: ['precondition_failed', 'network_not_found'],
+  })
+  async networkAddresses({ params, query }: InNetwork & Paged, { ask }: RouteContext) {
+    const { networkId, subnets, ...usage } = await ask(usageContract, { ...params, ...query });
     const sum = (field: 'used' | 'resting' | 'reserved'): number =>
       subnets.reduce((total, subnet) => total + subnet[field], 0);
-    const body = {
+    return {
       network: networkId,
       total: bigSum(subnets.map((subnet) => subnet.total)),
       used: sum('used'),
@@ -291,20 +258,5 @@ const networkAddresses = defineRoute({
       subnets,
       ...usage,
     };
-    return { body, revision: usage.revision };
-  },
-});
-
-export function bigSum(parts: readonly (number | string)[]): number | string {
-  const sum = parts.reduce<bigint>((total, part) => total + BigInt(part), 0n);
-  return sum <= BigInt(Number.MAX_SAFE_INTEGER) ? Number(sum) : String(sum);
+  }
 }
-
-export const networkRoutes: readonly Route[] = [
-  listNetworks,
-  createNetwork,
-  getNetwork,
-  deleteNetwork,
-  addSubnet,
-  networkAddresses,
-];

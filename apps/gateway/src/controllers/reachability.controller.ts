@@ -1,23 +1,18 @@
 // Routes for the reachability and the traffic between hosts in the overlay.
 
+import { Controller } from '@nestjs/common';
 import { reachabilityContract, trafficContract } from '@skein/contracts';
-import { defineRoute, type Route } from '../http/route';
-import { noParams, noQuery } from '../http/shapes';
+import type { Input, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
 
-const getReachability = defineRoute({
-  method: 'GET',
-  path: '/v1/reachability',
-  operation: 'getReachability',
-  tag: 'hosts',
-  summary: 'Shows which hosts reach each other over the overlay, measured with full-size frames.',
-  role: 'viewer',
-  params: noParams,
-  query: noQuery,
-  success: {
-    status: 200,
-    description:
-      'Each pair of hosts that share a network, with the worst result of their networks.',
-    schema: reachabilityContract.reply,
+@Controller()
+@Tag('hosts')
+export class ReachabilityController {
+  @Route('GET', '/v1/reachability', {
+    summary: 'Shows which hosts reach each other over the overlay, measured with full-size frames.',
+    role: 'viewer',
+    returns: 'Each pair of hosts that share a network, with the worst result of their networks.',
+    reply: reachabilityContract.reply,
     example: {
       revision: 21,
       hosts: [
@@ -29,33 +24,24 @@ const getReachability = defineRoute({
         { from: 'h2', to: 'h1', network: 'web', state: 'small' as const, rttMs: 0.29 },
       ],
     },
-  },
-  errors: [],
-  handle: async (_request, { ask }) => ({ body: await ask(reachabilityContract, {}) }),
-});
+  })
+  getReachability(_: Input, { ask }: RouteContext) {
+    return ask(reachabilityContract, {});
+  }
 
-const getTraffic = defineRoute({
-  method: 'GET',
-  path: '/v1/traffic',
-  operation: 'getTraffic',
-  tag: 'hosts',
-  summary:
-    'Counts the overlay traffic between hosts, as measured by the receiving host. Read from the kernels on request.',
-  role: 'viewer',
-  params: noParams,
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'One counter for each network and direction. To get a rate, compare two answers.',
-    schema: trafficContract.reply,
+  @Route('GET', '/v1/traffic', {
+    summary:
+      'Counts the overlay traffic between hosts, as measured by the receiving host. Read from the kernels on request.',
+    role: 'viewer',
+    returns: 'One counter for each network and direction. To get a rate, compare two answers.',
+    reply: trafficContract.reply,
     example: {
       revision: 21,
       silent: [],
       ways: [{ from: 'h1', to: 'h2', networkId: 'n1', frames: 812, bytes: 96_400, at: 51_200 }],
     },
-  },
-  errors: [],
-  handle: async (_request, { ask }) => ({ body: await ask(trafficContract, {}) }),
-});
-
-export const reachabilityRoutes: readonly Route[] = [getReachability, getTraffic];
+  })
+  getTraffic(_: Input, { ask }: RouteContext) {
+    return ask(trafficContract, {});
+  }
+}

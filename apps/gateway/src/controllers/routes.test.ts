@@ -1,8 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { errorCodes } from '@skein/contracts';
-import { methodsOf } from '../http/http-hooks';
+import { methodsOf } from '../http/problem.filter';
 import { errorsOf, openApiDocument } from '../http/openapi';
-import { fastifyPath } from '../http/route';
 import { bigSum } from './networks.controller';
 import { parseAt } from './history.controller';
 import { routes } from './index';
@@ -106,7 +105,7 @@ describe('route table', () => {
   });
 
   it.each(named)('$name has examples that fit its schemas', ({ route }) => {
-    expect(route.success.schema.safeParse(route.success.example).error).toBeUndefined();
+    expect(route.reply.safeParse(route.example).error).toBeUndefined();
     if (route.body !== undefined) {
       expect(route.body.safeParse(route.bodyExample).error).toBeUndefined();
     }
@@ -121,7 +120,7 @@ describe('route table', () => {
     const paths = document.paths as Record<string, Record<string, Operation>>;
     const operation = paths[route.path]?.[route.method.toLowerCase()];
     expect(operation?.summary).toMatch(/\.$/);
-    expect(operation?.responses[route.success.status]).toBeDefined();
+    expect(operation?.responses[route.status]).toBeDefined();
     for (const code of errorsOf(route)) {
       const problem = operation?.responses[errorCodes[code].status];
       expect(problem?.content['application/problem+json'].examples[code]).toBeDefined();
@@ -170,18 +169,9 @@ interface Parameter {
 
 describe('methodsOf', () => {
   it('lists the methods that a path supports', () => {
-    expect(methodsOf(routes, '/v1/networks')).toEqual(['GET', 'POST']);
-    expect(methodsOf(routes, '/v1/networks/web/endpoints:batch')).toEqual(['POST']);
-    expect(methodsOf(routes, '/v1/nowhere')).toEqual([]);
-  });
-});
-
-describe('fastifyPath', () => {
-  it('distinguishes a colon in the path from a parameter', () => {
-    expect(fastifyPath('/v1/networks/{network}/endpoints:batch')).toBe(
-      '/v1/networks/:network/endpoints::batch',
-    );
-    expect(fastifyPath('/v1/leases/{lease}:keepalive')).toBe('/v1/leases/:lease([^]+)::keepalive');
+    expect(methodsOf('/v1/networks')).toEqual(['GET', 'POST']);
+    expect(methodsOf('/v1/networks/web/endpoints:batch')).toEqual(['POST']);
+    expect(methodsOf('/v1/nowhere')).toEqual([]);
   });
 });
 

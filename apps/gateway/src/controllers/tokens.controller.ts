@@ -1,5 +1,6 @@
 // Routes to create, list and revoke API tokens. Tokens from the gateway's configuration are not included.
 
+import { Controller, Inject } from '@nestjs/common';
 import {
   accessRequestSchema,
   accessViewSchema,
@@ -9,8 +10,10 @@ import {
   roles,
 } from '@skein/contracts';
 import * as z from 'zod';
-import { defineRoute, type Route } from '../http/route';
-import { noParams, noQuery, pageQuery } from '../http/shapes';
+import type { Body, Input, Params, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { pageQuery, type Paged } from '../http/shapes';
+import { TokenCache } from '../http/token-cache';
 
 const tokenExample = {
   id: 'k7q2mzra',
@@ -22,103 +25,79 @@ const tokenExample = {
   state: 'usable' as const,
 };
 
-const createToken = defineRoute({
-  method: 'POST',
-  path: '/v1/tokens',
-  operation: 'createToken',
-  tag: 'tokens',
-  summary: 'Creates an API token with a role.',
-  description:
-    'Creates an API token with a role. The token is only shown in this answer; only a digest of it is stored. `Idempotency-Key` is ' +
-    'ignored: a repeated request creates another token.',
-  role: 'admin',
-  params: noParams,
-  query: noQuery,
-  body: accessRequestSchema,
-  bodyExample: { name: 'ci', role: 'operator', ttlMs: 86_400_000 },
-  isUnkeyed: true,
-  success: {
+const tokenParams = z.strictObject({
+  token: idSchema.meta({ description: 'Id of a token.', example: 'k7q2mzra' }),
+});
+
+@Controller()
+@Tag('tokens')
+export class TokensController {
+  constructor(@Inject(TokenCache) private readonly tokens: TokenCache) {}
+
+  @Route('POST', '/v1/tokens', {
+    summary: 'Creates an API token with a role.',
+    description:
+      'Creates an API token with a role. The token is only shown in this answer; only a digest of it is stored. `Idempotency-Key` is ' +
+      'ignored: a repeated request creates another token.',
+    role: 'admin',
+    body: accessRequestSchema,
+    bodyExample: { name: 'ci', role: 'operator', ttlMs: 86_400_000 },
     status: 201,
-    description: 'The token.',
-    schema: accessViewSchema.extend({ token: z.string(), revision: revisionSchema }),
+    returns: 'The token.',
+    reply: accessViewSchema.extend({ token: z.string(), revision: revisionSchema }),
     example: {
       ...tokenExample,
       token: 'skein-k7q2mzra-x3yL0Qk2fO8m7y0bq9h5wJz1rVt4uXn6pKc2sDa8eG0',
       revision: 44,
     },
-  },
-  errors: ['tokens_exhausted', 'no_leader', 'no_space', 'unknown_outcome'],
-  handle: async ({ body }, { tokens, caller, requestId }) => {
-    const made = await tokens.create(body, { name: caller.name, requestId });
-    return { body: made, location: `/v1/tokens/${made.id}` };
-  },
-});
+    location: ({ id }) => `/v1/tokens/${id}`,
+    errors: ['tokens_exhausted', 'no_leader', 'no_space', 'unknown_outcome'],
+    isUnkeyed: true,
+  })
+  createToken({ body }: Body<typeof accessRequestSchema>, { caller, requestId }: RouteContext) {
+    return this.tokens.create(body, { name: caller.name, requestId });
+  }
 
-const listTokens = defineRoute({
-  method: 'GET',
-  path: '/v1/tokens',
-  operation: 'listTokens',
-  tag: 'tokens',
-  summary: 'Lists API tokens with their roles and last use, without their secrets.',
-  role: 'viewer',
-  params: noParams,
-  query: z.strictObject(pageQuery),
-  success: {
-    status: 200,
-    description: 'A page of tokens. `cursor` is set if there are more.',
-    schema: z.object({
+  @Route('GET', '/v1/tokens', {
+    summary: 'Lists API tokens with their roles and last use, without their secrets.',
+    role: 'viewer',
+    query: pageQuery,
+    returns: 'A page of tokens. `cursor` is set if there are more.',
+    reply: z.object({
       tokens: z.array(accessViewSchema),
       cursor: z.string().optional(),
       revision: revisionSchema,
     }),
     example: { tokens: [tokenExample], revision: 44 },
-  },
-  errors: ['no_leader'],
-  handle: async ({ query: { limit = 100, cursor } }, { tokens }) => {
-    const { tokens: all, revision } = await tokens.list();
-    const { items, ...rest } = pageOf(all, ({ id }) => id, { limit, cursor });
-    return { body: { tokens: items, ...rest, revision } };
-  },
-});
+    errors: ['no_leader'],
+  })
+  async listTokens({ query: { limit = 100, cursor } }: Paged) {
+    const { tokens, revision } = await this.tokens.list();
+    const { items, ...rest } = pageOf(tokens, ({ id }) => id, { limit, cursor });
+    return { tokens: items, ...rest, revision };
+  }
 
-const showOwnToken = defineRoute({
-  method: 'GET',
-  path: '/v1/tokens/self',
-  operation: 'showOwnToken',
-  tag: 'tokens',
-  summary: 'Shows the name and the role of the token that the request was sent with.',
-  role: 'viewer',
-  params: noParams,
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'The token.',
-    schema: z.object({ name: z.string(), role: z.enum(roles) }),
+  @Route('GET', '/v1/tokens/self', {
+    summary: 'Shows the name and the role of the token that the request was sent with.',
+    role: 'viewer',
+    returns: 'The token.',
+    reply: z.object({ name: z.string(), role: z.enum(roles) }),
     example: { name: 'ci', role: 'operator' },
-  },
-  errors: [],
-  handle: (_, { caller: { name, role } }) => Promise.resolve({ body: { name, role } }),
-});
+  })
+  showOwnToken(_: Input, { caller: { name, role } }: RouteContext) {
+    return { name, role };
+  }
 
-const revokeToken = defineRoute({
-  method: 'DELETE',
-  path: '/v1/tokens/{token}',
-  operation: 'revokeToken',
-  tag: 'tokens',
-  summary: 'Revokes a token immediately and closes all streams that were opened with it.',
-  role: 'admin',
-  params: z.strictObject({
-    token: idSchema.meta({ description: 'Id of a token.', example: 'k7q2mzra' }),
-  }),
-  query: noQuery,
-  success: {
-    status: 200,
-    description: 'Revision of the change.',
-    schema: z.object({ revision: revisionSchema }),
+  @Route('DELETE', '/v1/tokens/{token}', {
+    summary: 'Revokes a token immediately and closes all streams that were opened with it.',
+    role: 'admin',
+    params: tokenParams,
+    returns: 'Revision of the change.',
+    reply: z.object({ revision: revisionSchema }),
     example: { revision: 45 },
-  },
-  errors: ['token_not_found', 'no_leader', 'unknown_outcome'],
-  handle: async ({ params: { token } }, { tokens }) => ({ body: await tokens.revoke(token) }),
-});
-
-export const tokenRoutes: readonly Route[] = [createToken, listTokens, showOwnToken, revokeToken];
+    errors: ['token_not_found', 'no_leader', 'unknown_outcome'],
+  })
+  revokeToken({ params }: Params<typeof tokenParams>) {
+    return this.tokens.revoke(params.token);
+  }
+}

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, it } from '@jest/globals';
 import { SkeinError } from '@skein/contracts';
 import { streamBackup } from './backup-stream';
-import type { StreamContext } from './route';
+import type { StreamContext } from './streams';
 
 it('stops when the token is revoked', async () => {
   const token = new AbortController();

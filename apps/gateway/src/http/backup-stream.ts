@@ -6,7 +6,7 @@ import type { ServerResponse } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { backupContentType, backupContract, SkeinError, withRetry } from '@skein/contracts';
 import { backupFile } from '@skein/store-client';
-import type { StreamContext } from './route';
+import type { StreamContext } from './streams';
 
 /** A client that reads nothing for this long is disconnected. */
 const stallLimitMs = 30_000;

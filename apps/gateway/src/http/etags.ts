@@ -3,6 +3,7 @@
 
 import { ifRevisionsField, SkeinError } from '@skein/contracts';
 import type { FastifyRequest } from 'fastify';
+import { renameField } from './rename-field';
 
 const maxTags = 16;
 
@@ -50,11 +51,7 @@ export function demandTag(header: string | undefined, current: string): void {
 }
 
 /** Replaces the field name of the service's request by the header's name. For use in `catch`. */
-export function nameHeader(thrown: unknown): never {
-  if (!(thrown instanceof SkeinError) || thrown.field !== ifRevisionsField) throw thrown;
-  const { code, message, facts, cause } = thrown;
-  throw new SkeinError(code, message, { field: 'If-Match', facts, cause });
-}
+export const nameHeader = renameField(new RegExp(`^${ifRevisionsField}$`), 'If-Match');
 
 function invalid(message: string): SkeinError {
   return new SkeinError('invalid_request', message, { field: 'If-Match' });

@@ -12,8 +12,9 @@ import {
   type ReplyOf,
   type RequestOf,
 } from '@skein/contracts';
-import { cutOff, tooSlow } from './cut-off';
 import type { EventHandler, Subscription } from '@skein/messaging';
+import { cutOff, tooSlow } from './cut-off';
+import { beginEvents } from './streams';
 
 export const maxReaders = 256;
 const heartbeatMs = 15_000;
@@ -183,12 +184,7 @@ class Reader {
 
   /** Sends `after`, the revision to resume after, as the first id: a client may reconnect before the first event. */
   begin(requestId: string, after: number): void {
-    this.#response.writeHead(200, {
-      'content-type': 'text/event-stream; charset=utf-8',
-      'cache-control': 'no-store',
-      'x-accel-buffering': 'no',
-      'x-request-id': requestId,
-    });
+    beginEvents(this.#response, requestId);
     this.#response.write(`id: ${after}\n\n`);
     this.#heartbeat = setInterval(() => this.comment('heartbeat'), heartbeatMs);
   }

@@ -1,30 +1,42 @@
-// Limits for each caller: requests per second and body size. Each gateway counts for itself. Callers without a token are counted by
-// address.
+// Limits of the gateway: concurrent requests, and for each caller, requests per second and body size. Each gateway counts for itself.
+// Callers without a token are counted by address.
 
 import rateLimit from '@fastify/rate-limit';
 import { SkeinError } from '@skein/contracts';
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyInstance } from 'fastify';
 import type { Caller } from './tokens';
 
-export interface LimitParts {
-  /** For callers that have no limit of their own. */
-  readonly requestsPerSecond: number;
-  readonly callerOf: (request: FastifyRequest) => Caller | undefined;
-}
-
+/** Maximum number of concurrent requests, event streams included. */
+const maxConcurrent = 4_096;
 const windowMs = 1_000;
 /** Number of callers that are counted at the same time; the least recently active are dropped first. */
 const maxCounted = 5_000;
 
-/** Applies to routes that are registered after the plugin has loaded. */
-export function limitRates(fastify: FastifyInstance, parts: LimitParts): void {
-  void fastify.register(rateLimit, {
+export function limitConcurrency(fastify: FastifyInstance): void {
+  let running = 0;
+  fastify.addHook('onRequest', (_request, reply, done) => {
+    if (running >= maxConcurrent) {
+      const message = `Too many requests: the gateway already handles ${maxConcurrent}`;
+      throw new SkeinError('overloaded', message);
+    }
+    running += 1;
+    reply.raw.once('close', () => (running -= 1));
+    done();
+  });
+}
+
+/** Applies to routes that are added later. `requestsPerSecond` is for callers that have no limit of their own. */
+export async function limitRates(
+  fastify: FastifyInstance,
+  requestsPerSecond: number,
+): Promise<void> {
+  await fastify.register(rateLimit, {
     timeWindow: windowMs,
     cache: maxCounted,
-    keyGenerator: (request) => parts.callerOf(request)?.id ?? `address/${request.ip}`,
-    max: (request) => parts.callerOf(request)?.requestsPerSecond ?? parts.requestsPerSecond,
+    keyGenerator: (request) => request.caller?.id ?? `address/${request.ip}`,
+    max: (request) => request.caller?.requestsPerSecond ?? requestsPerSecond,
     errorResponseBuilder: (request, { max }) => {
-      const caller = parts.callerOf(request) === undefined ? 'this address' : 'this token';
+      const caller = request.caller === undefined ? 'this address' : 'this token';
       const message = `Rate limit exceeded: ${caller} is limited to ${max} requests per second`;
       return new SkeinError('overloaded', message, { facts: { requestsPerSecond: max } });
     },

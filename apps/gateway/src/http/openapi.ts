@@ -4,7 +4,7 @@ import { errorCodes, type ErrorCode } from '@skein/contracts';
 import * as z from 'zod';
 import type { oas31, ZodOpenApiOperationObject, ZodOpenApiResponsesObject } from 'zod-openapi';
 import { problemSchema, problemType } from './problem';
-import type { Route } from './route';
+import { takesKey, type TaggedRoute } from './route';
 
 /** Errors that any route can return. */
 const alwaysPossible: readonly ErrorCode[] = [
@@ -30,7 +30,9 @@ const onPost: readonly ErrorCode[] = [
   'unknown_outcome',
 ];
 
-export async function openApiDocument(routes: readonly Route[]): Promise<oas31.OpenAPIObject> {
+export async function openApiDocument(
+  routes: readonly TaggedRoute[],
+): Promise<oas31.OpenAPIObject> {
   const { createDocument } = await import('zod-openapi');
   const paths: Record<string, Record<string, ZodOpenApiOperationObject>> = {};
   for (const route of routes) {
@@ -58,8 +60,7 @@ export async function openApiDocument(routes: readonly Route[]): Promise<oas31.O
   });
 }
 
-function operationOf(route: Route): ZodOpenApiOperationObject {
-  const { success } = route;
+function operationOf(route: TaggedRoute): ZodOpenApiOperationObject {
   return {
     operationId: route.operation,
     tags: [route.tag],
@@ -84,14 +85,11 @@ function operationOf(route: Route): ZodOpenApiOperationObject {
           },
         }),
     responses: {
-      [String(success.status)]: {
-        description: success.description,
+      [String(route.status)]: {
+        description: route.returns,
         content: {
-          [success.mediaType ?? 'application/json']: {
-            schema: success.schema,
-            example: success.example,
-          },
-          ...(success.asJson === undefined ? {} : { 'application/json': success.asJson }),
+          [route.mediaType ?? 'application/json']: { schema: route.reply, example: route.example },
+          ...(route.asJson === undefined ? {} : { 'application/json': route.asJson }),
         },
       },
       ...(route.isStill === true
@@ -102,7 +100,7 @@ function operationOf(route: Route): ZodOpenApiOperationObject {
   };
 }
 
-function headersOf(route: Route): z.ZodObject {
+function headersOf(route: TaggedRoute): z.ZodObject {
   const requestId = z
     .string()
     .optional()
@@ -116,19 +114,19 @@ function headersOf(route: Route): z.ZodObject {
   });
   return z.object({
     'X-Request-Id': requestId,
-    ...(route.method === 'POST' && route.isUnkeyed !== true ? { 'Idempotency-Key': key } : {}),
+    ...(takesKey(route) ? { 'Idempotency-Key': key } : {}),
     ...(route.errors.includes('precondition_failed') ? { 'If-Match': ifMatch } : {}),
   });
 }
 
-export function errorsOf(route: Route): ErrorCode[] {
+export function errorsOf(route: TaggedRoute): ErrorCode[] {
   return [
     ...new Set([
       ...route.errors,
       ...alwaysPossible,
       // Even a route without a body parses what it gets, and then refuses it.
       ...(route.method === 'GET' ? [] : withBody),
-      ...(route.method === 'POST' && route.isUnkeyed !== true ? onPost : []),
+      ...(takesKey(route) ? onPost : []),
     ]),
   ];
 }

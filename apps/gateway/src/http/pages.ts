@@ -1,7 +1,9 @@
 // The HTML pages for home, operations and errors. They are self-contained: they load nothing.
 
 import { errorCodes, type ErrorHelp } from '@skein/contracts';
-import type { Route } from './route';
+import type { TaggedRoute } from './route';
+
+export const htmlType = 'text/html; charset=utf-8';
 
 const style = `
 :root{color-scheme:light dark}
@@ -28,7 +30,7 @@ export function homePage(): string {
   );
 }
 
-export function operationsPage(routes: readonly Route[]): string {
+export function operationsPage(routes: readonly TaggedRoute[]): string {
   const tags = [...new Set(routes.map((route) => route.tag))];
   const sections = tags.map((tag) => {
     const items = routes.filter((route) => route.tag === tag).map(operation);
@@ -40,7 +42,7 @@ export function operationsPage(routes: readonly Route[]): string {
   );
 }
 
-function operation(route: Route): string {
+function operation(route: TaggedRoute): string {
   const example =
     route.bodyExample === undefined
       ? ''

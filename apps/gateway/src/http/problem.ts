@@ -1,6 +1,7 @@
 // Converts any thrown value to an `application/problem+json` answer (RFC 9457). The table of error codes contains the HTTP status.
 
 import { errorCodes, SkeinError, type ErrorCode } from '@skein/contracts';
+import type { FastifyReply } from 'fastify';
 import * as z from 'zod';
 
 export const problemContentType = 'application/problem+json; charset=utf-8';
@@ -38,43 +39,27 @@ export function toProblem(error: SkeinError, requestId?: string): Problem {
   return { ...own, ...error.facts, ...own };
 }
 
+export function sendProblem(reply: FastifyReply, error: SkeinError): void {
+  const problem = toProblem(error, reply.request.id);
+  void reply.code(problem.status).type(problemContentType).send(JSON.stringify(problem));
+}
+
 export function problemType(code: ErrorCode): string {
   return `/docs/errors#${code}`;
 }
 
+const codesByStatus: Readonly<Record<number, ErrorCode>> = {
+  404: 'route_not_found',
+  413: 'payload_too_large',
+  415: 'unsupported_media_type',
+};
+
 /** Also converts errors that Fastify and Nest throw before a route is reached. */
 export function toSkeinError(thrown: unknown): SkeinError {
   if (thrown instanceof SkeinError) return thrown;
-  const { code, status, message } = edgeFault(thrown);
-  if (code === 'FST_ERR_CTP_BODY_TOO_LARGE') return refuse('payload_too_large', message);
-  if (code === 'FST_ERR_CTP_INVALID_MEDIA_TYPE') return refuse('unsupported_media_type', message);
-  if (status === 404) return refuse('route_not_found', message);
-  if (status === 413) return refuse('payload_too_large', message);
-  if (status === 415) return refuse('unsupported_media_type', message);
-  if (status !== undefined && status >= 400 && status < 500)
-    return refuse('invalid_request', message);
-  return SkeinError.from(thrown);
-
-  function refuse(refusal: ErrorCode, detail: string): SkeinError {
-    return new SkeinError(refusal, detail, { cause: thrown });
-  }
-}
-
-function edgeFault(thrown: unknown): {
-  code: string | undefined;
-  status: number | undefined;
-  message: string;
-} {
-  const fault = thrown as {
-    code?: unknown;
-    statusCode?: unknown;
-    status?: unknown;
-    message?: unknown;
-  };
-  const status = fault?.statusCode ?? fault?.status;
-  return {
-    code: typeof fault?.code === 'string' ? fault.code : undefined,
-    status: typeof status === 'number' ? status : undefined,
-    message: typeof fault?.message === 'string' ? fault.message : String(thrown),
-  };
+  const fault = (thrown ?? {}) as { statusCode?: unknown; status?: unknown; message?: unknown };
+  const status = fault.statusCode ?? fault.status;
+  if (typeof status !== 'number' || status < 400 || status >= 500) return SkeinError.from(thrown);
+  const message = typeof fault.message === 'string' ? fault.message : String(thrown);
+  return new SkeinError(codesByStatus[status] ?? 'invalid_request', message, { cause: thrown });
 }

@@ -22,14 +22,17 @@ export interface Execution {
 
 type Change = RevisionEvents['events'][number];
 type History = typeof historyContract;
-type AskHistory = (contract: History, body: RequestOf<History>) => Promise<ReplyOf<History>>;
+interface ResumeContext {
+  readonly ask: (contract: History, body: RequestOf<History>) => Promise<ReplyOf<History>>;
+  readonly markReplayed: () => void;
+}
 type Span = { readonly key: string; readonly prefix?: true };
 
-export class Resumption<Reply extends { readonly isReplayed?: boolean | undefined }> {
-  /** `run` calls the route's handler. */
+export class Resumption<Reply> {
+  /** `run` calls the route's method. */
   constructor(
     readonly run: () => Promise<Reply>,
-    private readonly ask: AskHistory,
+    private readonly context: ResumeContext,
     private readonly fromRevision: number,
   ) {}
 
@@ -37,9 +40,9 @@ export class Resumption<Reply extends { readonly isReplayed?: boolean | undefine
   async *changes(span: Span): AsyncGenerator<Change> {
     let from = { fromRevision: this.fromRevision + 1, fromEvent: 0 };
     for (;;) {
-      const page = await this.ask(historyContract, { ...span, ...from }).catch(
-        unknownIf('revision_compacted'),
-      );
+      const page = await this.context
+        .ask(historyContract, { ...span, ...from })
+        .catch(unknownIf('revision_compacted'));
       for (const { events } of page.revisions) yield* events;
       if (page.nextRevision === undefined) return;
       from = { fromRevision: page.nextRevision, fromEvent: page.nextEvent ?? 0 };
@@ -55,7 +58,9 @@ export class Resumption<Reply extends { readonly isReplayed?: boolean | undefine
       for await (const { type, kv } of this.changes(span)) {
         if (type !== 'put') continue;
         const reply = await replyTo(JSON.parse(kv.value) as Value, kv.modRevision);
-        if (reply !== undefined) return { ...reply, isReplayed: true };
+        if (reply === undefined) continue;
+        this.context.markReplayed();
+        return reply;
       }
       return undefined;
     };

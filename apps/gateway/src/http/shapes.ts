@@ -3,9 +3,7 @@
 import { referenceSchema } from '@skein/contracts';
 import { cidrText, parseCidr } from '@skein/ip';
 import * as z from 'zod';
-
-export const noParams = z.strictObject({});
-export const noQuery = z.strictObject({});
+import type { Params, Query } from './route';
 
 /** A whole number in a query. */
 export function queryInteger(bounds: { min: number; max: number }, description: string) {
@@ -27,7 +25,7 @@ export function queryFlag(description: string) {
     .meta({ description, override: { type: 'boolean', enum: undefined } });
 }
 
-export const pageQuery = {
+export const pageQuery = z.strictObject({
   limit: queryInteger({ min: 1, max: 1_000 }, 'Maximum number of items per page.').optional(),
   cursor: z
     .string()
@@ -35,36 +33,27 @@ export const pageQuery = {
     .max(256)
     .optional()
     .meta({ description: '`cursor` of the previous page.' }),
-};
+});
+export type Paged = Query<typeof pageQuery>;
 
-export const waitQuery = {
+export const waitQuery = z.strictObject({
   wait: queryInteger(
     { min: 0, max: 30_000 },
     'How long to wait, in milliseconds, until all hosts have programmed the change. Default 3000.',
   ).optional(),
-};
+});
 
 export const networkParam = referenceSchema.meta({
   description: 'Name or id of a network.',
   example: 'web',
 });
-export const endpointParam = referenceSchema.meta({
-  description: 'Name or id of an endpoint.',
-  example: 'a',
-});
-export const hostParam = referenceSchema.meta({
-  description: 'Name or id of a host.',
-  example: 'h1',
-});
+export const networkParams = z.strictObject({ network: networkParam });
+export type InNetwork = Params<typeof networkParams>;
+
+/** The body of an action that has no arguments. */
+export const emptyBody = { body: z.strictObject({}), bodyExample: {} };
 
 export const maxRevision = Number.MAX_SAFE_INTEGER;
-
-/** Removes undefined fields: contracts allow a field to be absent, but not undefined. */
-export function present<T extends object>(fields: T): { [K in keyof T]: Exclude<T[K], undefined> } {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as {
-    [K in keyof T]: Exclude<T[K], undefined>;
-  };
-}
 
 /** Whether a prefix of a request, in any notation, is the stored one. */
 export function isSameCidr(stored: string | undefined, given: string): boolean {

@@ -3,31 +3,21 @@
 
 import type { Tracing } from '@skein/messaging';
 import type { FastifyInstance } from 'fastify';
-import { fastifyPath, type Route } from './route';
 
-export function traceRequests(
-  fastify: FastifyInstance,
-  tracing: Tracing,
-  routes: readonly Route[],
-): void {
-  const traced = new Map(
-    routes
-      .filter(({ stream, operation }) => stream === undefined && operation !== 'streamEvents')
-      .map(({ method, path }) => [`${method} ${fastifyPath(path)}`, path]),
-  );
+export function traceRequests(fastify: FastifyInstance, tracing: Tracing): void {
   fastify.addHook('onRequest', (request, reply, done) => {
     const { method, id: requestId } = request;
-    const route = traced.get(`${method} ${request.routeOptions.url ?? ''}`);
-    if (route === undefined) return done();
+    const { route } = request.routeOptions.config;
+    if (route?.method !== method || route.mediaType !== undefined) return done();
     const { traceparent } = request.headers;
     const part = tracing.begin({
       kind: 'request',
-      name: `${method} ${route}`,
+      name: `${method} ${route.path}`,
       requestIds: [requestId],
       traceparent: typeof traceparent === 'string' ? traceparent : undefined,
       facts: {
         'http.request.method': method,
-        'http.route': route,
+        'http.route': route.path,
         'url.path': request.url.split('?')[0] ?? '',
       },
     });

@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it } from '@jest/globals';
 import type { Watch } from '@skein/store-client';
-import type { StreamContext } from './route';
+import type { StreamContext } from './streams';
 import { streamWatch } from './watch-feed';
 
 const watch = { opened: Promise.resolve(41), close: () => undefined } as Watch;
@@ -15,8 +15,12 @@ it.each([
   const server = createServer((_request, response) => {
     const tokenEnd = new AbortController().signal;
     const takeOver = () => undefined;
-    const context = { response, requestId: 'r', takeOver, tokenEnd, watch: () => watch };
-    void streamWatch({ prefix: 'a/', fromRevision: from }, context as unknown as StreamContext);
+    const context = { response, requestId: 'r', takeOver, tokenEnd };
+    void streamWatch(
+      { watch: () => watch },
+      { prefix: 'a/', fromRevision: from },
+      context as unknown as StreamContext,
+    );
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   try {

@@ -4,9 +4,9 @@
 
 import type { ServerResponse } from 'node:http';
 import { SkeinError, type RevisionEvents } from '@skein/contracts';
-import type { Watch } from '@skein/store-client';
+import type { Store, Watch } from '@skein/store-client';
 import { cutOff, tooSlow } from './cut-off';
-import type { StreamContext } from './route';
+import { beginEvents, type StreamContext } from './streams';
 
 export const maxWatchReaders = 256;
 /** Unread data after which a slow client is disconnected. */
@@ -29,7 +29,11 @@ export interface WatchFeedRequest {
 let readers = 0;
 
 /** Resolves when the client has disconnected or the watch has ended. */
-export async function streamWatch(asked: WatchFeedRequest, context: StreamContext): Promise<void> {
+export async function streamWatch(
+  store: Pick<Store, 'watch'>,
+  asked: WatchFeedRequest,
+  context: StreamContext,
+): Promise<void> {
   if (readers >= maxWatchReaders) {
     throw new SkeinError(
       'overloaded',
@@ -39,7 +43,7 @@ export async function streamWatch(asked: WatchFeedRequest, context: StreamContex
   readers += 1;
   const feed = new WatchFeed(asked, context);
   try {
-    await feed.run();
+    await feed.run(store);
   } finally {
     feed.end();
     readers -= 1;
@@ -63,12 +67,12 @@ class WatchFeed {
     this.#response = context.response;
   }
 
-  async run(): Promise<void> {
+  async run(store: Pick<Store, 'watch'>): Promise<void> {
     const { key, prefix, fromRevision, previous, filters, progress } = this.asked;
     this.#response.once('close', () => this.end());
     const { tokenEnd } = this.context;
     tokenEnd.addEventListener('abort', () => this.#cutOff(SkeinError.from(tokenEnd.reason)));
-    this.#watch = this.context.watch({
+    this.#watch = store.watch({
       key,
       prefix,
       fromRevision,
@@ -120,12 +124,7 @@ class WatchFeed {
 
   #begin(revision: number): void {
     this.context.takeOver();
-    this.#response.writeHead(200, {
-      'content-type': 'text/event-stream; charset=utf-8',
-      'cache-control': 'no-store',
-      'x-accel-buffering': 'no',
-      'x-request-id': this.context.requestId,
-    });
+    beginEvents(this.#response, this.context.requestId);
     const early = this.#early ?? [];
     this.#early = undefined;
     // A client that reconnects before the first event resumes after this id.

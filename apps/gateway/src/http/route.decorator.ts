@@ -1,0 +1,96 @@
+// `@Route` makes a controller's method a route of the API. It combines Nest's decorators for method, path, status, parameters and
+// interceptors. A method does not compile if its first parameter or its result does not fit the schemas of the route.
+
+import {
+  createParamDecorator,
+  Delete,
+  Get,
+  HttpCode,
+  Post,
+  SetMetadata,
+  UseInterceptors,
+  type Type,
+} from '@nestjs/common';
+import { MetadataScanner, Reflector } from '@nestjs/core';
+import { RouteConfig } from '@nestjs/platform-fastify';
+import * as z from 'zod';
+import { ContextPipe } from './context.pipe';
+import { HeadersInterceptor } from './headers.interceptor';
+import { IdempotencyInterceptor } from './idempotency.interceptor';
+import {
+  takesKey,
+  type DeclaredRoute,
+  type Method,
+  type RouteContext,
+  type RouteOptions,
+  type TaggedRoute,
+  type WholeInput,
+} from './route';
+import { ZodPipe } from './zod.pipe';
+
+/** The heading of a controller's routes in the API documentation. */
+export const Tag = Reflector.createDecorator<string>();
+
+const routeKey = Symbol('route');
+const mappings = { GET: Get, POST: Post, DELETE: Delete };
+const nothing = z.strictObject({});
+const FromRequest = createParamDecorator((_, host) => host.switchToHttp().getRequest<unknown>());
+const FromHttp = createParamDecorator((_, host) => host.switchToHttp());
+
+type Handler<In, Reply> = (input: In, context: RouteContext) => Promise<Reply> | Reply;
+
+export function Route<
+  R extends z.ZodType,
+  P extends z.ZodType = z.ZodUnknown,
+  Q extends z.ZodType = z.ZodUnknown,
+  B extends z.ZodType = z.ZodUnknown,
+  J extends z.ZodType = z.ZodNever,
+>(method: Method, path: string, options: RouteOptions<P, Q, B, R, J>) {
+  return <M extends Handler<WholeInput<P, Q, B>, z.output<R> | z.output<J>>>(
+    target: object,
+    operation: string,
+    descriptor: TypedPropertyDescriptor<M>,
+  ): void => {
+    const defaults = { params: nothing, query: nothing, status: 200, errors: [] };
+    const route = { method, path, operation, ...defaults, ...options } as DeclaredRoute;
+    FromRequest(ZodPipe)(target, operation, 0);
+    FromHttp(ContextPipe)(target, operation, 1);
+    for (const decorate of decoratorsOf(route)) decorate(target, operation, descriptor);
+  };
+}
+
+/** An interceptor costs time in each request, so a route gets only those that it needs. */
+function decoratorsOf(route: DeclaredRoute): MethodDecorator[] {
+  const claimsKey = takesKey(route) && route.commitsKey !== true;
+  const hasHeaders = route.hasEtag === true || route.location !== undefined;
+  return [
+    mappings[route.method](fastifyPath(route.path)),
+    HttpCode(route.status),
+    // For `routesOf`, and for Fastify's hooks.
+    SetMetadata(routeKey, route),
+    RouteConfig({ route }),
+    ...(claimsKey ? [UseInterceptors(IdempotencyInterceptor)] : []),
+    ...(hasHeaders ? [UseInterceptors(HeadersInterceptor)] : []),
+  ];
+}
+
+/** The routes of a controller, in the order of its methods. */
+export function routesOf(controller: Type): TaggedRoute[] {
+  const reflector = new Reflector();
+  const tag = reflector.get(Tag, controller);
+  return new MetadataScanner().getAllMethodNames(controller.prototype).flatMap((name) => {
+    const route = reflector.get<DeclaredRoute | undefined>(routeKey, controller.prototype[name]);
+    return route === undefined ? [] : { ...route, tag };
+  });
+}
+
+/**
+ * Converts `{name}` to `:name`, and doubles colons of the path itself, as find-my-way requires. A parameter that is followed by a
+ * verb gets a pattern, otherwise the verb would count as part of its name. The pattern matches line breaks too.
+ */
+export function fastifyPath(path: string): string {
+  return path
+    .replaceAll(':', '::')
+    .replace(/\{(\w+)\}(?=:)/g, ':$1([^]+)')
+    .replace(/\{(\w+)\}/g, ':$1');
+}
