@@ -78,7 +78,7 @@ export class AddressRouter {
 
   constructor(private readonly options: AddressRouterOptions) {
     const { logger, time } = options;
-    this.system = ActorSystem.create({
+    this.system = new ActorSystem({
       timers: { schedule: (ms, run) => time.after(ms, run) },
       onFailure: ({ address, fault, outcome }) =>
         logger.error({ actor: address, fault: String(fault), outcome }, 'actor failed'),
