@@ -26,3 +26,4 @@ export { StoreFollower, type Following } from './state/store-follower';
 export { Queries } from './views/queries';
 export { ReachabilityMatrix } from './views/reachability-matrix';
 export { TrafficQuery } from './views/traffic-query';
+export { RevisionWaiters } from './state/revision-waiters';

@@ -9,7 +9,9 @@ import {
   type RevisionEvents,
 } from '@skein/contracts';
 import { parseAddress, sortableAddress } from '@skein/ip';
+import { systemTime } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
+import { RevisionWaiters } from '@skein/registry';
 import { AddressLedger } from './address-ledger';
 import { factsOf, type Fact } from './facts';
 import { gapEvent, type HistoryBatch, type Named } from './history-batch';
@@ -40,16 +42,11 @@ const maxMergedBatches = 64;
 /** Without events, the progress is written after this many revisions, before the store compacts them. */
 const idleRevisions = 1_000;
 
-interface WaitingReader {
-  readonly revision: number;
-  readonly resolve: () => void;
-}
-
 export class HistoryWriter {
   readonly #options: HistoryWriterOptions;
   #ledger = new AddressLedger();
   #batches: HistoryBatch[] = [];
-  readonly #readers = new Set<WaitingReader>();
+  readonly #readers = new RevisionWaiters<boolean>(systemTime);
   readonly #networkNames = new Map<string, string>();
   #taken = 0;
   #written = 0;
@@ -122,7 +119,7 @@ export class HistoryWriter {
       return;
     }
     this.#written = revision;
-    this.#resolveReaders();
+    this.#readers.resolve(this.#written, true);
   }
 
   /** The events up to `revision` are lost. `addresses` are all addresses at that revision. */
@@ -177,20 +174,8 @@ export class HistoryWriter {
   /** Waits until `revision` is written, for `timeoutMs` at most. Returns whether it is. */
   async reached(revision: number, timeoutMs: number): Promise<boolean> {
     if (this.#written >= revision) return true;
-    await new Promise<void>((resolve) => {
-      const reader: WaitingReader = {
-        revision,
-        resolve: () => {
-          clearTimeout(timer);
-          this.#readers.delete(reader);
-          resolve();
-        },
-      };
-      const timer = setTimeout(reader.resolve, timeoutMs);
-      this.#readers.add(reader);
-      this.#writeNow();
-    });
-    return this.#written >= revision;
+    this.#writeNow();
+    return this.#readers.wait(revision, timeoutMs, () => false);
   }
 
   /** Writes the remaining batches and stops. */
@@ -252,7 +237,7 @@ export class HistoryWriter {
         this.#batches.splice(0, taken.length);
         this.#persisted = taken.at(-1)?.through ?? this.#persisted;
         this.#written = this.#persisted;
-        this.#resolveReaders();
+        this.#readers.resolve(this.#written, true);
       } catch (thrown) {
         this.failure = String(thrown);
         this.#options.logger.error({ error: this.failure }, 'failed to write the history');
@@ -263,7 +248,7 @@ export class HistoryWriter {
 
   async #gather(): Promise<void> {
     const isFull = this.#batches.length >= maxMergedBatches;
-    if (isFull || this.#readers.size > 0 || this.#isClosing) return;
+    if (isFull || !this.#readers.isEmpty || this.#isClosing) return;
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, gatherMs);
       this.#writeNow = () => {
@@ -272,12 +257,6 @@ export class HistoryWriter {
       };
     });
     this.#writeNow = () => undefined;
-  }
-
-  #resolveReaders(): void {
-    for (const reader of this.#readers) {
-      if (reader.revision <= this.#written) reader.resolve();
-    }
   }
 }
 

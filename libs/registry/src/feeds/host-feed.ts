@@ -5,6 +5,7 @@ import { maxListedFaults, SkeinError, type AgentFault } from '@skein/contracts';
 import { onBehalfOf, type Logger, type OnBehalfOf } from '@skein/messaging';
 import { isUntouched, mergeTouched, nothingTouched, type Touched } from '@skein/share';
 import type { Time } from '@skein/basics';
+import { RevisionWaiters } from '../state/revision-waiters';
 import type { FreshView } from '../state/fresh-view';
 import type { Program, ProgramReply, ProgramRequest } from './agent-programs';
 import type { PushPacer } from './push-pacer';
@@ -22,11 +23,6 @@ export interface Outcome {
   readonly acked: boolean;
   /** Everything that this host failed to program, or why the request to it failed. */
   readonly faults: readonly AgentFault[];
-}
-
-interface Waiting {
-  readonly revision: number;
-  readonly resolve: (outcome: Outcome) => void;
 }
 
 interface Sent {
@@ -58,7 +54,7 @@ const disagreementsNeeded = 2;
 
 export class HostFeed {
   readonly #options: FeedOptions;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting: RevisionWaiters<Outcome>;
   readonly #pushAgain = (): void => this.#push();
   /** The state that the agent acknowledged last. Null: it needs a snapshot. */
   #base: Programmed | null = null;
@@ -83,6 +79,7 @@ export class HostFeed {
 
   constructor(options: FeedOptions) {
     this.#options = options;
+    this.#waiting = new RevisionWaiters(options.time);
     const { hostId, view } = options;
     this.#firstDigest = view.state.digestOf(hostId);
     this.#awaitsHeartbeat = endpointsSeenBy(hostId, view.state) > largeShare;
@@ -167,22 +164,13 @@ export class HostFeed {
     // A stopped feed gets no changes, so its acknowledgements say nothing about later revisions.
     if (this.#stopped) return Promise.resolve(this.#outcome(false));
     if (this.acked >= revision) return Promise.resolve(this.#outcome(true));
-    return new Promise((resolve) => {
-      const done = (outcome: Outcome): void => {
-        cancel();
-        this.#waiting.delete(waiting);
-        resolve(outcome);
-      };
-      const waiting: Waiting = { revision, resolve: done };
-      this.#waiting.add(waiting);
-      const cancel = this.#options.time.after(timeoutMs, () => done(this.#outcome(false)));
-    });
+    return this.#waiting.wait(revision, timeoutMs, () => this.#outcome(false));
   }
 
   stop(): void {
     this.#stopped = true;
     this.#cancelRetry?.();
-    for (const waiting of this.#waiting) waiting.resolve(this.#outcome(false));
+    this.#waiting.resolve(Infinity, this.#outcome(false));
   }
 
   #outcome(acked: boolean): Outcome {
@@ -293,10 +281,7 @@ export class HostFeed {
     this.#rememberDigest(programmed);
     this.#retryMs = retryMs.from;
     this.#disagreements = 0;
-    const { acked } = this;
-    for (const waiting of this.#waiting) {
-      if (waiting.revision <= acked) waiting.resolve(this.#outcome(true));
-    }
+    this.#waiting.resolve(this.acked, this.#outcome(true));
     this.#push();
   }
 

@@ -22,6 +22,7 @@ import {
   type NetworkEntry,
 } from './entries';
 import { NameIndex } from './name-index';
+import { RevisionWaiters } from './revision-waiters';
 
 export interface ViewChange {
   /** The view's revision after the change. */
@@ -30,11 +31,6 @@ export interface ViewChange {
   readonly since: number;
   readonly touched: ReadonlyMap<string, Touched>;
   readonly hosts: readonly string[];
-}
-
-interface Waiting {
-  readonly revision: number;
-  readonly resolve: (reached: boolean) => void;
 }
 
 /** With the revision of the record. */
@@ -54,17 +50,16 @@ export class FreshView {
   readonly state = new CommittedState<NetworkEntry, HostEntry, EndpointEntry>();
   readonly #names = new NameIndex();
   readonly #store: Store;
-  readonly #time: Time;
   readonly #logger: Logger;
   readonly #listeners = new Set<(change: ViewChange) => void>();
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting: RevisionWaiters<boolean>;
   #revision = 0;
   #networkChanges = 0;
   #isRestored = false;
 
   constructor({ store, time, logger }: { store: Store; time: Time; logger: Logger }) {
     this.#store = store;
-    this.#time = time;
+    this.#waiting = new RevisionWaiters(time);
     this.#logger = logger;
   }
 
@@ -121,16 +116,7 @@ export class FreshView {
   /** Resolves with true when the view has this revision, or with false after `timeoutMs`. */
   reached(revision: number, timeoutMs: number): Promise<boolean> {
     if (this.#revision >= revision) return Promise.resolve(true);
-    return new Promise((resolve) => {
-      const cancel = this.#time.after(Math.max(0, timeoutMs), () => done(false));
-      const done = (reached: boolean): void => {
-        cancel();
-        this.#waiting.delete(waiting);
-        resolve(reached);
-      };
-      const waiting: Waiting = { revision, resolve: done };
-      this.#waiting.add(waiting);
-    });
+    return this.#waiting.wait(revision, timeoutMs, () => false);
   }
 
   /** Waits until the view has all records with this prefix that the store has now. Throws `unavailable` after a timeout. */
@@ -243,9 +229,7 @@ export class FreshView {
       const hosts = changes.flatMap((change) => (change.kind === 'host' ? [change.id] : []));
       for (const listener of this.#listeners) listener({ revision, since, touched, hosts });
     }
-    for (const waiting of this.#waiting) {
-      if (waiting.revision <= revision) waiting.resolve(true);
-    }
+    this.#waiting.resolve(revision, true);
   }
 
   #parse(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
