@@ -1,6 +1,7 @@
 // Queue of opinions to gossip: one per member, where a newer opinion replaces the older. Each is sent a limited
 // number of times.
 
+import { search } from '@skein/basics';
 import type { OpinionMessage } from './message';
 import { swimMessageBytes } from './wire/message-codec';
 
@@ -89,14 +90,8 @@ export class BroadcastQueue {
 
 /** The position among opinions with the same number of sends: longest first, then newest. */
 function placeOf(list: readonly Broadcast[], broadcast: Broadcast): number {
-  let low = 0;
-  let high = list.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    const other = list[middle] as Broadcast;
-    const isBefore = broadcast.bytes - other.bytes || broadcast.order - other.order;
-    if (isBefore >= 0) high = middle;
-    else low = middle + 1;
-  }
-  return low;
+  return search(0, list.length, (at) => {
+    const other = list[at] as Broadcast;
+    return (broadcast.bytes - other.bytes || broadcast.order - other.order) < 0;
+  });
 }

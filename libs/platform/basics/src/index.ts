@@ -1,5 +1,7 @@
-// Small pure helpers that every layer needs: text as users write it, and the clock as a port.
+// Small pure helpers that every layer needs: text as users write it, checksums, searching, and the clock as a port.
 
+export * from './crc32';
+export * from './search';
 export * from './store-address';
 export * from './text';
 export * from './time';

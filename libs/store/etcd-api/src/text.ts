@@ -1,6 +1,7 @@
 // etcd's keys and lease ids are bytes and numbers; those of Skein's store are text. Keys must be valid UTF-8, but ranges of keys may start
 // and end anywhere.
 
+import { search } from '@skein/basics';
 import { createHash } from 'node:crypto';
 import { isUtf8 } from 'node:buffer';
 import { etcdErrors } from './errors';
@@ -57,14 +58,12 @@ function characterAt(code: number): string {
 
 /** The first character whose UTF-8 is not before these bytes. UTF-8 keeps the order of code points. */
 function characterFrom(bytes: Buffer): string | undefined {
-  let low = 0;
-  let high = maxCodePoint + 1;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (Buffer.compare(Buffer.from(characterAt(middle)), bytes) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low > maxCodePoint ? undefined : characterAt(low);
+  const code = search(
+    0,
+    maxCodePoint + 1,
+    (at) => Buffer.compare(Buffer.from(characterAt(at)), bytes) < 0,
+  );
+  return code > maxCodePoint ? undefined : characterAt(code);
 }
 
 /** 16 hexadecimal digits, as etcdctl shows a lease. */

@@ -2,6 +2,7 @@
 // run must not write the same key (etcd: "duplicate key given in txn request"). Of a transaction's two branches only
 // one runs.
 
+import { search } from '@skein/basics';
 import { spanHolds, spanOf, type Span } from './span';
 import { refuse, type Fault, type Operation, type TransactionOperation } from './types';
 
@@ -63,7 +64,8 @@ class Footprint {
     }
     for (const { span, path, part } of this.deletions) {
       const from = span.single ? span.key : span.from;
-      for (let at = firstFrom(puts, from); at < puts.length; at += 1) {
+      const first = search(0, puts.length, (at) => (puts[at]?.key ?? '') < from);
+      for (let at = first; at < puts.length; at += 1) {
         const put = puts[at];
         if (put === undefined || !spanHolds(span, put.key)) break;
         if (put.part !== part) return twice(put.key, path);
@@ -71,17 +73,6 @@ class Footprint {
     }
     return undefined;
   }
-}
-
-function firstFrom(puts: readonly Put[], key: string): number {
-  let low = 0;
-  let high = puts.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((puts[middle]?.key ?? '') < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function twice(key: string, path: string): Fault {

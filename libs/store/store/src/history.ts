@@ -1,6 +1,7 @@
 // The writes of each revision since the last compaction, from which watches read. Three lists, indexed by revision,
 // hold what was written, when, and how much it made obsolete. Events are created when they are read.
 
+import { search } from '@skein/basics';
 import { type KeyIndex } from './key-index';
 import { charactersOf } from './reply-size';
 import { spanHolds, type Span } from './span';
@@ -109,15 +110,9 @@ export class History {
 
   /** The newest kept revision that was committed at `timeMs` or before. */
   revisionAt(timeMs: number): number | undefined {
-    let low = this.first - this.base;
-    const start = low;
-    let high = this.times.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.times[middle] ?? 0) <= timeMs) low = middle + 1;
-      else high = middle;
-    }
-    return low === start ? undefined : this.base + low - 1;
+    const start = this.first - this.base;
+    const next = search(start, this.times.length, (at) => (this.times[at] ?? 0) <= timeMs);
+    return next === start ? undefined : this.base + next - 1;
   }
 
   /** Revisions up to this one can't be read any more. `sweep` releases their memory. */

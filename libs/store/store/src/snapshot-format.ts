@@ -1,7 +1,7 @@
 // The binary format of a snapshot: records of length, checksum and content. Each checksum includes the previous one,
 // so changed, missing, repeated or reordered records are detected. The last record marks the end.
 
-import { crc32 } from './crc32';
+import { crc32 } from '@skein/basics';
 
 /** The kinds of records, stored in the first byte. */
 export const recordKinds = {

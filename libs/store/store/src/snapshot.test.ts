@@ -2,7 +2,7 @@
 // complete.
 
 import { describe, expect, it } from '@jest/globals';
-import { crc32 } from './crc32';
+import { crc32 } from '@skein/basics';
 import { Asker, bytesOf, copyOf, restored, txn } from '../test/fixture';
 import { StoreSnapshotError } from './snapshot-format';
 import { Store } from './store';

@@ -4,7 +4,7 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import type { Member } from '../member';
 import type { SwimMessage } from '../message';
-import { crc32 } from './crc32';
+import { crc32 } from '@skein/basics';
 import { decodeSwimFrame, encodeSwimFrame, frameKinds, swimFrameBytes } from './frame-codec';
 import { decodeSwimMessage, encodeSwimMessage, swimMessageBytes } from './message-codec';
 

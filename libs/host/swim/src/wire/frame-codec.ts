@@ -3,7 +3,7 @@
 
 import type { SwimMessage } from '../message';
 import { WireReader, WireWriter, varintBytes, type ReadFault } from './bytes';
-import { crc32 } from './crc32';
+import { crc32 } from '@skein/basics';
 import { decodeSwimMessage, encodeSwimMessage, swimMessageBytes } from './message-codec';
 
 /** First byte of a frame. */
