@@ -11,7 +11,6 @@ export interface Manager {
   /** The highest term that was reported for it. */
   readonly term: number;
   readonly matchIndex: number;
-  readonly lag: number;
   readonly healthy: boolean;
   readonly isVoter: boolean;
   readonly isRecovering: boolean;
@@ -46,7 +45,6 @@ export interface Raft {
   readonly term: number;
   readonly commitIndex: number;
   readonly lastIndex: number;
-  readonly firstIndex: number;
   readonly revision: number;
   /** Set if an external etcd keeps the state. The managers are then its members. */
   readonly store?: 'etcd' | undefined;
@@ -71,7 +69,6 @@ export const emptyRaft: Raft = {
   term: 0,
   commitIndex: 0,
   lastIndex: 0,
-  firstIndex: 1,
   revision: 0,
   managers: [],
   alarms: [],
@@ -134,7 +131,6 @@ function afterCluster(before: Raft, status: ClusterStatus, at: number): Raft {
       role: member.role,
       term: Math.max(status.term, own?.term ?? 0),
       matchIndex: member.matchIndex,
-      lag: member.lag,
       healthy: member.healthy,
       isVoter:
         configuration === undefined
@@ -154,7 +150,6 @@ function afterCluster(before: Raft, status: ClusterStatus, at: number): Raft {
     ...(status.store === undefined ? {} : { store: status.store }),
     commitIndex: status.commitIndex,
     lastIndex: status.lastIndex,
-    firstIndex: status.firstIndex ?? 1,
     revision: status.revision,
     bytes: status.bytes,
     quotaBytes: status.quotaBytes,

@@ -25,10 +25,6 @@ export class Durability {
     return this.pending.length > 0;
   }
 
-  get lastId(): number {
-    return this.nextId - 1;
-  }
-
   issue(lastIndex: number, lastTerm: number): number {
     const id = this.nextId;
     this.nextId += 1;

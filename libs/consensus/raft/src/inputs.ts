@@ -62,11 +62,6 @@ export type RaftInput =
    */
   | { readonly kind: 'compact'; readonly index: number }
   /**
-   * Lets a follower vote although it still hears its leader. Affects only this member. No effect if lease reads are
-   * on.
-   */
-  | { readonly kind: 'forgetLeader' }
-  /**
    * The transport can't reach `peer`. A leader sends it one message at a time until it responds. A follower of `peer`
    * shortens its election timeout.
    */

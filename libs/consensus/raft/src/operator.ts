@@ -1,5 +1,4 @@
-// Operator commands that bypass the normal election rules: forcing a configuration after a quorum is permanently
-// lost, and letting a member vote although it hears its leader.
+// Forces a configuration after a quorum is permanently lost. An operator decides this, since it bypasses the rules of elections.
 import { isPlain } from './configuration-change';
 import { startCampaign } from './election';
 import type { RaftNode } from './node';
@@ -24,20 +23,4 @@ export function forceConfiguration(
   node.recovery = null;
   startCampaign(node, true, configuration);
   node.out.proposal({ id, accepted: true, index: node.log.lastIndex, term: node.term });
-}
-
-/** The election timer continues, so that this member doesn't campaign earlier itself. */
-export function forgetLeader(node: RaftNode): void {
-  const areLeasesOn = node.config.leaseMs !== undefined;
-  if (node.role !== 'follower' || node.leader === null || areLeasesOn) return;
-  node.followerReads.rejectAll(node.out, null);
-  node.leader = null;
-  const { term } = node;
-  node.out.trace({
-    kind: 'roleChanged',
-    role: 'follower',
-    term,
-    leader: null,
-    reason: 'forgotten',
-  });
 }

@@ -15,7 +15,7 @@ import { answerOldLeader, receiveAppend, receiveHeartbeat } from './follower';
 import { advanceCommit, checkQuorum, propose, receiveAppendResponse } from './leader';
 import { proposeConfiguration, settleConfiguration } from './membership';
 import { RaftNode } from './node';
-import { forceConfiguration, forgetLeader } from './operator';
+import { forceConfiguration } from './operator';
 import {
   confirmReads,
   forwardBatch,
@@ -102,8 +102,6 @@ function dispatch(node: RaftNode, input: RaftInput): void {
       return proposeConfiguration(node, input.id, input.change);
     case 'forceConfiguration':
       return forceConfiguration(node, input.id, input.configuration);
-    case 'forgetLeader':
-      return forgetLeader(node);
     default:
       return dispatchSnapshot(node, input);
   }

@@ -16,7 +16,7 @@
 //                                            delay an install, finish it; restart with lost entries
 //   slow-disk n1, sync n1 [count], complete n1 write= last=, crash n1 [kept=]
 //                                            delay writes, finish some; lose power with the first `kept` on disk
-//   clock n1 500, read n1 7 [lease], propose, transfer, stall, forget n2, unreachable n1 n3, status, logs
+//   clock n1 500, read n1 7 [lease], propose, transfer, stall, unreachable n1 n3, status, logs
 import { changeOf, diskOf, injected, limitsOf, namesOf, placeOf } from './arguments';
 import { ScenarioDisk } from './disk';
 import { formatConfiguration, formatEntries, formatMessage } from './format';
@@ -188,9 +188,6 @@ class ScenarioRunner {
         world.say(`${id} ${formatConfiguration(configuration)} at ${configurationIndex}`);
         return;
       }
-      case 'forget':
-        world.step(id, { kind: 'forgetLeader' });
-        return;
       case 'unreachable':
         world.step(id, { kind: 'unreachable', peer: second ?? '' });
         return;

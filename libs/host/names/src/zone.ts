@@ -82,10 +82,6 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     for (const endpoint of endpoints) this.add(endpoint);
   }
 
-  get endpoints(): ReadonlySet<Endpoint> {
-    return this.#endpoints;
-  }
-
   add(endpoint: Endpoint): void {
     if (this.#endpoints.has(endpoint)) return;
     this.#endpoints.add(endpoint);

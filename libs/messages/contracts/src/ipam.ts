@@ -36,7 +36,6 @@ export const subnetSpecSchema = z.strictObject({
   gateway: addressSchema.optional(),
   reserved: z.record(nameSchema, addressSchema).optional(),
 });
-export type SubnetSpec = z.output<typeof subnetSpecSchema>;
 
 export const familySchema = z.enum(['ipv4', 'ipv6']);
 const familiesSchema = z.array(familySchema).min(1).max(2);
@@ -147,7 +146,6 @@ export const allocationSchema = z.object({
   addresses: z.array(cidrSchema),
   mac: macSchema,
 });
-export type Allocation = z.output<typeof allocationSchema>;
 
 export const allocateContract = defineContract({
   service,

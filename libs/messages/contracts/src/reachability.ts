@@ -10,7 +10,6 @@ import { idSchema, nameSchema, revisionSchema } from './names';
  * arrive, so the underlay's real MTU is lower than configured. `none`: none arrive.
  */
 export const reachabilityStateSchema = z.enum(['ok', 'damaged', 'small', 'none']);
-export type ReachabilityState = z.output<typeof reachabilityStateSchema>;
 
 /** One host's result for another: the worst one among the networks in which both have endpoints. */
 export const reachabilitySchema = z.object({

@@ -18,7 +18,6 @@ export const shareHostSchema = z.object({
   /** False while the host's committed state is `down`: forwarding entries stay, but its names are removed. */
   live: z.boolean(),
 });
-export type ShareHost = z.output<typeof shareHostSchema>;
 
 export const shareNetworkSchema = z.object({
   id: idSchema,

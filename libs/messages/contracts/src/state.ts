@@ -186,7 +186,6 @@ export const exclusionSchema = z.object({
   reason: z.string().max(256).optional(),
   created: causeSchema,
 });
-export type Exclusion = z.output<typeof exclusionSchema>;
 
 export const subnetTableSchema = z.object({
   subnets: z.array(z.object({ cidr: cidrSchema, networkId: idSchema })),
@@ -244,7 +243,6 @@ export const sandboxSchema = z.object({
     .regex(/^[a-z][a-z0-9_.-]{0,14}$/)
     .optional(),
 });
-export type Sandbox = z.output<typeof sandboxSchema>;
 
 /** Container engines that move the interface into the sandbox themselves. */
 export const engineSchema = z.literal('docker');
@@ -261,7 +259,6 @@ export type ContainerReference = z.output<typeof containerSchema>;
  * ended, but its runtime has not released the endpoint yet.
  */
 export const unreadySchema = z.enum(['starting', 'unhealthy', 'paused', 'stopping', 'stopped']);
-export type Unready = z.output<typeof unreadySchema>;
 
 export const endpointRecordSchema = z.object({
   id: idSchema,
@@ -351,4 +348,3 @@ export const networkOfSchema = z.object({ networkId: idSchema });
 export const macRecordSchema = z.object({ endpointId: idSchema });
 
 export const activationRecordSchema = z.object({ replica: idSchema, at: timeSchema });
-export type ActivationRecord = z.output<typeof activationRecordSchema>;

@@ -86,7 +86,6 @@ export const storeSettingsSchema = z.object({
   historyRevisions: z.int().min(0),
   historyMs: z.int().min(0),
 });
-export type StoreSettings = z.output<typeof storeSettingsSchema>;
 
 export const settingsContract = defineContract({
   service,

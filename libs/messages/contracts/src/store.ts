@@ -68,7 +68,6 @@ export const rangeShape = {
  * once.
  */
 export const consistencySchema = z.enum(['linearizable', 'lease', 'bounded', 'stale']);
-export type Consistency = z.output<typeof consistencySchema>;
 
 export const rangeRequestSchema = z.strictObject({
   ...rangeShape,

@@ -1,27 +1,14 @@
 // How long a flapping host is kept down: longer each time, until it has stayed up. Pure.
 
-export interface FlapLimits {
-  /** Number of times down without a delay, so that a host can be restarted twice. */
-  readonly freeDowns: number;
-  readonly firstHoldBackMs: number;
-  readonly longestHoldBackMs: number;
-  /** Each uninterrupted period of this length up subtracts one from the count. */
-  readonly forgiveMs: number;
-}
-
-export const defaultFlapLimits: FlapLimits = {
-  freeDowns: 3,
-  firstHoldBackMs: 2_000,
-  longestHoldBackMs: 60_000,
-  forgiveMs: 60_000,
-};
+/** Number of times down without a delay, so that a host can be restarted twice. */
+const freeDowns = 3;
+const firstHoldBackMs = 2_000;
+const longestHoldBackMs = 60_000;
+/** Each uninterrupted period of this length up subtracts one from the count. */
+const forgiveMs = 60_000;
 
 /** The count after a host goes down that was up for `upForMs`. */
-export function flapsAfterDown(
-  flaps: number,
-  upForMs: number,
-  { forgiveMs }: FlapLimits = defaultFlapLimits,
-): number {
+export function flapsAfterDown(flaps: number, upForMs: number): number {
   return Math.max(0, flaps - Math.floor(Math.max(0, upForMs) / forgiveMs)) + 1;
 }
 
@@ -35,8 +22,8 @@ export function flapsAfterReboot(flaps: number, upForMs: number): number | undef
 }
 
 /** Minimum time down for a host with this count. */
-export function holdBackMs(flaps: number, limits: FlapLimits = defaultFlapLimits): number {
-  const counted = flaps - limits.freeDowns;
+export function holdBackMs(flaps: number): number {
+  const counted = flaps - freeDowns;
   if (counted <= 0) return 0;
-  return Math.min(limits.longestHoldBackMs, limits.firstHoldBackMs * 2 ** (counted - 1));
+  return Math.min(longestHoldBackMs, firstHoldBackMs * 2 ** (counted - 1));
 }

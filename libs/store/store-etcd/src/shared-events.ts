@@ -28,11 +28,6 @@ export class SharedEvents {
 
   constructor(private readonly ports: EtcdEventStreamPorts) {}
 
-  /** Number of streams, for tests. */
-  get streams(): number {
-    return this.#groups.size;
-  }
-
   follow(reader: Reader): void {
     const group = this.#groupFor(reader.root, reader.next) ?? this.#open(reader);
     group.readers.add(reader);

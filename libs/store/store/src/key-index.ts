@@ -131,18 +131,6 @@ export class KeyIndex {
     return found;
   }
 
-  /** Every version of a key that a read at `revision` or later can see, oldest first. */
-  versions(key: string, revision: number): KeyValue[] {
-    const versions = this.table(key).get(key);
-    if (versions === undefined) return [];
-    const list = Array.isArray(versions) ? versions : [versions];
-    const first = Math.max(0, below(list, revision) - 1);
-    const kept = list.slice(first);
-    const oldest = kept[0];
-    if (oldest?.version === 0 && oldest.modRevision <= revision) kept.shift();
-    return kept;
-  }
-
   /**
    * Visits all keys after `after` in order, including tombstones, in their current state. The caller may pause, let
    * writes happen and continue after the last key. Keys that exist all the time are visited exactly once.

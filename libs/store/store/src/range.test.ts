@@ -153,24 +153,6 @@ describe('size limit of a reply', () => {
   });
 });
 
-describe('versions of a key', () => {
-  it('are all those that can still be read, oldest first', () => {
-    for (const value of ['1', '2', '3']) asker.put('a', value);
-    asker.done({ type: 'delete', key: 'a' });
-    asker.put('a', '4');
-    const values = () =>
-      asker.store.versions('a').map(({ value, version }) => `${value}:${version}`);
-    expect(values()).toEqual(['1:1', '2:2', '3:3', ':0', '4:1']);
-    const source = asker.store.beginSnapshot();
-    asker.done({ type: 'compact', revision: 2 });
-    expect(values()).toEqual(['2:2', '3:3', ':0', '4:1']);
-    asker.done({ type: 'compact', revision: 4 });
-    expect(values()).toEqual(['4:1']);
-    source.close();
-    expect(asker.store.versions('none')).toEqual([]);
-  });
-});
-
 describe('key index', () => {
   it('removes a key completely once its deletion is compacted', () => {
     const index = new KeyIndex();

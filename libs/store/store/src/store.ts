@@ -157,11 +157,6 @@ export class Store {
     return this.state.history.since(query, this.state.index);
   }
 
-  /** All stored versions of a key, oldest first. Deletions have version 0. */
-  versions(key: string): KeyValue[] {
-    return this.state.index.versions(key, this.state.compactRevision);
-  }
-
   /** The newest revision committed at `timeMs` or before. The compacted one if all stored ones are newer. */
   revisionAt(timeMs: number): number {
     return this.state.history.revisionAt(timeMs) ?? this.state.compactRevision;
