@@ -78,11 +78,11 @@ function assignSlots(world: World, former: ReadonlyMap<string, Slot>): Map<strin
   return slots;
 }
 
-function takenOf(taken: Map<string, Set<number>>, host: string): Set<number> {
-  const known = taken.get(host);
+function takenOf<Item>(taken: Map<string, Set<Item>>, key: string): Set<Item> {
+  const known = taken.get(key);
   if (known !== undefined) return known;
-  const made = new Set<number>();
-  taken.set(host, made);
+  const made = new Set<Item>();
+  taken.set(key, made);
   return made;
 }
 
@@ -125,7 +125,7 @@ export interface Tunnel {
 export function tunnelsOf({ endpoints, networks }: World): Tunnel[] {
   const participants = new Map<string, Set<string>>();
   for (const { networkId, host } of endpoints.values()) {
-    if (networks.has(networkId)) takenIn(participants, networkId).add(host);
+    if (networks.has(networkId)) takenOf(participants, networkId).add(host);
   }
   return [...participants].flatMap(([networkId, hosts]) => {
     const sorted = [...hosts].sort();
@@ -135,12 +135,4 @@ export function tunnelsOf({ endpoints, networks }: World): Tunnel[] {
         .map((to) => ({ id: `${networkId} ${from} ${to}`, networkId, from, to })),
     );
   });
-}
-
-function takenIn(sets: Map<string, Set<string>>, key: string): Set<string> {
-  const known = sets.get(key);
-  if (known !== undefined) return known;
-  const made = new Set<string>();
-  sets.set(key, made);
-  return made;
 }

@@ -23,11 +23,33 @@ export function Table({ label, isTall = false, className, children }: TableProps
   );
 }
 
-/** The heading of the column with buttons. */
-export function ActionsHeading() {
+interface HeadingsProps {
+  /** A title, or a title with the CSS classes of its column. */
+  readonly columns: readonly (string | readonly [title: string, className: string])[];
+  /** Adds the heading of the column with buttons. */
+  readonly hasActions: boolean;
+}
+
+export function Headings({ columns, hasActions }: HeadingsProps) {
   return (
-    <th scope="col">
-      <span className="unseen">Actions</span>
-    </th>
+    <thead>
+      <tr>
+        {columns.map((column) => {
+          const [title, className] = typeof column === 'string' ? [column] : column;
+          return (
+            <th key={title} scope="col" className={className}>
+              {title}
+            </th>
+          );
+        })}
+        {hasActions ? (
+          <th scope="col">
+            <span className="unseen">Actions</span>
+          </th>
+        ) : null}
+      </tr>
+    </thead>
   );
 }
+
+export const numeric = (...titles: string[]) => titles.map((title) => [title, 'number'] as const);

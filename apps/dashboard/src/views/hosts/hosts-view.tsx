@@ -10,7 +10,7 @@ import type { Heard } from '../../gateway/live';
 import { byName, type Host, type World } from '../../model/world';
 import { isLargeMatrix, ReachabilityMatrix } from './reachability-matrix';
 import '../../style/hosts.css';
-import { ActionsHeading, Table } from '../../parts/table';
+import { Headings, numeric, Table } from '../../parts/table';
 
 export default function HostsView() {
   useInterest('hosts');
@@ -95,28 +95,17 @@ function HostTable(props: {
   const newest = Math.max(world.revision, ...hosts.map(({ programmed = 0 }) => programmed));
   return (
     <Table label="Hosts" isTall className="hosts">
-      <thead>
-        <tr>
-          <th scope="col">Host</th>
-          <th scope="col">State</th>
-          <th scope="col">Peers report</th>
-          <th scope="col">Lease</th>
-          <th scope="col">Address</th>
-          <th scope="col" className="number">
-            Networks
-          </th>
-          <th scope="col" className="number">
-            Endpoints
-          </th>
-          <th scope="col" className="number">
-            Programmed
-          </th>
-          <th scope="col" className="number">
-            Repairs
-          </th>
-          {actions.mayChange ? <ActionsHeading /> : null}
-        </tr>
-      </thead>
+      <Headings
+        columns={[
+          'Host',
+          'State',
+          'Peers report',
+          'Lease',
+          'Address',
+          ...numeric('Networks', 'Endpoints', 'Programmed', 'Repairs'),
+        ]}
+        hasActions={actions.mayChange}
+      />
       <tbody>
         {hosts.map((host) => (
           <tr key={host.id} data-host={host.id}>

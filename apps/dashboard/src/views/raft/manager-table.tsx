@@ -7,7 +7,7 @@ import type { Action } from '../../parts/action-dialog';
 import { useActions } from '../../parts/actions';
 import { StateMark, type Tone } from '../../parts/state-mark';
 import { roleWord } from './raft-ring';
-import { ActionsHeading, Table } from '../../parts/table';
+import { Headings, numeric, Table } from '../../parts/table';
 
 export function ManagerTable({ raft }: { readonly raft: Raft }) {
   const { client } = useSource();
@@ -15,29 +15,15 @@ export function ManagerTable({ raft }: { readonly raft: Raft }) {
   return (
     <>
       <Table label="Managers">
-        <thead>
-          <tr>
-            <th scope="col">{raft.store === 'etcd' ? 'Member' : 'Manager'}</th>
-            <th scope="col">Role</th>
-            <th scope="col" className="number">
-              Term
-            </th>
-            <th scope="col" className="number">
-              Log end
-            </th>
-            <th scope="col" className="number">
-              Behind
-            </th>
-            <th scope="col" className="number">
-              Snapshot
-            </th>
-            <th scope="col" className="number">
-              Disk
-            </th>
-            <th scope="col">Version</th>
-            {mayChange ? <ActionsHeading /> : null}
-          </tr>
-        </thead>
+        <Headings
+          columns={[
+            raft.store === 'etcd' ? 'Member' : 'Manager',
+            'Role',
+            ...numeric('Term', 'Log end', 'Behind', 'Snapshot', 'Disk'),
+            'Version',
+          ]}
+          hasActions={mayChange}
+        />
         <tbody>
           {raft.managers.map((manager) => (
             <tr key={manager.id}>

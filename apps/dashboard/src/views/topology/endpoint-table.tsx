@@ -7,7 +7,7 @@ import { byName, faultOf, isSuspended, type World } from '../../model/world';
 import { Permitted, useActions, type Actions } from '../../parts/actions';
 import { Card, Nothing } from '../../parts/card';
 import { StateMark } from '../../parts/state-mark';
-import { ActionsHeading, Table } from '../../parts/table';
+import { Headings, Table } from '../../parts/table';
 
 const pageRows = 50;
 
@@ -80,16 +80,7 @@ function EndpointTable(props: {
         </span>
       </label>
       <Table label="Endpoints">
-        <thead>
-          <tr>
-            <th scope="col">Endpoint</th>
-            <th scope="col">Network</th>
-            <th scope="col">Host</th>
-            <th scope="col">Addresses</th>
-            <th scope="col">State</th>
-            <ActionsHeading />
-          </tr>
-        </thead>
+        <Headings columns={['Endpoint', 'Network', 'Host', 'Addresses', 'State']} hasActions />
         <tbody>
           {found.slice(0, rows).map(({ endpoint, network, host }) => (
             <tr key={endpoint.id}>

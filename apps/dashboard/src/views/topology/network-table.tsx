@@ -5,7 +5,7 @@ import { createNetwork, deleteNetwork } from '../../actions/network-actions';
 import { byName, type World } from '../../model/world';
 import { Permitted, useActions } from '../../parts/actions';
 import { Card, Nothing } from '../../parts/card';
-import { ActionsHeading, Table } from '../../parts/table';
+import { Headings, Table } from '../../parts/table';
 
 export function NetworkCard({ world }: { readonly world: World }) {
   const { client } = useSource();
@@ -33,19 +33,10 @@ export function NetworkCard({ world }: { readonly world: World }) {
         </Nothing>
       ) : (
         <Table label="Networks" isTall>
-          <thead>
-            <tr>
-              <th scope="col">Network</th>
-              <th scope="col">Subnets</th>
-              <th scope="col" className="number spare">
-                VNI
-              </th>
-              <th scope="col" className="number">
-                Endpoints
-              </th>
-              {mayChange ? <ActionsHeading /> : null}
-            </tr>
-          </thead>
+          <Headings
+            columns={['Network', 'Subnets', ['VNI', 'number spare'], ['Endpoints', 'number']]}
+            hasActions={mayChange}
+          />
           <tbody>
             {networks.map((network) => (
               <tr key={network.id}>
