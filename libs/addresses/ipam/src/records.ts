@@ -2,7 +2,7 @@
 // dependency on the schema library. The driver provides the keys.
 
 import { withGivenNames, withLabels } from '@skein/share';
-import { type Compare, type KeyValue, type Operation } from '@skein/store';
+import type { Compare, KeyValue, Operation, Refusal as StoreRefusal } from '@skein/store';
 
 export type { Compare, KeyValue, Operation };
 
@@ -75,12 +75,7 @@ export type RefusalCode =
   | 'deadline_exceeded'
   | 'unknown_outcome';
 
-export interface Refusal {
-  readonly code: RefusalCode;
-  readonly message: string;
-  readonly field?: string;
-  readonly facts?: Readonly<Record<string, unknown>>;
-}
+export type Refusal = StoreRefusal<RefusalCode>;
 export type Outcome<Reply> =
   { readonly ok: true; readonly reply: Reply } | { readonly ok: false; readonly refusal: Refusal };
 

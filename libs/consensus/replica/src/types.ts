@@ -36,12 +36,7 @@ export type ReplicaRefusalCode =
   | 'recovering'
   | 'internal';
 
-export interface ReplicaRefusal {
-  readonly code: ReplicaRefusalCode;
-  readonly message: string;
-  readonly field?: string;
-  readonly facts?: Readonly<Record<string, unknown>>;
-}
+export type ReplicaRefusal = Refusal<ReplicaRefusalCode>;
 
 /** The result of a request: a reply, an error of the store, or a refusal by the replica. */
 export type Answered<Reply> =

@@ -189,8 +189,8 @@ export type RefusalCode =
   | 'version_unsupported';
 
 /** Why a request was refused. Nothing of it was applied. */
-export interface Refusal {
-  readonly code: RefusalCode;
+export interface Refusal<Code = RefusalCode> {
+  readonly code: Code;
   readonly message: string;
   readonly field?: string;
   readonly facts?: Readonly<Record<string, unknown>>;
