@@ -2,7 +2,7 @@
 
 export { Watchdog } from './watchdog';
 export { cgroupJanitor, hierarchies } from './cgroups';
-export { ServiceProcess, type ServiceProcessOptions } from './child-process';
+export { ServiceProcess } from './child-process';
 export { currentRun, demoPrefix } from './client-file';
 export { ControlClient } from './control-client';
 export type { ProcessStatus, RunResult } from './control-protocol';
@@ -19,33 +19,28 @@ export {
   createLayout,
   etcdAddressOf,
   type LocalLayout,
-  type LocalPlace,
   managerProcess,
   memberProcess,
   ownEtcd,
   placesOf,
-  replicaProcess,
 } from './layout';
 export {
   fixedStore,
   keepLogs,
   LocalCluster,
-  type PassingOptions,
   type StartOptions,
   sweep,
-  type SweepResult,
   usualPorts,
 } from './local-cluster';
 export { outerPids } from './outer-pids';
 export { memoryOf } from './memory';
 export { netnsOfContainer, underlayPort } from './network';
 export { credentialsFile, writeNatsFiles } from './nats-configuration';
-export { findProgram, type Program, searchPath } from './programs';
+export { findProgram, searchPath } from './programs';
 export { isAlive, listRuns, type RunRecord, runsDir } from './run-record';
 export {
   agentNetnsPrefix,
   cgroupParentOf,
-  engineProcess,
   identityDir,
   netnsOfHost,
   processList,

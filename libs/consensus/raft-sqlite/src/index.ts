@@ -7,16 +7,9 @@
 //
 // One kind of damage is not detected: to the last transactions, together with a power failure before the mark was on disk.
 
-export {
-  openRaftLog,
-  RaftLog,
-  type RaftLogOptions,
-  type ResumePoint,
-  type SnapshotPiece,
-  type StoredSnapshot,
-} from './raft-log';
+export { openRaftLog, RaftLog } from './raft-log';
 export type { LogSize } from './log-database';
-export type { LogMeta, RepairReport } from './open-database';
+export type { RepairReport } from './open-database';
 export { RaftLogError, type RaftLogErrorCode } from './raft-log-error';
-export { createReplicaDirectory, type ReplicaContent } from './replica-directory';
+export { createReplicaDirectory } from './replica-directory';
 export { logFileName, type LogLocation } from './schema';

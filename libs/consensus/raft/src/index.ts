@@ -15,10 +15,6 @@ export {
   encodeConfiguration,
   encodeRaftMessage,
 } from './codec';
-export type { CodecFault, DecodeResult } from './codec';
-export { raftDefaults } from './defaults';
-export { majorityValue, majorityVote, quorumValue, quorumVote } from './quorum';
-export type { VoteResult } from './quorum';
 export { createRaft, type Raft } from './raft';
 export type * from './effects';
 export type * from './facts';

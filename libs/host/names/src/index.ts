@@ -1,16 +1,9 @@
 // Name resolution for containers: zones of networks, and parsing and writing DNS messages. The host agent has the
 // sockets.
 
-export {
-  largestQuestionBytes,
-  readMessage,
-  replyTo,
-  type Question,
-  type Reply,
-} from './dns-message';
+export { readMessage, replyTo, type Question } from './dns-message';
 export { nameserversOf, searchDomainsOf } from './nameservers';
 export {
-  maxResolverRoutes,
   nameserversFor,
   resolverAddress,
   resolverOf,
@@ -19,4 +12,4 @@ export {
 } from './resolver-address';
 export { resolverSocket, type ResolverStatus } from './resolver-status';
 export { lookUp, searchDomain, type View, type ViewAnswer } from './view';
-export { Zone, type NamedEndpoint, type NamedNetwork } from './zone';
+export { Zone } from './zone';

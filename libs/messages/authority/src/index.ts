@@ -22,10 +22,4 @@ export {
   type Permissions,
   type UserName,
 } from './permissions';
-export {
-  hostSigningOf,
-  serverConfiguration,
-  signHost,
-  userCredentials,
-  type HostSigning,
-} from './sign';
+export { hostSigningOf, serverConfiguration, signHost, userCredentials } from './sign';

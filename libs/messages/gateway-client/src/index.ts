@@ -1,15 +1,6 @@
 // The typed client of the gateway's REST API, for the command line and the web page. Runs in Node and in browsers.
 
-export {
-  GatewayClient,
-  GatewayUnreachable,
-  newKey,
-  pathOf,
-  problemError,
-  queryText,
-  type ClientOptions,
-  type Query,
-} from './client';
+export { GatewayClient, GatewayUnreachable, newKey } from './client';
 export { readEvents, type StreamedEvent } from './event-stream';
 export type { HttpReply, HttpRequest, SendHttp } from './http';
 export type * from './replies';

@@ -3,4 +3,4 @@
 
 export { Event, Event_EventType, KeyValue } from './generated/kv';
 export * from './generated/rpc';
-export { binaryPrefix, valueBytes, valueText } from './values';
+export { valueBytes, valueText } from './values';

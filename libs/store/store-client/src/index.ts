@@ -1,17 +1,11 @@
 // Public API: the store as services use it, in a cluster or in memory, and activation of actors by lease.
 
 export * from './store';
-export {
-  Activation,
-  defaultActivationTtlMs,
-  replicaOf,
-  type ActivationLoss,
-  type ActivationOptions,
-} from './activation';
-export { StoreClient, type StoreClientOptions, type StoreMessenger } from './store-client';
+export { Activation, replicaOf } from './activation';
+export { StoreClient, type StoreMessenger } from './store-client';
 export { UserRequests } from './user-requests';
 export { WatchReader, type WatchUpdate } from './watch-reader';
-export { parseValue, readAll, type Reading } from './read-all';
+export { parseValue, readAll } from './read-all';
 export { callWithRetry, LeaderSignal } from './retry';
 export { readResults } from './lost-results';
 export { backupFile, type BackupPart } from './backup-file';

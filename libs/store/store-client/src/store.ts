@@ -2,9 +2,7 @@
 // SkeinError. Every write is executed at most once, even if it was sent several times.
 
 import type {
-  Compare,
   KeyValue,
-  Operation,
   ReplyOf,
   RequestOf,
   RevisionEvents,
@@ -19,7 +17,7 @@ import type {
 } from '@skein/contracts';
 import type { OnBehalfOf, RequestContext } from '@skein/messaging';
 
-export type { Compare, KeyValue, Operation, RevisionEvents };
+export type { KeyValue, RevisionEvents };
 
 export type RangeRequest = RequestOf<typeof rangeContract>;
 export type RangeReply = ReplyOf<typeof rangeContract>;

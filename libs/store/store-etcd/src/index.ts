@@ -11,8 +11,6 @@ export {
 export { EtcdConnection, type MemberStream } from './connection';
 export { EtcdRequests } from './etcd-requests';
 export { EtcdStore, type EtcdStoreOptions } from './etcd-store';
-export { markerRoot } from './markers';
-export { maxEtcdOperations } from './request-limits';
 export { contentOf, differences, storeWith, type StoreContent } from './copy/content';
-export { EtcdCopy, type EtcdContent, type OnProgress } from './copy/etcd-copy';
+export { EtcdCopy } from './copy/etcd-copy';
 export { grpcChannels } from './channel';

@@ -22,7 +22,6 @@ import { deleteFault, growthOf, putFault, transact } from './transaction';
 import {
   type Alarm,
   type DeleteOperation,
-  type KeyValue,
   type LeaseRecord,
   type LeaseTimeToLive,
   type Outcome,
