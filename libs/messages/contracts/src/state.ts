@@ -346,5 +346,3 @@ export type DetachmentRecord = z.output<typeof detachmentRecordSchema>;
 export const networkOfSchema = z.object({ networkId: idSchema });
 /** MAC addresses that are not derived from the holder's IPv4 address. */
 export const macRecordSchema = z.object({ endpointId: idSchema });
-
-export const activationRecordSchema = z.object({ replica: idSchema, at: timeSchema });

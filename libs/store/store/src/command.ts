@@ -8,11 +8,7 @@ export const commandVersion = 1;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
-export function encodeCommand(command: StoreCommand): Uint8Array {
-  return encodeText(JSON.stringify(command));
-}
-
-/** Like `encodeCommand`, for requests that are already JSON. */
+/** `requests`: each as JSON. */
 export function encodeCommandOf(at: number, requests: readonly string[]): Uint8Array {
   return encodeText(`{"at":${at},"requests":[${requests.join(',')}]}`);
 }

@@ -1,7 +1,7 @@
 // Events from a revision on, compaction, snapshots and the format of commands.
 
 import { describe, expect, it } from '@jest/globals';
-import { decodeCommand, encodeCommand } from './command';
+import { decodeCommand, encodeCommandOf } from './command';
 import { LeaseDeadlines } from './lease-deadlines';
 import { type EventFilter } from './history';
 import { spanOf } from './span';
@@ -171,12 +171,18 @@ describe('command', () => {
     requests: [{ type: 'put', key: 'ключ', value: '\u0000é😀' }],
   };
 
+  const encode = () =>
+    encodeCommandOf(
+      command.at,
+      command.requests.map((each) => JSON.stringify(each)),
+    );
+
   it('is decoded to what was encoded', () => {
-    expect(decodeCommand(encodeCommand(command))).toEqual(command);
+    expect(decodeCommand(encode())).toEqual(command);
   });
 
   it('is refused if this release does not know its version', () => {
-    const bytes = encodeCommand(command);
+    const bytes = encode();
     bytes[0] = 2;
     expect(() => decodeCommand(bytes)).toThrow('version 2');
   });
