@@ -52,4 +52,5 @@ describe('the installed package', () => {
 });
 
 const isScript = (name: string): boolean => name.endsWith('.js');
-const requiredPackage = /(?<=\brequire\(["`])(@[\w-]+\/)?[\w-]+(?=["`/])/g;
+/** Not at the start of a template literal: Ajv has such texts for the code that it can export. */
+const requiredPackage = /(?<=(?<!`)\brequire\(["`])(@[\w-]+\/)?[\w-]+(?=["`/])/g;
