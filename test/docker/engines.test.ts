@@ -39,7 +39,8 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
     expect(await docker.engines.h1.run('ps', '-a', '--format', '{{.Names}}')).toBe('same-name');
   }, 60_000);
 
-  it('leave nothing behind', async () => {
+  it('leave nothing behind, even of a paused container', async () => {
+    await docker.engines.h2.run('pause', 'same-name');
     const groups = await docker.controlGroups();
     expect(groups).not.toEqual([]);
     await docker.stop();
@@ -58,6 +59,19 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
       [],
     );
     await docker.stop();
+    expect(machineSnapshot(home)).toEqual(before);
+  }, 120_000);
+
+  it('are stopped with a paused container after the supervisor was killed', async () => {
+    docker = await DockerStack.start();
+    await docker.engines.h2.run('run', '-d', '--name', 'paused', imageName, 'sleep', '1000');
+    await docker.engines.h2.run('pause', 'paused');
+    const groups = await docker.controlGroups();
+    process.kill(docker.stack.cluster.record.supervisor.pid, 'SIGKILL');
+    await docker.stop();
+    expect(await until(10_000, async () => groups.filter((group) => existsSync(group)))).toEqual(
+      [],
+    );
     expect(machineSnapshot(home)).toEqual(before);
   }, 120_000);
 });

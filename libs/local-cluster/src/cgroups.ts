@@ -1,16 +1,31 @@
 // Removes the control groups of an engine's containers, which the kernel keeps when their processes end. A helper process outside of the
 // private namespaces waits for the end of the cluster and then removes them, however the cluster ended.
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readOwnFile } from '@skein/machine';
 
 /** All mounted cgroup hierarchies, version 1 and 2. */
-export function hierarchies(mounts = readFileSync('/proc/self/mounts', 'utf8')): string[] {
-  return mounts
+export function hierarchies(): string[] {
+  return readOwnFile('/proc/self/mounts')
     .split('\n')
     .map((line) => line.split(' '))
     .filter(([, , type]) => type === 'cgroup' || type === 'cgroup2')
     .map(([, folder]) => folder ?? '');
+}
+
+/** Resumes the paused containers below `parent`. With cgroup v1, not even SIGKILL ends a frozen process, and its namespaces stay. */
+export function thawContainers(parent: string): void {
+  for (const group of hierarchies().map((folder) => join(folder, parent))) {
+    if (!existsSync(join(group, 'freezer.state'))) continue;
+    for (const container of readdirSync(group)) {
+      try {
+        writeFileSync(join(group, container, 'freezer.state'), 'THAWED');
+      } catch {
+        // A file of the group itself, or a container that has just been removed.
+      }
+    }
+  }
 }
 
 /** Removes inner groups first. A group with a process can't be removed, so it tries again. */

@@ -8,16 +8,18 @@ import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
-import { enginesFolder } from './docker-engine';
 import { commandName, stateFolder } from '@skein/machine';
+import { thawContainers } from './cgroups';
 import { demoPrefix, isDemoDir, updateClientFile } from './client-file';
 import { ControlClient } from './control-client';
+import { enginesFolder } from './docker-engine';
 import { hostsUp } from './hosts-up';
 import { launch, type Launched } from './launch';
 import { createLayout, type LocalLayout, maxHosts, readLayout, rebootLayout } from './layout';
 import { bindSocket, type ListeningSocket } from './listening-socket';
 import { ensurePrivateFolder, makePrivate, writePrivateFile } from './private-files';
 import * as records from './run-record';
+import { cgroupParentOf } from './service-list';
 import type { TracingSettings } from './tracing';
 
 export interface StartOptions {
@@ -270,8 +272,11 @@ export function fixedStore(home: string, name: string): Pick<LocalLayout, 'store
   return layout?.isStoreFixed === true ? layout : undefined;
 }
 
-async function endRun(record: records.RunRecord, patienceMs = stopTimeoutMs): Promise<void> {
-  const deadline = Date.now() + patienceMs;
+async function endRun(record: records.RunRecord, timeoutMs = stopTimeoutMs): Promise<void> {
+  // A supervisor that was killed has not done this, and cannot exit before.
+  const layout = readLayout(record.dataDir);
+  if (layout?.engines === true) thawContainers(cgroupParentOf(layout));
+  const deadline = Date.now() + timeoutMs;
   while (records.isAlive(record.supervisor) && Date.now() < deadline) await delay(20);
   if (records.isAlive(record.supervisor)) process.kill(record.supervisor.pid, 'SIGKILL');
   // `unshare` exits by itself after the last process in its namespaces.

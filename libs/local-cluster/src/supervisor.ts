@@ -8,6 +8,7 @@ import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pauseMs, SkeinError } from '@skein/errors';
+import { thawContainers } from './cgroups';
 import { prepareEngine } from './docker-engine';
 import { ServiceProcess } from './child-process';
 import type { ControlHandlers, RunResult } from './control-protocol';
@@ -31,7 +32,7 @@ import { writeNatsFiles } from './nats-configuration';
 import { netnsOfContainer, Network } from './network';
 import { ensurePrivateFolder, writePrivateFile } from './private-files';
 import { relayTo } from './relay';
-import { processList, registryDir, type ProcessSpec } from './service-list';
+import { cgroupParentOf, processList, registryDir, type ProcessSpec } from './service-list';
 import { StoreChange } from './store-change';
 import { traceRelayPort } from './tracing';
 import { traceRelaySocket } from './trace-relay';
@@ -227,6 +228,7 @@ export class Supervisor {
     const managers = others.filter(isManager);
     const services = others.filter((process) => !managers.includes(process));
     await Promise.all(engines.map((process) => process.kill()));
+    thawContainers(cgroupParentOf(this.#layout));
     await Promise.all(services.map((process) => process.stop()));
     // etcd's leader would wait for seconds to hand over to a member that stops too. It has all that it answered on disk.
     const isOnEtcd = this.#layout.store === ownEtcd;
