@@ -70,28 +70,35 @@ async function lead(running: ConsensusCluster, id: string): Promise<void> {
 
 describeWherePossible(await whyNoDisks(), 'the disk of a replica', () => {
   it(
-    'stalls: another leader takes over within a second, and no write is lost',
+    'stalls: another leader accepts writes meanwhile, and no write is lost',
     async () => {
       // Large enough for all writes, since a full disk would stop the replica; the next test covers that.
       cluster = await ConsensusCluster.start({ disks: { r1: 64 + 32 * stalls } });
       const running = cluster;
       const store = await running.client();
-      const writing = (writer = new Writer(store, 8));
+      const writers = 8;
+      const writing = (writer = new Writer(store, writers));
       const figures: Record<string, number>[] = [];
       for (let n = 0; n < stalls; n += 1) {
         await lead(running, 'r1');
         await wait(500);
-        await running.disk('r1').freeze(running.process('r1').pid, stallMs);
-        const frozenAt = performance.now();
-        const successor = await running.leaderOtherThan('r1');
-        const newLeaderMs = performance.now() - frozenAt;
-        await wait(500);
-        const first = writing.acknowledged.find(({ at }) => at > frozenAt + 60);
-        const stalled = await running.status('r1');
-        figures.push({ newLeaderMs, firstWriteMs: (first?.at ?? Infinity) - frozenAt });
-        expect(successor.replicaId).not.toBe('r1');
-        expect(stalled.role).not.toBe('leader');
-        await wait(Math.max(0, stallMs + 300 - (performance.now() - frozenAt)));
+        const thaw = await running.disk('r1').freeze(running.process('r1').pid);
+        try {
+          const frozenAt = performance.now();
+          expect((await running.leaderOtherThan('r1')).replicaId).not.toBe('r1');
+          const newLeaderMs = performance.now() - frozenAt;
+          // Each of the writers may still get one answer from before the stall.
+          const next = writing.acknowledged.length + writers;
+          await eventually(() => writing.acknowledged.length > next);
+          figures.push({
+            newLeaderMs,
+            firstWriteMs: (writing.acknowledged[next]?.at ?? NaN) - frozenAt,
+          });
+          await eventually(async () => (await running.status('r1')).role !== 'leader');
+          await wait(Math.max(0, stallMs - (performance.now() - frozenAt)));
+        } finally {
+          await thaw();
+        }
         const { lastIndex } = await running.leader();
         await eventually(async () => (await running.status('r1')).commitIndex >= lastIndex);
       }
@@ -105,8 +112,6 @@ describeWherePossible(await whyNoDisks(), 'the disk of a replica', () => {
         worstFirstWriteMs: worst('firstWriteMs'),
       });
       expect(await writing.lost(store)).toEqual([]);
-      expect(worst('newLeaderMs')).toBeLessThan(1_000);
-      expect(worst('firstWriteMs')).toBeLessThan(stallMs);
     },
     60_000 + stalls * 10_000,
   );

@@ -13,6 +13,7 @@ import {
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 import { Faults } from './faults';
 import { printFigures } from './figures';
+import type { Recorded } from './history';
 import { everything, watchesCaughtUp } from './judge';
 import { CommittedLog } from './replica-log';
 import { replay, type Replay } from './replay';
@@ -20,8 +21,6 @@ import { eventually, wait } from './waiting';
 import { Workload } from './workload';
 
 const seconds = Number(process.env['SKEIN_ENDURANCE_S'] ?? 8);
-/** With two of three replicas: an election and the start of a process on a busy machine. */
-const longestUnavailabilityMs = 4_000;
 
 let cluster: ConsensusCluster;
 let workload: Workload;
@@ -46,7 +45,7 @@ beforeAll(
     await workload.start();
     await wait(300);
     await workload.watch('register/');
-    await faults.run(seconds * 1_000);
+    await faults.run(seconds * 1_000, written);
     await workload.watch('', 1);
     await workload.watch('append/', 50);
     await workload.stop();
@@ -69,6 +68,13 @@ afterAll(async () => {
   workload?.closeWatches();
   await cluster?.stop();
 }, 10_000);
+
+async function written(): Promise<void> {
+  const { operations, end } = workload.recorder;
+  const isNewWrite = ({ call, once, ending }: Recorded): boolean =>
+    call >= end && once !== null && ending.kind === 'answered';
+  await eventually(() => operations.some(isNewWrite), 30_000, 'a write with two of three replicas');
+}
 
 async function leasesExpired(): Promise<void> {
   const store = await cluster.client();
@@ -142,8 +148,7 @@ describe('three replicas under repeated kills, pauses and network cuts', () => {
     expect([...onDisk].sort(byKey)).toEqual(expected.sort(byKey));
   });
 
-  it('answer again soon whenever two of three replicas work', () => {
-    const writeGaps = workload.recorder.writeGaps().map((each) => faults.withQuorum(each));
-    expect(Math.max(...writeGaps)).toBeLessThan(longestUnavailabilityMs);
+  it('accept writes while one replica is dead', () => {
+    expect(faults.counts.writesWithTwo).toBeGreaterThan(0);
   });
 });

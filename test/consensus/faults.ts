@@ -10,7 +10,15 @@ import { pick, wait } from './waiting';
 const killEveryMs = 2_000;
 
 export class Faults {
-  readonly counts = { kills: 0, leaderKills: 0, pauses: 0, cuts: 0, oneWayCuts: 0, natsKills: 0 };
+  readonly counts = {
+    kills: 0,
+    leaderKills: 0,
+    pauses: 0,
+    cuts: 0,
+    oneWayCuts: 0,
+    natsKills: 0,
+    writesWithTwo: 0,
+  };
   /** Times (ms since the epoch) in which fewer than two replicas could work. */
   readonly withoutQuorum: TimeRange[] = [];
   private readonly away = new Set<string>();
@@ -21,7 +29,8 @@ export class Faults {
     private readonly log: CommittedLog,
   ) {}
 
-  async run(ms: number): Promise<void> {
+  /** `written` resolves when a write that began after its call has been answered. */
+  async run(ms: number, written: () => Promise<unknown>): Promise<void> {
     const endsAt = performance.now() + ms;
     const natsDiesAt = performance.now() + ms / 2;
     for (let round = 0; performance.now() < endsAt; round += 1) {
@@ -30,7 +39,12 @@ export class Faults {
       const others = replicaIds.filter((id) => id !== victim);
       const second = round % 3 === 1 ? this.pause(pick(others)) : Promise.resolve();
       const third = round % 3 === 2 ? this.cut(pick(others)) : Promise.resolve();
-      await this.kill(victim);
+      await this.kill(victim, async () => {
+        // In the rounds without another fault, the replica stays away until the other two have accepted a write.
+        if (round % 3 !== 0) return;
+        await written();
+        this.counts.writesWithTwo += 1;
+      });
       if (this.counts.natsKills === 0 && performance.now() > natsDiesAt) {
         this.counts.natsKills += 1;
         await this.cluster.restartNats();
@@ -56,11 +70,12 @@ export class Faults {
     return isLeader ? leader.replicaId : pick(replicaIds);
   }
 
-  private async kill(id: string): Promise<void> {
+  private async kill(id: string, meanwhile: () => Promise<void>): Promise<void> {
     this.left(id);
     await this.cluster.kill(id);
     this.counts.kills += 1;
     await this.log.gather(this.cluster, id);
+    await meanwhile();
     await this.cluster.startReplica(id);
     this.returned(id);
   }

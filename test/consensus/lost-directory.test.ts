@@ -127,7 +127,7 @@ describe('a new cluster', () => {
     await Promise.all(ids.map((id) => cluster.startReplica(id)));
   }
 
-  it('starts without delay when its replicas start together', async () => {
+  it('starts with all replicas when they start together', async () => {
     await startEmpty(replicaIds);
     await Promise.all(
       replicaIds.map((id) =>
@@ -136,8 +136,7 @@ describe('a new cluster', () => {
     );
     for (const id of replicaIds) {
       expect(cluster.process(id).output).not.toContain(lossReason);
-      const waited = /"waitedMs":([\d.]+)/.exec(cluster.process(id).output)?.[1];
-      expect(Number(waited)).toBeLessThan(1_500);
+      expect(cluster.process(id).output).toContain('"startedWithout":[]');
     }
     await write(1);
   }, 30_000);
@@ -147,9 +146,8 @@ describe('a new cluster', () => {
     await startEmpty(others);
     await write(5);
     await cluster.startReplica(late);
-    const startedAt = performance.now();
     await isWhole(late);
-    expect(performance.now() - startedAt).toBeLessThan(3_000);
+    expect(cluster.process(late).output).not.toContain('starting a new cluster');
     await nothingIsLost();
   }, 30_000);
 

@@ -2,6 +2,7 @@
 // be frozen, like a stalled disk, or filled. The mount ends with the process.
 
 import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,16 +31,19 @@ export class ReplicaDisk {
     return [...privateMounts, 'sh', '-c', mountThenRun, this.image, this.mountPoint];
   }
 
-  /** Blocks all writes for this time, like a stalled disk. It ends by itself, even if the test is aborted. */
-  async freeze(pid: number, ms: number): Promise<void> {
-    const seconds = (ms / 1_000).toFixed(3);
-    const script = `trap "" INT TERM HUP; fsfreeze -f "$0" && echo frozen; sleep ${seconds}; fsfreeze -u "$0"`;
+  /** Blocks all writes, like a stalled disk, until the returned function is called or this process ends. */
+  async freeze(pid: number): Promise<() => Promise<void>> {
+    const script = `trap "" INT TERM HUP; fsfreeze -f "$0" || exit; echo frozen; read -r _; fsfreeze -u "$0"`;
     const args = ['-t', String(pid), '-m', 'sh', '-c', script, this.mountPoint];
-    const child = spawn('nsenter', args, { detached: true, stdio: ['ignore', 'pipe', 'ignore'] });
+    const child = spawn('nsenter', args, { detached: true, stdio: ['pipe', 'pipe', 'ignore'] });
     await new Promise<void>((resolve, reject) => {
       child.stdout.once('data', () => resolve());
       child.once('exit', (code) => reject(new Error(`the disk could not be frozen: ${code}`)));
     });
+    return async () => {
+      child.stdin.end();
+      await once(child, 'exit');
+    };
   }
 
   /** Fills the disk except for this many KiB, while the process `pid` uses it. */

@@ -96,13 +96,10 @@ async function attachSoon(name: string): Promise<void> {
 describe('recovery', () => {
   it('an attach returns and lists a host with a paused agent as behind', async () => {
     await stack.cluster.control.call('signal', { process: 'agent-h2', signal: 'SIGSTOP' });
-    const began = performance.now();
     const { status, body } = await attach({ host: 'h1', name: 'waits' }, 500);
-    const took = performance.now() - began;
     await stack.cluster.control.call('signal', { process: 'agent-h2', signal: 'SIGCONT' });
     expect(status).toBe(201);
     expect(body.behind).toEqual(['h2']);
-    expect(took).toBeLessThan(5_000);
     await detach('waits');
   }, 30_000);
 

@@ -65,10 +65,13 @@ describe('a list that is watched', () => {
     const watching = new Watching('network', 'ls');
     expect(await watching.says('networks')).toEqual({ networks: [] });
     await stack.call('POST', '/v1/networks', { name: 'web' });
-    const from = performance.now();
     expect(await watching.says('"web"')).toMatchObject({ networks: [{ name: 'web' }] });
-    // It must react to events, since the periodic refresh comes only after five seconds.
-    expect(performance.now() - from).toBeLessThan(4_500);
+    // More changes than the refresh every five seconds could show before the test times out.
+    for (let change = 0; change < 8; change += 1) {
+      await stack.call('POST', '/v1/networks', { name: `net-${change}` });
+      await watching.says(`"net-${change}"`);
+      await stack.call('DELETE', `/v1/networks/net-${change}`);
+    }
     await stack.call('DELETE', '/v1/networks/web');
     await stack.call('POST', '/v1/networks', { name: 'other' });
     await watching.says('"other"');

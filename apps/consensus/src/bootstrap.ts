@@ -70,7 +70,9 @@ export class Bootstrap {
     const start = startAfter({ id, voters, heard: this.heardOf, waitedMs });
     if (start === 'wait') return;
     this.stop();
-    if (start === 'begin') logger.info({ voters, waitedMs }, 'starting a new cluster');
+    const startedWithout = voters.filter((voter) => voter !== id && !this.heardOf.has(voter));
+    if (start === 'begin')
+      logger.info({ voters, startedWithout, waitedMs }, 'starting a new cluster');
     decided(start);
   }
 }
