@@ -17,7 +17,8 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
-import { diff, digestOf } from '@skein/share';
+import { digestOf } from '@skein/share';
+import { diff } from '../../libs/messages/share/test/delta';
 import packet from 'dns-packet';
 import { installResolver } from './resolver-program';
 

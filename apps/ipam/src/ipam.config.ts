@@ -1,6 +1,7 @@
 // Environment variables of ipam. The field `ipamRestMs` is SKEIN_IPAM_REST_MS, and so on.
 
 import { parseCidr, subnetCount, type Cidr } from '@skein/ip';
+import { defaultPools } from '@skein/ipam';
 import { commaList, wholeNumber } from '@skein/service-boot';
 import { idSchema } from '@skein/contracts';
 import * as z from 'zod';
@@ -19,7 +20,6 @@ const cidrList = (fallback: string) =>
 
 /** `10.0.0.0/8:24`: a prefix, and the length of the subnets into which it is divided. */
 const poolList = commaList()
-  .transform((list) => (list.length === 0 ? ['10.0.0.0/8:24', 'fd53:6b65:696e::/48:64'] : list))
   .transform((list, context) =>
     list.flatMap((text) => {
       const [, prefix = '', length = ''] = /^(.+\/\d+):(\d+)$/.exec(text) ?? [];
@@ -34,7 +34,8 @@ const poolList = commaList()
       });
       return [];
     }),
-  );
+  )
+  .transform((pools) => (pools.length === 0 ? defaultPools.pools : pools));
 
 export const ipamConfigSchema = z.object({
   replicaId: idSchema,

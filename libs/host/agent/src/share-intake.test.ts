@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import type { Share } from '@skein/contracts';
-import { diff, digestOf } from '@skein/share';
+import { digestOf } from '@skein/share';
+import { diff } from '../../../messages/share/test/delta';
 import { ShareIntake } from './share-intake';
 
 const host = (id: string) => ({ id, vtep: '192.0.2.1', live: true });

@@ -2,9 +2,20 @@
 
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { applyDelta, canonicalJson, CommittedState, digestOf, networkMtu } from './index';
-import { emptyShare, isEmptyDelta } from './index';
-import type { EndpointFact, HostFact, NetworkFact, Share, StateChange } from './index';
+import { applyDelta } from '../test/delta';
+import {
+  canonicalJson,
+  CommittedState,
+  digestOf,
+  emptyShare,
+  emptyDelta,
+  networkMtu,
+  type EndpointFact,
+  type HostFact,
+  type NetworkFact,
+  type Share,
+  type StateChange,
+} from './index';
 
 function network(id: string, fields: Partial<NetworkFact> = {}): StateChange {
   const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }];
@@ -251,6 +262,6 @@ describe('random histories', () => {
     state.apply([network('n1'), host('h1'), host('h2'), endpoint('a', 'n1', 'h1')]);
     const touched = state.apply([endpoint('b', 'n1', 'h1')]);
     expect(touched.has('h2')).toBe(false);
-    expect(isEmptyDelta(state.deltaOf('h1', touched.get('h1')!))).toBe(false);
+    expect(state.deltaOf('h1', touched.get('h1')!)).not.toEqual(emptyDelta());
   });
 });

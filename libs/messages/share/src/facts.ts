@@ -114,17 +114,3 @@ export function emptyShare(): Share {
 export function emptyDelta(): ShareDelta {
   return { put: emptyShare(), removed: { hosts: [], networks: [], endpoints: [] } };
 }
-
-export function isEmptyDelta(delta: ShareDelta): boolean {
-  return (
-    sizeOf(delta.put) === 0 &&
-    delta.removed.hosts.length === 0 &&
-    delta.removed.networks.length === 0 &&
-    delta.removed.endpoints.length === 0
-  );
-}
-
-/** Number of items. */
-export function sizeOf(share: Share): number {
-  return share.hosts.length + share.networks.length + share.endpoints.length;
-}

@@ -12,7 +12,6 @@ export {
   usedAddressesOf,
 } from './items';
 export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
-export { applyDelta, diff } from './delta';
 export { KeptShare } from './kept-share';
 export { isUntouched, mergeTouched, nothingTouched, type Touched } from './touched';
 export { CommittedState, type StateChange } from './committed-state';

@@ -2,18 +2,14 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import {
   addressBytes,
-  addressFromBytes,
   addressFromSortable,
-  addressScope,
   address,
-  addToAddress,
   compareAddresses,
   formatAddress,
   makeAddress,
   parseAddress,
   reverseName,
   sortableAddress,
-  type Address,
 } from './index';
 
 const v4 = fc.bigInt({ min: 0n, max: 2n ** 32n - 1n }).map((value) => makeAddress(4, value));
@@ -83,7 +79,7 @@ describe('parsing an address', () => {
       fc.property(anyAddress, (one) => {
         expect(address(formatAddress(one))).toEqual(one);
         expect(addressFromSortable(sortableAddress(one))).toEqual(one);
-        expect(addressFromBytes(addressBytes(one))).toEqual(one);
+        expect(BigInt(`0x${Buffer.from(addressBytes(one)).toString('hex')}`)).toBe(one.value);
       }),
     );
   });
@@ -125,39 +121,10 @@ describe('the sortable form of an address', () => {
   });
 });
 
-describe('arithmetic', () => {
-  const text = (one: Address | null): string | null => (one === null ? null : formatAddress(one));
-
-  it('continues across octets and stops at both ends', () => {
-    expect(text(addToAddress(address('10.0.0.255'), 1n))).toBe('10.0.1.0');
-    expect(text(addToAddress(address('255.255.255.255'), 1n))).toBeNull();
-    expect(text(addToAddress(address('::'), -1n))).toBeNull();
-    expect(text(addToAddress(address('2001:db8::'), -1n))).toBe(
-      '2001:db7:ffff:ffff:ffff:ffff:ffff:ffff',
-    );
-  });
-
+describe('makeAddress', () => {
   it('rejects numbers outside the family’s range', () => {
     expect(() => makeAddress(4, 2n ** 32n)).toThrow();
     expect(() => makeAddress(6, -1n)).toThrow();
-  });
-});
-
-describe('scope', () => {
-  it.each([
-    ['0.0.0.0', 'unspecified'],
-    ['127.0.0.1', 'loopback'],
-    ['169.254.1.1', 'linkLocal'],
-    ['224.0.0.1', 'multicast'],
-    ['255.255.255.255', 'multicast'],
-    ['10.0.0.1', 'unicast'],
-    ['::', 'unspecified'],
-    ['::1', 'loopback'],
-    ['fe80::1', 'linkLocal'],
-    ['ff02::1', 'multicast'],
-    ['fd00::1', 'unicast'],
-  ])('of %s is %s', (text, scope) => {
-    expect(addressScope(address(text))).toBe(scope);
   });
 });
 

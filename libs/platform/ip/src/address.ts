@@ -51,12 +51,6 @@ export function sameAddress(a: Address, b: Address): boolean {
   return a.family === b.family && a.value === b.value;
 }
 
-/** The address `steps` after this one. Null beyond the first or last address of the family. */
-export function addToAddress({ family, value }: Address, steps: bigint): Address | null {
-  const sum = value + steps;
-  return sum < 0n || sum >> BigInt(familyBits(family)) !== 0n ? null : { family, value: sum };
-}
-
 /** Text of fixed width for each family, which sorts in the order of addresses: `4-0a000005`, `6-20010db8…`. */
 export function sortableAddress({ family, value }: Address): string {
   return `${family}-${value.toString(16).padStart(familyBits(family) / 4, '0')}`;
@@ -79,31 +73,6 @@ export function addressBytes({ family, value }: Address): Uint8Array {
     rest >>= 8n;
   }
   return bytes;
-}
-
-/** Converts 4 or 16 bytes in network order. Throws on any other length. */
-export function addressFromBytes(bytes: Uint8Array): Address {
-  if (bytes.length !== 4 && bytes.length !== 16) throw new Error(`${bytes.length} bytes`);
-  let value = 0n;
-  for (const byte of bytes) value = (value << 8n) | BigInt(byte);
-  return { family: bytes.length === 4 ? 4 : 6, value };
-}
-
-/** The kind of an address. Only `unicast` addresses can be assigned to an endpoint. */
-export type AddressScope = 'unspecified' | 'loopback' | 'linkLocal' | 'multicast' | 'unicast';
-
-export function addressScope({ family, value }: Address): AddressScope {
-  if (family === 4) {
-    const first = Number(value >> 24n);
-    if (first === 0) return 'unspecified';
-    if (first === 127) return 'loopback';
-    if (value >> 16n === 0xa9fen) return 'linkLocal';
-    return first >= 224 ? 'multicast' : 'unicast';
-  }
-  if (value === 0n) return 'unspecified';
-  if (value === 1n) return 'loopback';
-  if (value >> 118n === 0xfe80n >> 6n) return 'linkLocal';
-  return value >> 120n === 0xffn ? 'multicast' : 'unicast';
 }
 
 /** The DNS name of the PTR record, without the final dot (RFC 1035 §3.5, RFC 3596 §2.5). */

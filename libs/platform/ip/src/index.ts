@@ -2,12 +2,9 @@
 
 export { required, type Parsed, type ParseReason, type Refused } from './parsed';
 export {
-  addToAddress,
   address,
   addressBytes,
-  addressFromBytes,
   addressFromSortable,
-  addressScope,
   compareAddresses,
   familyBits,
   formatAddress,
@@ -17,7 +14,6 @@ export {
   sameAddress,
   sortableAddress,
   type Address,
-  type AddressScope,
   type Family,
 } from './address';
 export {
@@ -45,12 +41,4 @@ export {
   type Cidr,
   type PrefixedAddress,
 } from './cidr';
-export {
-  mac,
-  macBytes,
-  macFromAddress,
-  macFromBytes,
-  macFromIpv4,
-  parseMac,
-  type Mac,
-} from './mac';
+export { mac, macFromAddress, macFromBytes, macFromIpv4, parseMac, type Mac } from './mac';

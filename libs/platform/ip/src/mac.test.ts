@@ -3,7 +3,6 @@ import fc from 'fast-check';
 import {
   address,
   mac,
-  macBytes,
   macFromAddress,
   macFromBytes,
   macFromIpv4,
@@ -31,10 +30,8 @@ describe('a MAC address', () => {
     expect(result.ok ? 'taken' : result.reason).toBe(reason);
   });
 
-  it('is unchanged after conversion to bytes and back', () => {
-    const one = mac('02:42:0a:00:00:05');
-    expect([...macBytes(one)]).toEqual([2, 0x42, 10, 0, 0, 5]);
-    expect(macFromBytes(macBytes(one))).toBe(one);
+  it('is made from bytes', () => {
+    expect(macFromBytes(Uint8Array.of(2, 0x42, 10, 0, 0, 5))).toBe(mac('02:42:0a:00:00:05'));
   });
 });
 
@@ -51,7 +48,7 @@ describe('a MAC address derived from an IP address', () => {
         fc.integer({ min: 0, max: 999 }),
         (value, attempt) => {
           const one = makeAddress(6, value);
-          const first = macBytes(macFromAddress(one, attempt))[0] ?? 0;
+          const first = Number.parseInt(macFromAddress(one, attempt).slice(0, 2), 16);
           expect(first & 3).toBe(2);
           expect(macFromAddress(one, attempt)).not.toBe(macFromAddress(one, attempt + 1));
         },

@@ -23,10 +23,6 @@ export function mac(text: string): Mac {
   return required(parseMac(text));
 }
 
-export function macBytes(of: Mac): Uint8Array {
-  return Uint8Array.from(of.split(':'), (pair) => Number.parseInt(pair, 16));
-}
-
 export function macFromBytes(bytes: Uint8Array): Mac {
   return mac([...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join(':'));
 }

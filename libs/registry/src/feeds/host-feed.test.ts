@@ -2,14 +2,8 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { silentLogger } from '@skein/messaging';
-import {
-  applyDelta,
-  CommittedState,
-  digestOf,
-  emptyShare,
-  type Share,
-  type ShareDelta,
-} from '@skein/share';
+import { CommittedState, digestOf, emptyShare, type Share, type ShareDelta } from '@skein/share';
+import { applyDelta } from '../../../messages/share/test/delta';
 import type { EndpointEntry, EntryChange, HostEntry, NetworkEntry } from '../state/entries';
 import { endpointRecord, hostRecord, networkRecord, settled } from '../../test/records';
 import type { ProgramReply, ProgramRequest } from './agent-programs';

@@ -1,8 +1,9 @@
-// Deltas and digests of random shares.
+// Digests of random shares.
 
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { applyDelta, canonicalJson, diff, digestOf, isEmptyDelta, KeptShare } from './index';
+import { diff } from '../test/delta';
+import { canonicalJson, digestOf, KeptShare } from './index';
 import { endpointJson, hashEndpoint, hashText } from './digest';
 import type { Share } from './index';
 
@@ -45,45 +46,6 @@ function sorted(share: Share): string {
     endpoints: share.endpoints.toSorted(byId),
   });
 }
-
-describe('delta', () => {
-  it('changes one share into the other', () => {
-    fc.assert(
-      fc.property(shares, shares, (before, after) => {
-        expect(sorted(applyDelta(before, diff(before, after)))).toBe(sorted(after));
-      }),
-    );
-  });
-
-  it('is empty between equal shares', () => {
-    fc.assert(
-      fc.property(shares, (share) => {
-        expect(isEmptyDelta(diff(share, structuredClone(share)))).toBe(true);
-      }),
-    );
-  });
-
-  it('contains only items that differ', () => {
-    const before: Share = {
-      hosts: [
-        { id: 'h1', vtep: '192.0.2.1', live: true },
-        { id: 'h2', vtep: '192.0.2.2', live: true },
-      ],
-      networks: [],
-      endpoints: [],
-    };
-    const after: Share = {
-      ...before,
-      hosts: [
-        { id: 'h2', vtep: '192.0.2.2', live: false },
-        { id: 'h1', vtep: '192.0.2.1', live: true },
-      ],
-    };
-    const delta = diff(before, after);
-    expect(delta.put.hosts).toEqual([{ id: 'h2', vtep: '192.0.2.2', live: false }]);
-    expect(delta.removed.hosts).toEqual([]);
-  });
-});
 
 describe('digest', () => {
   it('is equal only for equal shares', () => {
