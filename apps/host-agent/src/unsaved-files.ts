@@ -18,7 +18,7 @@ export class UnsavedFiles {
     return [...this.#failed].map(([content, { reason }]) => ({
       vni: noNetwork,
       code: 'save_failed',
-      message: `the agent cannot save ${content}, and goes on without it: free space on its disk (${reason})`,
+      message: `the agent cannot save ${content}, and continues without it: free space on its disk (${reason})`,
     }));
   }
 

@@ -37,7 +37,7 @@ export async function bindSocket(
   const address = server.address();
   const fd = (server as Server & { _handle: { fd: number } })._handle.fd;
   if (address === null || typeof address === 'string')
-    throw new Error('a TCP socket has an address');
+    throw new Error('the TCP socket has no address');
   return { fd, port: address.port, close: () => server.close() };
 }
 

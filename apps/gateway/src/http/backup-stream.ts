@@ -66,7 +66,7 @@ async function write(response: ServerResponse, bytes: Uint8Array): Promise<void>
     const drained = settle();
     const gone = settle(new SkeinError('unavailable', 'the client has disconnected'));
     const stalled = setTimeout(
-      settle(new SkeinError('deadline_exceeded', 'the client does not read')),
+      settle(new SkeinError('deadline_exceeded', 'the client is not reading')),
       stallLimitMs,
     );
     response.once('drain', drained);

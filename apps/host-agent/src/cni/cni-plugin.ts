@@ -172,7 +172,7 @@ export class CniPlugin implements RuntimePlugin {
   }
 
   #refused({ id }: FolderCall, fault: string): void {
-    this.#options.logger.warn({ call: id, fault }, 'a call of a container runtime was refused');
+    this.#options.logger.warn({ call: id, fault }, 'refused a call of a container runtime');
   }
 }
 

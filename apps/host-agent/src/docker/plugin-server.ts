@@ -67,7 +67,7 @@ export class PluginServer {
       return await this.#inTime(read.call);
     } catch (thrown) {
       const message = thrown instanceof Error ? thrown.message : String(thrown);
-      this.#options.logger.warn({ method, fault: message }, 'a call of the engine was refused');
+      this.#options.logger.warn({ method, fault: message }, 'refused a call of the Docker engine');
       return errorBody(method, message);
     }
   }

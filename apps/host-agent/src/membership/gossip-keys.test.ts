@@ -56,6 +56,6 @@ describe('gossip keys', () => {
     const path = join(folder, 'keys');
     writeFileSync(path, 'none');
     const file = new GossipKeyFile({ path, time: systemTime, logger, onKeys: nothing });
-    expect(() => file.start()).toThrow('holds no gossip keys');
+    expect(() => file.start()).toThrow('contains no gossip keys');
   });
 });

@@ -46,7 +46,7 @@ export class GossipKeyFile {
       throw fileError(
         path,
         'SKEIN_GOSSIP_KEYS_FILE',
-        'holds no gossip keys; expected one key in base64 in each line',
+        'contains no gossip keys; expected one key in base64 in each line',
       );
     this.#text = text;
     this.#cancel = every(time, intervalMs, () => this.look());

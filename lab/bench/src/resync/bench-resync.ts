@@ -138,7 +138,7 @@ export async function programmedAgain(log: string, from: number): Promise<Sample
   while (performance.now() < until) {
     const lines = readFileSync(log, 'utf8').slice(from).split('\n').slice(0, -1).map(parsed);
     const registered = lines.find(({ msg }) => msg === 'registered');
-    const programmed = lines.find(({ msg }) => msg === 'share programmed anew');
+    const programmed = lines.find(({ msg }) => msg === 'programmed the full share');
     if (registered !== undefined && programmed !== undefined) {
       const { tookMs = 0 } = programmed;
       const end = Date.parse(programmed.time);

@@ -276,7 +276,7 @@ class ClusterWorld implements ReplicaObserver, World<ClusterFaultKind, ClusterDe
   }
 
   failed(replica: ClusterReplica, error: Error): void {
-    if (/^the cluster speaks protocol/.test(error.message)) return this.upgrade(replica);
+    if (/^the cluster uses protocol/.test(error.message)) return this.upgrade(replica);
     this.simulation.violations.report(
       'assertion',
       `${replica.id}: ${error.stack ?? error.message}`,

@@ -83,7 +83,7 @@ function recordFindings({
   const base = { networkId, subject: record.address, evidence: evidenceOf(row, owner) };
   const isNamed = sortable === sortableOf(record.address) && record.networkId === networkId;
   if (!isNamed) {
-    const message = `${row.key} speaks of ${record.address} of network ${record.networkId}`;
+    const message = `${row.key} describes ${record.address} of network ${record.networkId}`;
     return [{ ...base, kind: 'record_malformed', subject: row.key, message }];
   }
   const isInside = owner?.record.subnets.some((subnet) =>
@@ -127,7 +127,7 @@ function holderFindings({
     // Invariant (P1): the registry releases addresses of detached endpoints, after the host has removed the interface.
     const isPlugged = host !== undefined && detachment !== undefined;
     const message = isHeard
-      ? `${text}; its host is down, and its container may be heard`
+      ? `${text}; its host is down, and its container may still send`
       : isPlugged
         ? `${text}; its host has not unplugged it yet`
         : text;
@@ -177,12 +177,12 @@ function outsideSubnet(network: AuditedNetwork, row: Row<AddressRecord>): Findin
     kind: 'address_outside_subnet',
     networkId,
     subject: record.address,
-    message: `${record.address} is in no subnet of its network`,
+    message: `${record.address} is outside the subnets of its network`,
     evidence: evidenceOf(row, owner),
   } as const;
   if (record.state === 'held' && record.kind === 'endpoint') return fault;
   const compare = [unchanged(row), ...(owner === undefined ? [] : [unchanged(owner)])];
-  const does = `drops the record of ${record.address}`;
+  const does = `deletes the record of ${record.address}`;
   return { ...fault, repair: { does, compare, success: [remove(row.key)] } };
 }
 
@@ -197,11 +197,11 @@ function strayReservation(network: AuditedNetwork, row: Row<AddressRecord>): Fin
   );
   if (isNamed !== false || owner === undefined) return [];
   const repair = {
-    does: `drops the reservation of ${record.address}`,
+    does: `deletes the reservation of ${record.address}`,
     compare: [unchanged(row), unchanged(owner)],
     success: [remove(row.key)],
   };
-  const message = `${record.address} is reserved as ${record.reservedAs}, which no subnet names`;
+  const message = `${record.address} is reserved as ${record.reservedAs}, but no subnet has this reservation`;
   const evidence = evidenceOf(row, owner);
   const kind = 'reservation_without_subnet';
   return [{ kind, networkId, subject: record.address, message, evidence, repair }];
@@ -252,7 +252,7 @@ function notHeld(
     const message = `endpoint ${name} has ${text}, which is held by ${holder}`;
     return { ...base, kind: 'address_held_by_other', message };
   }
-  const message = `endpoint ${name} has ${text}, which nobody holds`;
+  const message = `endpoint ${name} has ${text}, which is not allocated`;
   const fault = { ...base, kind: 'endpoint_without_address', message } as const;
   if (users.length > 1) return fault;
   const key = keys.address(networkId, sortable);
@@ -270,7 +270,7 @@ function notHeld(
   const compare = [unchanged(endpoint), row === undefined ? absent(key) : unchanged(row)];
   return {
     ...fault,
-    repair: { does: `holds ${text} for ${name}`, compare, success: [put(key, record)] },
+    repair: { does: `allocates ${text} to ${name}`, compare, success: [put(key, record)] },
   };
 }
 
@@ -283,7 +283,7 @@ function heldTwice(
     if (rows.length < 2 || first === undefined) return [];
     const text = textOf(first.record, sortable);
     const names = rows.map(({ record }) => `${record.name} on ${record.host}`).join(' and ');
-    const message = `${text} is had by ${names}`;
+    const message = `${text} is used by ${names}`;
     const evidence = evidenceOf(...rows);
     return [{ kind: 'address_held_twice', networkId, subject: text, message, evidence }];
   });
@@ -297,7 +297,7 @@ function macFindings(network: AuditedNetwork, { now, graceMs }: AuditLimits): Fi
     const { mac, id, name } = endpoint.record;
     const other = holders.get(mac);
     if (other !== undefined) {
-      const message = `${mac} is had by ${other.record.name} and ${name}`;
+      const message = `${mac} is used by ${other.record.name} and ${name}`;
       const evidence = evidenceOf(other, endpoint);
       findings.push({ kind: 'mac_held_twice', networkId, subject: mac, message, evidence });
     }
@@ -306,7 +306,7 @@ function macFindings(network: AuditedNetwork, { now, graceMs }: AuditLimits): Fi
     const spelled = primary?.family === 4 ? macFromIpv4(primary) : null;
     const row = network.macs.get(mac);
     if (mac === spelled || row?.record.endpointId === id) continue;
-    const message = `endpoint ${name} has ${mac}, which is not kept for it`;
+    const message = `endpoint ${name} has ${mac}, which is not reserved for it`;
     const evidence = evidenceOf(endpoint, row);
     const fault = { kind: 'endpoint_without_mac', networkId, subject: mac, message, evidence };
     const key = keys.mac(networkId, mac);
@@ -324,7 +324,7 @@ function macFindings(network: AuditedNetwork, { now, graceMs }: AuditLimits): Fi
     const endpoint = network.endpoints.get(endpointId);
     const isInMotion = now - (youngest.get(endpointId) ?? -Infinity) < graceMs;
     if (endpoint?.record.mac === mac || isInMotion) continue;
-    const message = `${mac} is kept for endpoint ${endpointId}, which does not have it`;
+    const message = `${mac} is reserved for endpoint ${endpointId}, which does not have it`;
     const guard =
       endpoint === undefined ? absent(keys.endpoint(networkId, endpointId)) : unchanged(endpoint);
     const repair = {

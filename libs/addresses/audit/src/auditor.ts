@@ -93,8 +93,8 @@ const pageLimit = 1_000;
 const askedAtOnce = 8;
 /** Repaired by reading the store again, without changing it. */
 const readAnew: Partial<Record<FindingKind, string>> = {
-  actor_differs: 'the actor reads it anew',
-  registry_differs: 'the registry reads the state anew',
+  actor_differs: 'the actor reloads it',
+  registry_differs: 'the registry reloads the state',
 };
 /** The actor's errors if a repair no longer fits the current state. */
 const moved: ReadonlySet<ErrorCode> = new Set([
@@ -122,7 +122,7 @@ export class Auditor {
     const done = report(second, settled, { wish, looks: 2 });
     if (findings.length > 0) {
       const { counts, repaired } = done;
-      logger.warn({ counts, repaired }, 'an audit has found what differs');
+      logger.warn({ counts, repaired }, 'the audit found differences');
     }
     return done;
   }

@@ -50,7 +50,7 @@ export function actorFindings(
 ): Finding[] {
   return differences(stored, believed).map(({ id, right, own }) => {
     const subject = formatAddress(addressFromSortable(id));
-    const told = own === undefined ? 'knows nothing of' : `has revision ${own} of`;
+    const told = own === undefined ? 'does not know' : `has revision ${own} of`;
     const stands = right === undefined ? 'which has no record' : `which is at ${right}`;
     const message = `the network’s actor ${told} ${subject}, ${stands}`;
     const { networkId } = network;
@@ -127,10 +127,10 @@ function remoteFindings(
     const evidence = [...evidenceOf(endpoint), `neighbor ${found ?? 'none'}`];
     const base = { networkId, host, subject, evidence };
     if (found === undefined) {
-      const message = `host ${host} has no way to ${subject} of endpoint ${name}`;
+      const message = `host ${host} has no forwarding entry for ${subject} of endpoint ${name}`;
       return [{ ...base, kind: 'endpoint_not_plugged', message }];
     }
-    const message = `host ${host} takes ${subject} of endpoint ${name} for ${found}, not ${mac}`;
+    const message = `host ${host} resolves ${subject} of endpoint ${name} to ${found}, not ${mac}`;
     return [{ ...base, kind: 'plugged_addresses_differ', message }];
   });
 }
@@ -150,7 +150,7 @@ function strangers(
   return [...neighbors]
     .filter(([address]) => !known.has(address))
     .map(([subject, mac]): Finding => {
-      const message = `host ${host} has a way to ${subject} (${mac}), which no endpoint has`;
+      const message = `host ${host} has a forwarding entry for ${subject} (${mac}), which no endpoint has`;
       const evidence = [`neighbor ${mac}`];
       return { kind: 'plugged_without_endpoint', networkId, host, subject, message, evidence };
     });

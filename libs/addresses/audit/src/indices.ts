@@ -13,11 +13,11 @@ export function nameFindings(network: AuditedNetwork): Finding[] {
     const { endpointId } = row.record;
     const endpoint = endpoints.get(endpointId);
     if (endpoint !== undefined && namesOf(endpoint.record).includes(name)) continue;
-    const message = `the name ${name} is kept for endpoint ${endpointId}, which does not have it`;
+    const message = `the name ${name} is reserved for endpoint ${endpointId}, which does not have it`;
     const guard =
       endpoint === undefined ? absent(keys.endpoint(networkId, endpointId)) : unchanged(endpoint);
     const compare = [unchanged(row), guard];
-    const repair = { does: `drops the name ${name}`, compare, success: [remove(row.key)] };
+    const repair = { does: `releases the name ${name}`, compare, success: [remove(row.key)] };
     const evidence = evidenceOf(row, endpoint);
     const kind = 'name_without_endpoint';
     findings.push({ kind, networkId, subject: name, message, evidence, repair });
@@ -48,8 +48,8 @@ function unkeptName(
   const key = keys.endpointName(networkId, name);
   const compare = [unchanged(endpoint), row === undefined ? absent(key) : unchanged(row)];
   const success = [put(key, { endpointId: id })];
-  const repair = { does: `keeps the name ${name}`, compare, success };
-  const message = `endpoint ${id} is named ${name}, which is not kept for it`;
+  const repair = { does: `reserves the name ${name}`, compare, success };
+  const message = `endpoint ${id} is named ${name}, which is not reserved for it`;
   return { ...base, kind: 'endpoint_without_name', message, repair };
 }
 
@@ -79,7 +79,7 @@ function ownerless({ networkId, addresses, macs, names, endpoints }: AuditedNetw
   return [...loose, ...endpoints.values()].map((row): Finding => {
     const compare = [unchanged(row), guard];
     const repair = { does: `drops ${row.key}`, compare, success: [remove(row.key)] };
-    const message = `${row.key} is of a network that does not exist`;
+    const message = `${row.key} belongs to a network that does not exist`;
     const evidence = evidenceOf(row);
     const fault = { kind, networkId, subject: row.key, message, evidence } as const;
     return droppable ? { ...fault, repair } : fault;
@@ -96,7 +96,7 @@ function unindexed(row: Row<NetworkRecord>, state: AuditState): Finding[] {
   ): void => {
     if (index?.record.networkId === id) return;
     const subject = kind === 'network_without_name' ? name : String(vni);
-    const message = `${key} does not lead to network ${id}`;
+    const message = `${key} does not point to network ${id}`;
     const fault = { kind, networkId: id, subject, message, evidence: evidenceOf(row, index) };
     const compare = [unchanged(row), absent(key)];
     const repair = { does: `writes ${key}`, compare, success: [put(key, { networkId: id })] };
@@ -120,7 +120,7 @@ function staleIndices(state: AuditState): Finding[] {
     const guard = network === undefined ? absent(keys.network(networkId)) : unchanged(network);
     const compare = [unchanged(row), guard];
     const repair = { does: `drops ${row.key}`, compare, success: [remove(row.key)] };
-    const message = `${row.key} leads to network ${networkId}, which is not of it`;
+    const message = `${row.key} points to network ${networkId}, which does not match it`;
     return [{ kind, networkId, subject, message, evidence: evidenceOf(row, network), repair }];
   };
   return [
@@ -201,7 +201,7 @@ function tableFindings(state: AuditState): Finding[] {
   const inTable = new Set(table.record.subnets.map(rowId));
   const inNetworks = new Set(right.map(rowId));
   const repair = {
-    does: 'writes the table of subnets anew',
+    does: 'rebuilds the table of subnets',
     compare: [
       table.modRevision === 0 ? absent(keys.subnetTable) : unchanged(table),
       ...networks.map(unchanged),

@@ -97,7 +97,7 @@ export function faultOf(thrown: unknown): string {
 /** A damaged page can yield rows with values of other types. SQLite's own check has then found a fault before. */
 function faultAfter(faults: readonly string[], thrown: unknown): string {
   const isOfType = (thrown as Error).name === 'TypeError';
-  return isOfType && faults.length > 0 ? 'a row has a value of another type' : faultOf(thrown);
+  return isOfType && faults.length > 0 ? 'a row has a value of the wrong type' : faultOf(thrown);
 }
 
 function newestWhole(
@@ -132,7 +132,9 @@ function chunkFault(table: SnapshotTable, row: SnapshotRow): string | null {
   } catch (thrown) {
     return faultOf(thrown);
   }
-  return at === row.size && crc === row.chain ? null : `snapshot ${row.number} has another length`;
+  return at === row.size && crc === row.chain
+    ? null
+    : `snapshot ${row.number} has the wrong length or checksum`;
 }
 
 interface Chain {

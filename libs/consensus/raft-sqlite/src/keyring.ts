@@ -72,7 +72,7 @@ export class Keyring {
 
   changeKek(kek: Uint8Array): void {
     if (kek.length !== keyBytes || this.kek === null) {
-      throw new RaftLogError('locked', 'The log is not encrypted, or the new key is no key');
+      throw new RaftLogError('locked', 'The log is not encrypted, or the new key is invalid');
     }
     this.kek = kek;
   }

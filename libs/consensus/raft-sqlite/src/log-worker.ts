@@ -8,7 +8,7 @@ import { openLogDatabase, type OpenLocation } from './open-database';
 import { RaftLogError } from './raft-log-error';
 
 const port = parentPort;
-if (port === null) throw new Error('raft log: the worker runs in a thread of its own');
+if (port === null) throw new Error('raft log: the worker must run in a worker thread');
 const answer = (message: FromLogThread, transfer: ArrayBuffer[] = []) =>
   port.postMessage(message, transfer);
 let hasFailed = false;

@@ -117,7 +117,7 @@ class Opening {
     try {
       const noted = mark.read();
       connection = this.connect();
-      const faults = connection === null ? ['SQLite does not know the file'] : [];
+      const faults = connection === null ? ['the file is not a SQLite database'] : [];
       const found =
         connection === null ? { ...foundNothing, faults } : this.examine(connection, noted);
       if (connection !== null && found.faults.length === 0 && found.state !== null) {
@@ -154,7 +154,7 @@ class Opening {
       return broken(faultOf(thrown));
     }
     const kept = newerIdentity(this.identity, readIdentity(connection));
-    if (kept === null) return broken('nothing says whose log this is');
+    if (kept === null) return broken('the identity of the log is missing');
     if (this.keyring === null || kept !== this.identity) this.unlock(kept);
     return examine(connection, this.unlocked().keyring, mark);
   }
@@ -244,7 +244,7 @@ class Opening {
   }
 
   private neverWhole(): never {
-    const reason = 'The log is damaged, and so is what was written in its place';
+    const reason = 'The log is damaged, and so is the repaired copy';
     throw new RaftLogError('disk_failed', reason, { found: this.repairReason });
   }
 

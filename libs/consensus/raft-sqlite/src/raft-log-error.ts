@@ -105,7 +105,7 @@ export class RaftLogError extends Error implements RaftLogFault {
       return new RaftLogError('directory_in_use', 'The log is open in another process', facts);
     }
     if (isDamage(thrown)) {
-      return new RaftLogError('log_corrupt', 'SQLite finds its file damaged', facts);
+      return new RaftLogError('log_corrupt', 'The SQLite file is damaged', facts);
     }
     if (name === 'SQLITE_FULL' || name === 'ENOSPC' || name === 'EDQUOT') {
       return new RaftLogError('disk_full', 'The disk is full', facts);

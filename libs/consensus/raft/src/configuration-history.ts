@@ -26,7 +26,7 @@ export class ConfigurationHistory {
   /** Adds an entry of kind `configuration`. */
   append(entry: LogEntry): void {
     const configuration = decodeConfiguration(entry.data);
-    assert(configuration !== null, `entry ${entry.index} holds no configuration`);
+    assert(configuration !== null, `entry ${entry.index} is not a configuration`);
     this.earlier.push(this.newest);
     this.newest = { index: entry.index, configuration };
   }
@@ -57,7 +57,7 @@ export class ConfigurationHistory {
   at(index: number): ConfigurationPlace {
     if (this.newest.index <= index) return this.newest;
     const place = this.earlier.findLast((each) => each.index <= index);
-    assert(place !== undefined, `the configuration at ${index} is forgotten`);
+    assert(place !== undefined, `the configuration at ${index} has been compacted`);
     return place;
   }
 

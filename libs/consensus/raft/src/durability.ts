@@ -50,7 +50,7 @@ export class Durability {
     if (completed === undefined) return false;
     if (completed.lastIndex !== lastIndex || completed.lastTerm !== lastTerm) return false;
     for (const write of this.pending.splice(0, at + 1)) {
-      assert(write.provenIndex <= write.lastIndex, 'a write proves more than it wrote');
+      assert(write.provenIndex <= write.lastIndex, 'a write confirms entries beyond its last one');
       this.durable = Math.max(this.durable, write.provenIndex);
     }
     return true;

@@ -32,7 +32,7 @@ function appendMissing(node: RaftNode, { entries }: AppendRequest): void {
   let at = 0;
   for (; at < entries.length; at += 1) {
     const entry = entries[at];
-    assert(entry !== undefined, 'a hole in the entries');
+    assert(entry !== undefined, 'an entry is missing');
     const term = node.log.termAt(entry.index);
     if (term === entry.term) continue;
     if (term !== null) node.truncateFrom(entry.index);
@@ -40,7 +40,7 @@ function appendMissing(node: RaftNode, { entries }: AppendRequest): void {
   }
   for (; at < entries.length; at += 1) {
     const entry = entries[at];
-    assert(entry !== undefined, 'a hole in the entries');
+    assert(entry !== undefined, 'an entry is missing');
     node.append(entry);
   }
 }

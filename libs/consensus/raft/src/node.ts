@@ -114,14 +114,14 @@ export class RaftNode {
 
   private checkStart(): void {
     const { electionTicks, heartbeatTicks, priority } = this.config;
-    assert(priority >= 0 && priority <= 100, 'a priority is from 0 to 100');
+    assert(priority >= 0 && priority <= 100, 'priority must be from 0 to 100');
     assert(
       heartbeatTicks >= 1 && heartbeatTicks < electionTicks,
-      'heartbeats rarer than elections',
+      'the heartbeat interval must be below the election timeout',
     );
     assert(this.log.lastTerm <= this.term, 'the log is ahead of the stored term');
     assert(this.commit <= this.log.lastIndex, 'commit beyond the restored log');
-    assert(this.applied >= this.log.firstIndex - 1, 'applied lies before the snapshot');
+    assert(this.applied >= this.log.firstIndex - 1, 'the applied index is before the snapshot');
   }
 
   get configuration(): Configuration {
@@ -201,7 +201,7 @@ export class RaftNode {
    * Invariant: the vote is cleared only when the term changes; stepping down in the same term keeps it (Raft §5.2).
    */
   setTerm(term: number): void {
-    assert(term >= this.term, 'the term goes back');
+    assert(term >= this.term, 'the term decreased');
     if (term === this.term) return;
     this.term = term;
     this.vote = null;

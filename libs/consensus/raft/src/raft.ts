@@ -172,7 +172,7 @@ function appended(node: RaftNode, id: number, lastIndex: number, lastTerm: numbe
 }
 
 function applied(node: RaftNode, index: number): void {
-  assert(index <= node.applying, `applied ${index} was never handed out`);
+  assert(index <= node.applying, `applied ${index} was never passed to the state machine`);
   if (index > node.applied) node.applied = index;
 }
 

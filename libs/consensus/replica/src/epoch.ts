@@ -13,6 +13,7 @@ export const epochRandomLimit = 2 ** randomBits;
  */
 export function nextEpoch(highest: number, random: number): number {
   const count = Math.floor(highest / epochRandomLimit) + 1;
-  if (count > maxCount) throw new RangeError(`a cluster is recovered ${maxCount} times at most`);
+  if (count > maxCount)
+    throw new RangeError(`a cluster can be recovered ${maxCount} times at most`);
   return count * epochRandomLimit + random;
 }

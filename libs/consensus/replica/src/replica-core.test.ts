@@ -401,7 +401,7 @@ describe('reports of members to the leader', () => {
     follower.crash();
     follower.start({ protocolMax: 1 });
     cluster.pass(1_000);
-    expect(follower.failure?.message).toContain('the cluster speaks protocol 2');
+    expect(follower.failure?.message).toContain('the cluster uses protocol 2');
   });
 });
 

@@ -80,6 +80,6 @@ export function demandProtocol(store: Store, { protocolMax }: ReplicaSettings): 
   const { protocolVersion } = store.status;
   if (protocolVersion <= protocolMax) return;
   throw new Error(
-    `the cluster speaks protocol ${protocolVersion}, this replica ${protocolMax} at most`,
+    `the cluster uses protocol ${protocolVersion}, this replica ${protocolMax} at most`,
   );
 }

@@ -27,7 +27,7 @@ export interface Refused {
 export function agentFaults({ desired, netnsPrefix, faults, waiting }: Refused): AgentFault[] {
   const found = new Map<string, AgentFault>();
   for (const { id: endpointId, sandbox } of waiting) {
-    const message = `${sandbox} is no network namespace on this host`;
+    const message = `${sandbox} is not a network namespace on this host`;
     found.set(endpointId, { endpointId, code: 'sandbox_not_found', message });
   }
   for (const { change, code: reason, message: text } of faults) {

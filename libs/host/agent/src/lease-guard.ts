@@ -81,6 +81,6 @@ export class LeaseGuard {
       return;
     }
     this.#written.delete(netns);
-    logger.warn({ netns }, 'the guard could not be renewed');
+    logger.warn({ netns }, 'failed to renew the guard');
   }
 }

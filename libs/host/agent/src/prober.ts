@@ -234,7 +234,7 @@ export class Prober {
     } catch (thrown) {
       place.failedTries += 1;
       if (place.failedTries === quietTries) {
-        logger.warn({ netns, fault: String(thrown) }, 'the probe could not be opened');
+        logger.warn({ netns, fault: String(thrown) }, 'failed to open the probe');
       }
     }
     place.isOpening = false;

@@ -213,7 +213,7 @@ export class Programmer {
         const tookMs = Math.round(this.#options.time.monotonicMs() - startedAt);
         const { revision, share } = this.#intake;
         const facts = { revision, endpoints: share.endpoints.length, tookMs };
-        this.#options.logger.info(facts, 'share programmed anew');
+        this.#options.logger.info(facts, 'programmed the full share');
       }
       batch.forEach(({ resolve }, index) => {
         resolve(this.#reply({ snapshotWanted: taken[index] === false, faults }));

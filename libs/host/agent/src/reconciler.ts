@@ -207,7 +207,7 @@ export class Reconciler {
    * Repairs the differences that were found, and returns those caused by drift. Must not be older than the last share.
    */
   async mend({ desired, seen, observed, isWhole }: Look): Promise<Repair[]> {
-    if (desired !== this.#desired) throw new Error('the kernel was looked at for an older share');
+    if (desired !== this.#desired) throw new Error('the kernel was observed for an older share');
     const { kernel, names } = this.#options;
     const changes = plan(seen, observed);
     const known = this.#due;

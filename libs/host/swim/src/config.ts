@@ -140,7 +140,7 @@ export function swimConfig(
   }
   if (config.probeTimeoutMs * 1.8 >= config.probeIntervalMs) {
     throw new RangeError(
-      'probeTimeoutMs: a direct and an indirect try do not fit a probe interval',
+      'probeTimeoutMs: a direct and an indirect probe must fit into the probe interval',
     );
   }
   if (config.suspicionMaxMultiplier < 1) throw new RangeError('suspicionMaxMultiplier below 1');

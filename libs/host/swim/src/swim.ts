@@ -49,16 +49,16 @@ export function createSwim(
 function checkedSelf(self: MemberSelf): Member {
   const nameBytes = new TextEncoder().encode(self.name).length;
   if (nameBytes < 1 || nameBytes > memberLimits.nameBytes) {
-    throw new RangeError(`a member's name takes 1 to ${memberLimits.nameBytes} bytes`);
+    throw new RangeError(`a member's name must have 1 to ${memberLimits.nameBytes} bytes`);
   }
   if (new TextEncoder().encode(self.address).length > memberLimits.addressBytes) {
-    throw new RangeError(`a member's address takes at most ${memberLimits.addressBytes} bytes`);
+    throw new RangeError(`a member's address must have at most ${memberLimits.addressBytes} bytes`);
   }
   if (
     metaBytes(self.address, self.meta) > memberLimits.metaBytes ||
     Object.keys(self.meta.tags).length > memberLimits.tags
   ) {
-    throw new RangeError(`a member's meta takes at most ${memberLimits.metaBytes} bytes`);
+    throw new RangeError(`a member's meta must have at most ${memberLimits.metaBytes} bytes`);
   }
   const { name, address, meta, incarnation = 1 } = self;
   return { name, address, incarnation, state: 'alive', meta };

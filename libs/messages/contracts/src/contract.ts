@@ -58,11 +58,11 @@ export function defineContract<Request extends z.ZodType, Reply extends z.ZodTyp
 ): Contract<Request, Reply> {
   const { service, verb, speaker, perInstance = false } = shape;
   if (speaker !== undefined && (perInstance || !hasField(shape.request, speaker))) {
-    throw new Error(`${service}.${verb}: '${speaker}' can't be its speaker`);
+    throw new Error(`${service}.${verb}: '${speaker}' is not a valid sender`);
   }
   const subject = (token?: string): string => {
     if ((token !== undefined) !== (perInstance || speaker !== undefined)) {
-      throw new Error(`${service}.${verb}: instance given to the wrong kind of contract`);
+      throw new Error(`${service}.${verb}: this kind of contract does not take an instance`);
     }
     const middle = token === undefined ? '' : `.${subjectToken(token)}`;
     return `${subjectPrefix}.${service}${middle}.${verb}`;
@@ -103,7 +103,7 @@ export interface EventContract<Body extends z.ZodType = z.ZodType> extends Event
 export function defineEvent<Body extends z.ZodType>(shape: EventShape<Body>): EventContract<Body> {
   const { noun, verb, body: schema, speaker } = shape;
   if (speaker !== undefined && !hasField(schema, speaker)) {
-    throw new Error(`event ${noun}.${verb}: '${speaker}' can't be its speaker`);
+    throw new Error(`event ${noun}.${verb}: '${speaker}' is not a valid sender`);
   }
   const subject = `${subjectPrefix}.event.${noun}.${verb}`;
   return Object.freeze({

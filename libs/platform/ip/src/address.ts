@@ -19,7 +19,7 @@ export function familyBits(family: Family): 32 | 128 {
 
 export function makeAddress(family: Family, value: bigint): Address {
   if (value < 0n || value >> BigInt(familyBits(family)) !== 0n) {
-    throw new Error(`${value} is no IPv${family} address`);
+    throw new Error(`${value} is not an IPv${family} address`);
   }
   return { family, value };
 }
@@ -59,7 +59,7 @@ export function sortableAddress({ family, value }: Address): string {
 /** Parses the result of `sortableAddress`. Throws on any other text. */
 export function addressFromSortable(text: string): Address {
   if (!/^(4-[0-9a-f]{8}|6-[0-9a-f]{32})$/.test(text)) {
-    throw new Error(`'${text}' is no sortable address`);
+    throw new Error(`'${text}' is not a sortable address`);
   }
   return { family: text.startsWith('4') ? 4 : 6, value: BigInt(`0x${text.slice(2)}`) };
 }

@@ -36,6 +36,6 @@ export function refused(reason: ParseReason, message: string): Refused {
 
 /** The value of text that was validated before. Throws if it is invalid, which is a bug. */
 export function required<Value>(result: Parsed<Value>): Value {
-  if (!result.ok) throw new Error(`expected text that was checked before: ${result.message}`);
+  if (!result.ok) throw new Error(`expected validated text: ${result.message}`);
   return result.value;
 }

@@ -77,7 +77,7 @@ export function agentPrograms(
 /** Adds the fencing token, by which agents ignore a replica that was paused and does not know yet that it was replaced. */
 export function fenced(program: Program, fence: Fence): Program {
   const { value } = fence();
-  if (typeof value !== 'number') throw new Error('a fence compares a revision');
+  if (typeof value !== 'number') throw new Error('a fence must compare a revision');
   return (hostId, request, onBehalf) => program(hostId, { ...request, fencing: value }, onBehalf);
 }
 

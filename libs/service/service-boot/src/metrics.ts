@@ -40,7 +40,7 @@ export async function startMetrics(
   const meter = await openPrometheusMeter(name);
   measureConversations(name, meter, messenger);
   const listener = await listenForMetrics(meter, { address, port });
-  logger.info({ address, port: listener.port }, 'metrics are served');
+  logger.info({ address, port: listener.port }, 'serving metrics');
   return { meter, close: () => listener.close() };
 }
 

@@ -11,6 +11,6 @@ export async function tellSystemd(logger: ServiceLogger): Promise<void> {
   try {
     await promisify(execFile)('systemd-notify', ['--ready']);
   } catch (thrown) {
-    logger.error({ err: thrown }, 'systemd could not be told that the service has started');
+    logger.error({ err: thrown }, 'failed to notify systemd of the start');
   }
 }

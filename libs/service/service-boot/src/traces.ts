@@ -29,12 +29,12 @@ export async function startTraces(
     ...{ version, instance, url },
     onIgnored: (setting) => logger.warn({ setting }, 'setting ignored'),
     onFault: (fault) => {
-      if (fault === undefined) logger.info({ url }, 'traces are sent again');
-      else logger.warn({ url, fault }, 'traces are lost');
+      if (fault === undefined) logger.info({ url }, 'trace export has resumed');
+      else logger.warn({ url, fault }, 'failed to export traces');
     },
   });
   messenger.follow(traces);
-  logger.info({ url }, 'traces are sent');
+  logger.info({ url }, 'trace export started');
   return async () => {
     messenger.follow(undefined);
     await traces.close();

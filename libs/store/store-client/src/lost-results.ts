@@ -75,5 +75,8 @@ function startsBeforeEnd(one: Span, other: Span): boolean {
 }
 
 function goneResults(): SkeinError {
-  return new SkeinError('request_superseded', 'The write was done, but its results are not known');
+  return new SkeinError(
+    'request_superseded',
+    'The write was committed, but its results are unknown',
+  );
 }

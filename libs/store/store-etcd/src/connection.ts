@@ -258,7 +258,7 @@ export class EtcdConnection {
     const known =
       address === undefined ? this.#members[this.#current] : this.#members.find(isWanted);
     if (known !== undefined) return known;
-    if (address === undefined) throw new Error('an etcd store has at least one member');
+    if (address === undefined) throw new Error('an etcd store needs at least one member');
     const other = this.#others.get(address) ?? this.#open(address);
     this.#others.set(address, other);
     return other;

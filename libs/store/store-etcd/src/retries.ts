@@ -44,7 +44,7 @@ export class Retries {
 
 /** Ends the attempts of a write. Becomes `unknown_outcome` for the caller. */
 export function outcomeUnknown(cause?: unknown): SkeinError {
-  return new SkeinError('request_superseded', 'etcd cannot tell whether the write was done', {
+  return new SkeinError('request_superseded', 'etcd cannot tell whether the write was committed', {
     cause,
   });
 }

@@ -195,7 +195,7 @@ export class Wire {
       const operations = succeeded ? operation.success : operation.failure;
       return { type: 'txn', succeeded, results: this.results(responses, operations) };
     }
-    throw new Error(`etcd answered a ${operation.type} with something else`);
+    throw new Error(`etcd answered a ${operation.type} with another type of reply`);
   }
 
   results(responses: readonly ResponseOp[], operations: readonly Operation[]): OperationResult[] {

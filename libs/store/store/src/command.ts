@@ -16,7 +16,9 @@ export function encodeCommandOf(at: number, requests: readonly string[]): Uint8A
 /** Throws on an unknown version: skipping the entry would make this replica's state differ from the others'. */
 export function decodeCommand(bytes: Uint8Array): StoreCommand {
   if (bytes[0] !== commandVersion) {
-    throw new Error(`store: version ${bytes[0]} where this release reads ${commandVersion}`);
+    throw new Error(
+      `store: version ${bytes[0]} is not supported: this release reads version ${commandVersion}`,
+    );
   }
   return JSON.parse(decoder.decode(bytes.subarray(1))) as StoreCommand;
 }

@@ -103,10 +103,10 @@ export class RecordReader {
   private record(bytes: Uint8Array): SnapshotRecord {
     this.crc = crc32(bytes.subarray(headBytes), this.crc);
     if (new DataView(bytes.buffer, bytes.byteOffset).getUint32(4, true) !== this.crc) {
-      throw damaged('a record does not fit its checksum');
+      throw damaged('a record has a wrong checksum');
     }
     const kind = kindNames.get(bytes[headBytes] ?? 0);
-    if (kind === undefined) throw damaged('a record is of no known kind');
+    if (kind === undefined) throw damaged('a record has an unknown kind');
     return { kind, content: this.content(bytes.subarray(headBytes + 1)) };
   }
 
@@ -114,7 +114,7 @@ export class RecordReader {
     try {
       return JSON.parse(this.decoder.decode(json));
     } catch {
-      throw damaged('a record can not be read');
+      throw damaged('a record cannot be parsed');
     }
   }
 }
@@ -122,7 +122,7 @@ export class RecordReader {
 function lengthAt(bytes: Uint8Array, at: number): number | undefined {
   if (at + headBytes > bytes.length) return undefined;
   const length = new DataView(bytes.buffer, bytes.byteOffset + at).getUint32(0, true);
-  if (length === 0 || length > maxRecordBytes) throw damaged('a record has an impossible length');
+  if (length === 0 || length > maxRecordBytes) throw damaged('a record has an invalid length');
   return length;
 }
 

@@ -38,7 +38,7 @@ export class SnapshotLoader {
   /** Takes the snapshot's bytes in order, in pieces of any size. Throws a StoreSnapshotError. */
   push(bytes: Uint8Array): void {
     for (const record of this.reader.read(bytes)) {
-      if (this.hasEnded) throw damaged('something follows its end');
+      if (this.hasEnded) throw damaged('unexpected data after the end');
       this.take(record);
       this.records += 1;
     }
@@ -48,11 +48,11 @@ export class SnapshotLoader {
   finish({ bumpRevisionBy = 0, markCompacted = false }: RestoreOptions = {}): StoreState {
     const { header, state } = this;
     if (header === undefined || !this.hasEnded || !this.reader.isBetweenRecords) {
-      throw damaged('it is cut off');
+      throw damaged('it is truncated');
     }
     const { revision, index, bytes } = state;
     if (revision !== header.revision || index.size !== header.keys || bytes !== header.bytes) {
-      throw damaged('it does not come to what its header says');
+      throw damaged('its content does not match its header');
     }
     state.at = header.at;
     if (bumpRevisionBy > 0 || markCompacted) {
@@ -81,11 +81,11 @@ export class SnapshotLoader {
   }
 
   private begin(header: SnapshotHeader): void {
-    if (header.format !== 'skein-store') throw damaged('it is no snapshot of a store');
+    if (header.format !== 'skein-store') throw damaged('unknown file format');
     if (header.version !== snapshotVersion) {
       throw new StoreSnapshotError(
         'snapshot_version',
-        `version ${header.version} where this release reads ${snapshotVersion}`,
+        `version ${header.version} is not supported: this release reads version ${snapshotVersion}`,
       );
     }
     const { state } = this;

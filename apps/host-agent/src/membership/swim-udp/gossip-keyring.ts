@@ -26,7 +26,7 @@ export class GossipKeyring {
   constructor(keys: readonly Uint8Array[]) {
     this.#keys = keys.map((bytes) => {
       const cipher = ciphers[bytes.length as keyof typeof ciphers];
-      if (cipher === undefined) throw new RangeError('a key takes 16, 24 or 32 bytes');
+      if (cipher === undefined) throw new RangeError('a key must have 16, 24 or 32 bytes');
       return { cipher, bytes };
     });
     const [primary] = this.#keys;

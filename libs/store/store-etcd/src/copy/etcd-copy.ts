@@ -105,8 +105,8 @@ export class EtcdCopy {
     const isCluster = kvs.some(({ key }) => key.startsWith(stateRoot));
     if (isCluster && origin?.isComplete !== false) return;
     const message = isCluster
-      ? 'The cluster was copied into this etcd only in part: copy it from where it is whole'
-      : 'The etcd holds no cluster: check the address and the prefix';
+      ? 'The cluster was copied into this etcd only in part: copy it from the complete store'
+      : 'The etcd contains no cluster: check the address and the prefix';
     throw new SkeinError('invalid_request', message, { field: 'from' });
   }
 
@@ -175,7 +175,7 @@ export class EtcdCopy {
     });
     if (other === undefined) return;
     const all = JSON.stringify(this.prefix + stateRoot);
-    const message = `The etcd holds data of another cluster, such as '${other.key}'. Use another prefix (etcd://HOST:PORT/PREFIX), or delete the old data: etcdctl del --prefix ${all}`;
+    const message = `The etcd contains data of another cluster, such as '${other.key}'. Use another prefix (etcd://HOST:PORT/PREFIX), or delete the old data: etcdctl del --prefix ${all}`;
     throw new SkeinError('invalid_request', message, { field: 'to', facts: { key: other.key } });
   }
 
