@@ -2,7 +2,7 @@ import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import inputOutput from './tools/lint/input-output.mjs';
 
-// A pure core takes time, randomness and the outside world from its input, never by itself.
+// A core gets time, randomness and all other input as arguments.
 const cores = [
   'basics',
   'errors',
@@ -18,7 +18,7 @@ const cores = [
   'actor',
 ];
 
-// A domain may await, but on the clock and the randomness that it is given.
+// A domain may be asynchronous, but gets its clock and randomness from outside.
 const domains = ['registry', 'store-server', 'address-service', 'agent'];
 
 // A domain inside an app, with the same rules.
@@ -132,7 +132,7 @@ export default tseslint.config(
     rules: { 'skein/one-reader': 'off' },
   },
   {
-    // The writer itself, which also asks questions.
+    // The writer itself, which also reads answers from the terminal.
     files: [
       'libs/platform/machine/src/terminal/writer.ts',
       'libs/platform/cli-output/src/colors.ts',

@@ -1,4 +1,4 @@
-// Two kinds of tests: `fast` (tables, scenarios, simulation) beside the code, `system` (processes, kernel) in test/.
+// Two kinds of tests: `fast` (tables, scenarios, simulation) in the projects, and `system` (processes, kernel) in test/.
 import { readFileSync } from 'node:fs';
 
 const tsconfig = JSON.parse(readFileSync(new URL('tsconfig.json', import.meta.url), 'utf8'));

@@ -1,5 +1,5 @@
-// Bundles each app, and each program that is no app of its own, into dist/ with the packages it uses: a service then starts
-// in a third of the time, and nine of them hold less memory.
+// Bundles the apps and the other programs into dist/, with their packages. A bundled service starts in a third of the time and needs less
+// memory.
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
@@ -22,10 +22,10 @@ entryPoints['local-trace-relay'] = `${root}libs/local-cluster/src/trace-relay-ma
 // Commands that need a clone. Releases leave them out, with all that they alone load.
 entryPoints['lab'] = `${root}lab/commands/src/index.ts`;
 
-// Built beside and moved in place, so that a running cluster never sees half a build.
+// The build goes to another folder and is then renamed, so that a running cluster never sees a partial build.
 const fresh = `${root}dist.${process.pid}`;
 
-/** Lists what only the lab loads, and source maps, where `npm pack` and tools/release.mjs look. */
+/** Writes the list of files that `npm pack` and tools/release.mjs leave out: source maps, and chunks that only the lab loads. */
 function leaveOutLab(chunks) {
   const loadedBy = new Map(
     chunks.map(({ fileName, imports, dynamicImports }) => [
@@ -41,7 +41,7 @@ function leaveOutLab(chunks) {
   };
   for (const { isEntry, fileName } of chunks) if (isEntry) release(fileName);
   const left = [...loadedBy.keys()].filter((file) => !released.has(file));
-  // npm disregards such a file beside a package.json. So `files` of our own package.json names what is left out of dist/ itself.
+  // npm ignores an .npmignore beside a package.json, so the files of dist/ itself are excluded by `files` in our package.json.
   const lines = ['*.map', ...left.map((file) => basename(file)), ''];
   writeFileSync(`${fresh}/chunks/.npmignore`, lines.join('\n'));
 }
@@ -49,7 +49,7 @@ function leaveOutLab(chunks) {
 /** The highest quality, 11, takes ten times as long and saves less than a tenth of the bytes. */
 const brotli = { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } };
 
-/** The page that the gateway serves, each file with its compressed forms beside it. */
+/** Builds the web page that the gateway serves, with compressed copies of its files. */
 async function buildPage() {
   const page = `${fresh}/dashboard`;
   // Loaded while the programs are bundled.

@@ -1,5 +1,5 @@
-// Makes a Debian package of a clone that is set up: `node tools/debian-package.mjs [FOLDER]`, and prints its path. It holds the release
-// folder (release.mjs) and Node, since most supported distributions have an older one than Skein needs.
+// `node tools/debian-package.mjs [FOLDER]` creates a Debian package from a clone that is set up, and prints its path. The package contains
+// the release folder (release.mjs) and Node, since most supported distributions have a Node that is too old.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -32,7 +32,7 @@ const { version, description, license } = JSON.parse(
 const architecture = { x64: 'amd64', arm64: 'arm64' }[process.arch];
 const home = '/usr/lib/skein';
 
-/** What the agent programs the kernel with, and the libraries of Node and of SQLite's addon. */
+/** The programs that the agent runs, and the libraries that Node and the SQLite addon need. */
 const depends = 'iproute2, nftables, iputils-ping, libc6 (>= 2.31), libstdc++6 (>= 10), libatomic1';
 
 const work = mkdtempSync(join(tmpdir(), 'skein-debian-'));
@@ -71,7 +71,7 @@ try {
   rmSync(work, { recursive: true, force: true });
 }
 
-/** Those of deploy/systemd, where Debian has units of packages, with this package's paths. */
+/** Installs the units of deploy/systemd, changed to this package's paths. */
 function putUnits() {
   const units = join(tree, 'lib/systemd/system');
   mkdirSync(dirname(units), { recursive: true });
@@ -99,7 +99,7 @@ function putDocumentation(nodeFolder) {
   );
 }
 
-/** Where these shells look when somebody completes the first `skein`. */
+/** Shells load these files at the first completion of `skein`. */
 function putCompletions() {
   const places = {
     bash: 'usr/share/bash-completion/completions/skein',
@@ -119,7 +119,7 @@ function putControl() {
   });
   const control = {
     Package: 'skein',
-    // In Debian's order a release follows its candidates only with `~`.
+    // Debian sorts a release candidate before its release only with `~`.
     Version: version.replace('-', '~'),
     Architecture: architecture,
     Maintainer: 'The Skein authors <skein@localhost>',
@@ -139,7 +139,7 @@ function putControl() {
   }
 }
 
-/** Whatever the umask and the clone's modes are: programs can be run, all else is only read. */
+/** Sets modes that do not depend on the umask or the clone. Only programs are executable. */
 function setModes(folder) {
   chmodSync(folder, 0o755);
   for (const entry of readdirSync(folder, { withFileTypes: true })) {

@@ -1,5 +1,5 @@
-// Runs Jest with the flags that its ESM support needs: `node tools/jest.mjs [paths] [--selectProjects fast]`,
-// paths first, since --selectProjects takes all words that follow it.
+// Runs Jest with the flags that its ESM support needs: `node tools/jest.mjs [paths] [--selectProjects fast]`. Paths come first, since
+// --selectProjects takes all arguments after it.
 import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 

@@ -1,4 +1,4 @@
-// npm runs this when it installs Skein from a git repository: in a copy of it, which becomes the package.
+// npm runs this script when it installs Skein from a git repository, in the copy that becomes the package.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { root, run } from './setup/process.mjs';

@@ -1,6 +1,5 @@
-// Makes a folder that runs by itself, of a clone that is set up: `node tools/release.mjs OUT`. It holds the bundles and, of the
-// packages that stay packages, the files that they load; nothing that builds, tests or measures. The image and a host's installation
-// are made of it.
+// `node tools/release.mjs OUT` creates a self-contained release folder from a clone that is set up. It contains the bundles and the
+// run-time files of the unbundled packages, and no build or test tools. The image and the Debian package are made from it.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { root } from './setup/process.mjs';
@@ -12,11 +11,11 @@ if (target === undefined) {
 }
 const out = resolve(target);
 if (existsSync(out)) {
-  console.error(`error: ${out} is there already`);
+  console.error(`error: ${out} already exists`);
   process.exit(2);
 }
 
-/** Packages outside of the bundles (tools/build/bundle-programs.mjs) with what they ask for, and what of each is needed at run time. */
+/** The unbundled packages (tools/build/bundle-programs.mjs) and their dependencies, with the files that each needs at run time. */
 const packages = {
   '@photostructure/sqlite': new RegExp(`^(dist/[^/]*\\.[cm]js$|prebuilds/linux-${process.arch}/)`),
   'node-gyp-build': /^(index|node-gyp-build)\.js$/,
@@ -45,7 +44,7 @@ const places = manifest.files.filter((place) => !place.startsWith('!'));
 for (const place of [...places, 'LICENSE']) copy(place, (file) => !isLeft(basename(file)));
 for (const [name, files] of Object.entries(packages)) {
   copy(join('node_modules', name, 'package.json'));
-  // A folder on the way to a wanted file passes by its beginning.
+  // The parent folders of wanted files must pass the filter too.
   copy(
     join('node_modules', name),
     (file) => file === '' || files.test(file) || leadsTo(files, file),

@@ -1,6 +1,5 @@
-// Makes a clone usable: dependencies from the lock file, the build, and the programs that a local cluster
-// runs. Uses only Node itself, so that it can start on a machine where nothing is installed. Every step is skipped when
-// its result is there already; one that is interrupted is done again.
+// Sets up a clone: installs the dependencies, builds, and fetches the programs that a local cluster needs. It imports only modules of
+// Node, since no package is installed yet. Steps whose result exists are skipped, and an interrupted step is repeated.
 import { createHash } from 'node:crypto';
 import {
   existsSync,
@@ -36,12 +35,12 @@ function checkMachine() {
   }
   if (onPath('npm') === null) {
     throw new SetupError(
-      'npm is not on PATH. It comes with Node; some distributions package it apart.',
+      'npm is not on PATH. It comes with Node; some distributions package it separately.',
     );
   }
 }
 
-/** The packages that build and run Skein; with `--dev`, or if they were there before, also those that test and check it. */
+/** Installs the packages that build and run Skein. Installs the test tools too with `--dev`, or if they were installed before. */
 async function installDependencies() {
   const lock = createHash('sha256')
     .update(readFileSync(join(root, 'package-lock.json')))
@@ -80,7 +79,7 @@ function isDoneSince(time) {
   return changedAt > time && hasDevTools() === wantsDevTools;
 }
 
-/** Waits for all, so that one run tells everything that is missing; throws what failed. */
+/** Waits for all steps, so that one run reports every failure. */
 async function settled(work) {
   const results = await Promise.allSettled(work);
   const failed = results.filter(({ status }) => status === 'rejected').map(({ reason }) => reason);

@@ -1,10 +1,8 @@
-// Runs every test that this machine can run: the fast ring in parallel, then whole-system tests: first those that share a cluster,
-// then the others, two at a time where they bear it.
-// Names what can't run here and why, and ends with the plain line `N passed, N failed, N skipped`.
+// Runs every test that this machine can run: the fast tests in parallel, then the system tests that share a cluster, then the other system
+// tests, two at a time where that is safe. Lists the skipped tests, and ends with the line `N passed, N failed, N skipped`.
 //
-// With `--retry`, or in CI, up to three files of the system ring that failed are run once more, by themselves: real processes on a
-// machine that does other things too are at times too late for a test's patience. What passes then is told loudly as flaky, for
-// somebody to mend. The fast ring is deterministic: what fails there once has failed.
+// With `--retry`, or in CI, up to three failed system test files run once more, since real processes can time out on a busy machine. A
+// test that passes then is reported as flaky and should be fixed. Fast tests are deterministic and are never repeated.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -17,23 +15,22 @@ const jest = createRequire(import.meta.url).resolve('jest/bin/jest');
 const work = mkdtempSync(join(tmpdir(), 'skein-test-'));
 const given = process.argv.slice(2).filter((word) => word !== '--retry');
 const retries = process.argv.includes('--retry') || process.env.CI === 'true';
-const mostRetriedFiles = 3;
+const maxRetriedFiles = 3;
 /**
- * Below test/: whole-system tests that bear one other beside them. Their processes live in a world, in a folder and on ports of their own;
- * they look at nothing of the machine as a whole, assert no measurement, and say of no time how long it may be but in seconds. All
- * else runs alone: chaos, what counts what is left on the machine, and whatever is not named here.
+ * System tests below test/ that can run in parallel with one other. They use their own namespaces, folders and ports, do not inspect the
+ * whole machine, and assert no measurements. All other system tests run alone.
  */
-const besides = [
+const parallelSafe = [
   'authority/',
-  // The other one looks for what benches leave behind.
+  // bench.test.ts checks the machine for leftovers.
   'bench/(?!bench\\.)',
   'compatibility/',
   'consensus/',
-  // How fast the page of a large cluster is drawn, is measured.
+  // large.test.ts measures how fast the page is drawn.
   'dashboard/(?!large\\.)',
   'deploy/(?!compose\\.)',
   'disk/',
-  // Their engines have a world of their own too; that of engines.test.ts looks for what is left on the machine.
+  // engines.test.ts checks the machine for leftovers.
   'docker/(?!engines\\.)',
   'docs/',
   'etcd-api/',
@@ -51,14 +48,14 @@ const besides = [
 ];
 const slowestShown = 10;
 /**
- * The newest supported Node, if `tools/setup/provide.mjs node-26` has unpacked it, runs the tests that bear one other beside them, with
- * all services that they start. The others run on the Node that runs this: in CI the oldest one.
+ * The parallel tests and their services run on the newest supported Node, if `tools/setup/provide.mjs node-26` has unpacked it. The others
+ * run on the Node that runs this script, which in CI is the oldest supported one.
  */
 const newestNode = found('node-26') ?? process.execPath;
 
-/** What Jest found out, a file each; one without a path if it ended without a word. */
-function ring(name, args, flags, { env = {}, node = process.execPath } = {}) {
-  const outputFile = join(work, 'ring.json');
+/** Runs a Jest project and returns a result for each file. If Jest crashes, returns one result without a path. */
+function runJest(name, args, flags, { env = {}, node = process.execPath } = {}) {
+  const outputFile = join(work, 'results.json');
   rmSync(outputFile, { force: true });
   const run = spawnSync(
     node,
@@ -93,7 +90,7 @@ function ring(name, args, flags, { env = {}, node = process.execPath } = {}) {
   return testResults.map((result) => ({ ...resultOf(result), node }));
 }
 
-/** A file that could not even be loaded has no tests to count, and is a failure all the same. */
+/** A file that failed to load has no tests, and counts as one failure. */
 function resultOf({ name, startTime, endTime, status, message, assertionResults: tests }) {
   const failed = tests.filter((one) => one.status === 'failed');
   const failures = new Map(failed.map((one) => [one.fullName, one.failureMessages.join('\n')]));
@@ -104,18 +101,18 @@ function resultOf({ name, startTime, endTime, status, message, assertionResults:
 
 const hasFailed = ({ failures }) => failures.size > 0;
 
-/** Each file's last word, and by name what failed before and did not again. */
+/** Repeats the failed files. Returns the last result of each file, and the tests that passed only the second time. */
 function runAgain(files) {
   const flaky = new Map();
   const again = files.map((file) => {
     if (!hasFailed(file)) return file;
     console.log(`failed, and is run once more: ${file.path}`);
-    const [second] = ring('system', ['--runTestsByPath', file.path], systemFlags, {
+    const [second] = runJest('system', ['--runTestsByPath', file.path], systemFlags, {
       node: file.node,
     });
     if (second === undefined) return file;
     for (const [test, text] of file.failures) if (passedIn(second, test)) flaky.set(test, text);
-    // What failed and is not there any more, or was left out, has not passed.
+    // A failed test that is now missing or skipped still counts as failed.
     for (const [test, text] of file.failures)
       if (!flaky.has(test) && !second.failures.has(test)) second.failures.set(test, text);
     return { ...second, seconds: file.seconds + second.seconds };
@@ -123,7 +120,7 @@ function runAgain(files) {
   return { files: again, flaky };
 }
 
-/** By its name, or a file that was not loaded at first by its path. */
+/** `test` is the name of a test, or the path of a file that failed to load. */
 const passedIn = ({ path, tests, failures }, test) =>
   test === path
     ? failures.size === 0 && tests.length > 0
@@ -133,36 +130,36 @@ const passedIn = ({ path, tests, failures }, test) =>
 const indented = (text) => text.replaceAll(/^/gm, '    ');
 const systemFlags = ['--runInBand', '--forceExit'];
 const pairFlags = ['--maxWorkers=2', '--forceExit'];
-const placeOf = (path) => path.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&');
-/** The system tests without those that match. Jest is not started if none is left: that alone takes a second. */
-function systemRing(leftOut, flags, options) {
+const escapeRegExp = (path) => path.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&');
+/** Runs the system tests that do not match `leftOut`. Skips Jest if there are none, since its start takes a second. */
+function runSystemTests(leftOut, flags, options) {
   if (systemFiles.every((path) => new RegExp(`^${leftOut}`).test(path))) return [];
-  // Takes the place of what the project leaves out, which is no system test either.
-  const patterns = [`^${placeOf(root)}/${leftOut}`, '/test/repository/'];
+  // This option replaces the project's own patterns, so test/repository is repeated here.
+  const patterns = [`^${escapeRegExp(root)}/${leftOut}`, '/test/repository/'];
   const ignoring = patterns.map((each) => `--testPathIgnorePatterns=${each}`);
-  return ring('system', given, [...flags, ...ignoring], options);
+  return runJest('system', given, [...flags, ...ignoring], options);
 }
-const named = `test/(?:${besides.join('|')})`;
+const isParallelSafe = `test/(?:${parallelSafe.join('|')})`;
 const systemFiles = readdirSync(join(root, 'test'), { recursive: true })
   .map((name) => `test/${name}`)
   .filter((path) => /\.test\.\w+$/.test(path) && !path.startsWith('test/repository/'));
-/** Files below test/ that take a cluster as earlier ones have left it. */
+/** Files that reuse the cluster of earlier files. */
 const sharing = systemFiles
   .filter((path) => readFileSync(join(root, path), 'utf8').includes('Stack.shared('))
-  .map(placeOf)
+  .map(escapeRegExp)
   .join('|');
 const isSharing = `(?:${sharing})$`;
 
 try {
-  const fast = ring('fast', given, ['--maxWorkers=2']);
+  const fast = runJest('fast', given, ['--maxWorkers=2']);
   const first = [
-    ...systemRing(`(?!${isSharing})`, pairFlags, { env: { SKEIN_SHARED_CLUSTER: '1' } }),
-    ...systemRing(`(?:${isSharing}|(?!${named}))`, pairFlags, { node: newestNode }),
-    ...systemRing(`(?:${isSharing}|${named})`, systemFlags),
+    ...runSystemTests(`(?!${isSharing})`, pairFlags, { env: { SKEIN_SHARED_CLUSTER: '1' } }),
+    ...runSystemTests(`(?:${isSharing}|(?!${isParallelSafe}))`, pairFlags, { node: newestNode }),
+    ...runSystemTests(`(?:${isSharing}|${isParallelSafe})`, systemFlags),
   ];
   const failed = first.filter(hasFailed);
   const isRunAgain =
-    retries && failed.length <= mostRetriedFiles && failed.every(({ path }) => path !== null);
+    retries && failed.length <= maxRetriedFiles && failed.every(({ path }) => path !== null);
   const { files: system, flaky } = isRunAgain
     ? runAgain(first)
     : { files: first, flaky: new Map() };

@@ -1,5 +1,5 @@
 // docs/access.md shows who may do what as routes, contracts and permissions say it.
-// `SKEIN_WRITE_DOCS=1 node tools/jest.mjs test/repository/access-table.test.ts` writes the tables anew.
+// `SKEIN_WRITE_DOCS=1 node tools/jest.mjs test/repository/access-table.test.ts` rewrites the tables.
 
 import { expect, it } from '@jest/globals';
 import { readFileSync, writeFileSync } from 'node:fs';

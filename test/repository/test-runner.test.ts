@@ -91,7 +91,7 @@ function run(tests: Record<string, string>, ...args: string[]): Promise<Ran> {
 
 describe('tools/test.mjs', () => {
   it(
-    'runs a file of the system ring that failed once more, and tells loudly what passed then',
+    'repeats a failed system test file, and reports tests that then pass as flaky',
     async () => {
       const { code, lines } = await run(
         { 'libs/a': always, 'test/stack/flaky': once('comes late'), 'test/demo/b': always },
@@ -107,7 +107,7 @@ describe('tools/test.mjs', () => {
   );
 
   it(
-    'has failed when a file fails again, and does not run the fast ring twice',
+    'fails when a file fails again, and never repeats fast tests',
     async () => {
       const { code, lines, times } = await run(
         {
@@ -126,7 +126,7 @@ describe('tools/test.mjs', () => {
   );
 
   it(
-    'runs two files at a time that bear it, and all others alone',
+    'runs two files at a time where that is safe, and all others alone',
     async () => {
       const { lines } = await run({
         'test/stack/a': meets('a', 'b'),

@@ -18,8 +18,8 @@ function introOf({ isEntry, name }) {
 const isOptionalPeer = ({ id }) => id.includes('node_modules/@nestjs/');
 
 /**
- * Stay packages, and are the dependencies of the npm package: native addons; what loads files of its own at run time; and
- * reflect-metadata, which must run before any decorator, an order that only a package outside of the chunks keeps.
+ * The dependencies of the npm package are not bundled: native addons, packages that load their own files at run time, and
+ * reflect-metadata, which must run before any decorator. The bundler would not keep that order.
  */
 const external = Object.keys(manifest.dependencies);
 

@@ -43,12 +43,12 @@ export default {
         ...imported(fs, readers),
         ...wholeModule(fs),
         `CallExpression > MemberExpression.callee[property.name=${readers}]`,
-        // Keys of a terminal are no file.
+        // Checking whether standard input is a terminal reads nothing.
         ...ofProcess('/^(stdin|loadEnvFile)$/').map(
           (selector) => `${selector}:not([parent.property.name="isTTY"])`,
         ),
       ],
-      'Read files with @skein/machine, which takes them as editors leave them and names the cause of an error.',
+      'Read files with @skein/machine, which accepts the encodings and line ends of common editors and explains errors.',
     ),
     'one-writer': forbid(
       [
@@ -60,7 +60,7 @@ export default {
         'Literal[value=/^\\u002fdev\\u002f(stdout|stderr|tty)$/]',
         `${from(modulePattern('console|tty|picocolors'))}`,
       ],
-      'Print with @skein/machine, which shows escape sequences in names as text. Colors are in output/colors.ts.',
+      'Print with @skein/machine, which shows escape sequences in names as text. Colors are in @skein/cli-output.',
     ),
   },
 };

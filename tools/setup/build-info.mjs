@@ -1,4 +1,4 @@
-// Which version and commit is being built, for `skein --version`.
+// The version and commit of the build, for `skein --version`.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { root } from './process.mjs';
 
 export function buildInfo() {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  // Without its own .git, git would answer for a repository that this folder happens to be in.
+  // Without a .git here, git would describe an enclosing repository.
   const commit = existsSync(join(root, '.git')) ? git('rev-parse', '--short=7', 'HEAD') : null;
   const modified = commit !== null && git('status', '--porcelain', '--untracked-files=no') !== '';
   return { version, commit, modified };

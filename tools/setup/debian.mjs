@@ -1,4 +1,4 @@
-// Debian's packages, unpacked into a folder: nothing on the machine changes, and apt checks their signatures as always.
+// Downloads Debian packages and unpacks them into a folder. Nothing is installed on the machine, and apt checks the signatures.
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onPath, run, SetupError } from './process.mjs';
@@ -6,7 +6,7 @@ import { onPath, run, SetupError } from './process.mjs';
 const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';
 const lists = new Map();
 
-/** Options that keep all of apt's state in a folder of ours; the lists of each release are fetched once. */
+/** Options that keep apt's state in a temporary folder. The package lists of each release are fetched once. */
 function aptOptions(temporary, suite) {
   const fetched = lists.get(suite) ?? fetchLists(temporary, suite);
   lists.set(suite, fetched);
@@ -31,25 +31,26 @@ async function fetchLists(temporary, suite) {
   return options;
 }
 
-/** Another release of Debian, from where this machine gets its own. */
+/** Options for another release of Debian, from the mirror that this machine uses. */
 async function sourcesOf(suite, work) {
   const targets = ['Created-By: Packages', 'Label: Debian', 'Component: main'];
   const uris = await run('apt-get', ['indextargets', '--format', '$(REPO_URI)', ...targets]);
   const [uri] = uris.split('\n');
-  if (uri === '') throw new SetupError("apt knows no place of Debian's packages: apt-get update");
+  if (uri === '') throw new SetupError('apt has no Debian mirror: run apt-get update');
   writeFileSync(join(work, 'sources.list'), `deb [signed-by=${keyring}] ${uri} ${suite} main\n`);
   mkdirSync(join(work, 'parts'));
   return [
     `Dir::Etc::sourcelist=${work}/sources.list`,
     `Dir::Etc::sourceparts=${work}/parts`,
-    // What is installed here is of another release, and says nothing of what to fetch.
+    // The installed packages belong to another release and must be ignored.
     'Dir::State::status=/dev/null',
   ];
 }
 
-/** Answers the folder that holds all of them together; of the machine's own release if no other is named. */
+/** Returns one folder with the files of all packages. The default `suite` is the machine's own release. */
 export async function unpackDebianPackages(names, temporary, suite) {
-  if (!onPath('apt-get') || !onPath('dpkg-deb')) throw new SetupError('this is no Debian system');
+  if (!onPath('apt-get') || !onPath('dpkg-deb'))
+    throw new SetupError('this is not a Debian system');
   const options = await aptOptions(temporary, suite);
   const folder = join(temporary, names[0]);
   mkdirSync(folder, { recursive: true });

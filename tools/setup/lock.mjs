@@ -1,14 +1,14 @@
-// One set-up at a time in a clone. The kernel holds the lock for set-up and for the programs that it started, so it is
-// free again when the last of them has ended, however that came.
+// Allows one set-up at a time in a clone. The kernel releases the lock when set-up and all its child processes have exited, even after a
+// crash.
 import { spawnSync } from 'node:child_process';
 import { openSync } from 'node:fs';
-import { handDown, onPath, run } from './process.mjs';
+import { onPath, passToChildren, run } from './process.mjs';
 
-/** Runs `work` under the lock; not at all if `isDone` says that another set-up did it meanwhile. */
+/** Runs `work` under the lock, unless `isDone` says that another set-up has done it meanwhile. */
 export async function withLock(path, isDone, work) {
   const startedAt = Date.now();
   const fd = openSync(path, 'a');
-  handDown(fd);
+  passToChildren(fd);
   if (onPath('flock') !== null && !locksAtOnce(fd)) {
     process.stderr.write('… waiting for another set-up of this clone\n');
     await run('flock', ['3']);

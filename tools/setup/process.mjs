@@ -1,4 +1,4 @@
-// How set-up runs other programs and shows its steps. Whatever ends set-up ends the programs that it started.
+// Runs the programs of set-up and shows its steps. When set-up exits, it kills the programs that still run.
 import { spawn } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { join } from 'node:path';
 export const root = new URL('../..', import.meta.url).pathname.replace(/\/$/, '');
 export const setupFolder = join(root, '.skein', 'setup');
 
-/** A failure that its message explains. */
+/** An error that is printed without a stack trace. */
 export class SetupError extends Error {}
 
 export const isFile = (path) => existsSync(path) && statSync(path).isFile();
@@ -19,8 +19,8 @@ export function onPath(program) {
 const running = new Set();
 let heldFile = 'ignore';
 
-/** An open file that every program gets as its fourth: its lock holds until the last of them has ended. */
-export function handDown(fd) {
+/** Passes this file to every child process as descriptor 3, so that its lock is held until the last one has exited. */
+export function passToChildren(fd) {
   heldFile = fd;
 }
 
@@ -29,7 +29,7 @@ process.on('exit', () => {
     try {
       process.kill(-child.pid, 'SIGKILL');
     } catch {
-      // Ended meanwhile.
+      // It has exited meanwhile.
     }
   }
 });
@@ -39,7 +39,7 @@ for (const [signal, code] of [
   ['SIGHUP', 129],
 ]) {
   process.on(signal, () => {
-    process.stderr.write('\nset-up was interrupted; run it again to go on\n');
+    process.stderr.write('\nset-up was interrupted; run it again to continue\n');
     process.exit(code);
   });
 }
@@ -49,7 +49,7 @@ export function run(command, args, options = {}) {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, {
       cwd: root,
-      // A process group of its own, so that its children can be ended with it.
+      // A separate process group, so that its children can be killed with it.
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe', heldFile],
       ...options,
@@ -79,7 +79,7 @@ function explain(line, how, text) {
   return `${line} ended with ${how}\n${shorten(text)}`;
 }
 
-/** Reasons stand at the start or at the end of what a program says. */
+/** Keeps the start and the end of long output, where the cause usually is. */
 function shorten(text) {
   const lines = text.trim().split('\n');
   if (lines.length <= 40) return lines.join('\n');
@@ -92,13 +92,13 @@ const active = new Set();
 let frame = 0;
 let timer = null;
 
-/** On a terminal one line shows the steps that run; each leaves a line when it is done. */
+/** On a terminal, one line shows the running steps. */
 function draw() {
   const line = `${frames[frame++ % frames.length]} ${[...active].join(', ')}`;
   process.stderr.write(`\r\x1b[K${line.slice(0, (process.stderr.columns ?? 80) - 1)}`);
 }
 
-/** One visible step: shown while it runs, with its time when it is done. */
+/** Runs a step, and prints its result and duration. */
 export async function step(title, work) {
   const started = Date.now();
   const leave = (line) => {

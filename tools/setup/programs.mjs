@@ -1,5 +1,5 @@
-// The programs that a local cluster runs: taken from PATH, else unpacked under .skein/tools, where libs/local-cluster
-// looks too. Nothing on the machine changes, and root is not needed.
+// Finds the programs of local clusters, tests and benchmarks on PATH, or unpacks them into .skein/tools, where libs/local-cluster looks
+// too. Nothing is installed on the machine, and root is not needed.
 import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,54 +22,54 @@ const debian = (name) => [
   async (temporary) => install(await unpackDebianPackages([name], temporary), name),
 ];
 
-/** Of each: where it may be below .skein/tools, ways to get it, and what a person can do. */
+/**
+ * The programs that set-up provides. Each has its possible paths in .skein/tools, its sources, and a hint for the user if all sources
+ * fail.
+ */
 export const programs = {
   'nats-server': {
-    places: ['nats-server/nats-server', 'nats-server/usr/sbin/nats-server'],
-    ways: [[`release ${natsRelease.version}`, fetchNatsRelease], debian('nats-server')],
+    paths: ['nats-server/nats-server', 'nats-server/usr/sbin/nats-server'],
+    sources: [[`release ${natsRelease.version}`, fetchNatsRelease], debian('nats-server')],
     remedy: 'Install nats-server 2.9 or newer and run this again: https://nats.io/download',
   },
   ping: {
-    places: ['iputils-ping/bin/ping', 'iputils-ping/usr/bin/ping'],
-    ways: [debian('iputils-ping')],
+    paths: ['iputils-ping/bin/ping', 'iputils-ping/usr/bin/ping'],
+    sources: [debian('iputils-ping')],
     remedy: "Install your distribution's ping (iputils) and run this again.",
   },
   ip: {
-    places: ['iproute2/bin/ip', 'iproute2/sbin/ip', 'iproute2/usr/bin/ip', 'iproute2/usr/sbin/ip'],
-    ways: [debian('iproute2')],
+    paths: ['iproute2/bin/ip', 'iproute2/sbin/ip', 'iproute2/usr/bin/ip', 'iproute2/usr/sbin/ip'],
+    sources: [debian('iproute2')],
     remedy: "Install your distribution's iproute2 and run this again.",
   },
   nft: {
-    places: ['nftables/nft'],
-    ways: [["Debian's packages", unpackNftables]],
+    paths: ['nftables/nft'],
+    sources: [["Debian's packages", unpackNftables]],
     remedy: "Install your distribution's nftables and run this again.",
   },
   unshare: {
-    places: [],
-    ways: [],
+    paths: [],
+    sources: [],
     remedy: "Install your distribution's util-linux and run this again.",
   },
 };
 
-/** What a bench measures against: fetched when one asks for it, not by set-up. */
-export const peerPrograms = {
+/** Programs that benchmarks compare with. Like all below, they are fetched on demand. */
+const peerPrograms = {
   etcd: {
-    places: ['etcd-server/usr/bin/etcd'],
-    ways: [debian('etcd-server')],
+    paths: ['etcd-server/usr/bin/etcd'],
+    sources: [debian('etcd-server')],
     remedy: 'Install etcd 3.4 or newer and run this again: https://etcd.io/docs/latest/install/',
   },
   serf: {
-    places: ['serf/usr/bin/serf'],
-    ways: [debian('serf')],
+    paths: ['serf/usr/bin/serf'],
+    sources: [debian('serf')],
     remedy: 'Install serf 0.9 or newer and run this again: https://github.com/hashicorp/serf',
   },
 };
 
-/**
- * Docker engines of other releases than the machine's, with their own containerd, docker and Compose, for tests on them: from the
- * release of Debian that has them. runc and docker-init are the machine's.
- */
-export const enginePrograms = {
+/** Other releases of Docker for tests, with their containerd, client and Compose. They use the machine's runc and docker-init. */
+const enginePrograms = {
   'docker-26': engineOf('docker-26', 'trixie'),
   'docker-28': engineOf('docker-28', 'forky'),
 };
@@ -79,30 +79,30 @@ function engineOf(name, suite) {
   const unpack = async (temporary) =>
     install(await unpackDebianPackages(packages, temporary, suite), name);
   return {
-    places: [`${name}/usr/sbin/dockerd`],
-    ways: [[`Debian's packages of ${suite}`, unpack]],
-    remedy: 'Tests on this release of Docker are left out without it.',
+    paths: [`${name}/usr/sbin/dockerd`],
+    sources: [[`Debian's packages of ${suite}`, unpack]],
+    remedy: 'Tests on this release of Docker are skipped without it.',
   };
 }
 
-/** Of the oldest supported release of Debian, for a test on them. */
-export const oldPrograms = {
+/** iproute2 and nftables of the oldest supported Debian, for a test. */
+const oldPrograms = {
   'tools-bullseye': {
-    places: ['tools-bullseye/ip'],
-    ways: [["Debian's packages of bullseye", unpackOldTools]],
-    remedy: 'The test on the oldest supported tools is left out without them.',
+    paths: ['tools-bullseye/ip'],
+    sources: [["Debian's packages of bullseye", unpackOldTools]],
+    remedy: 'The test on the oldest supported tools is skipped without them.',
   },
 };
 
-/** Node's own builds, as npm packages have them. They run from Debian 11 and Ubuntu 20.04 on. The Debian package contains `node-26`. */
+/** Official builds of Node, from npm. They run on Debian 11, Ubuntu 20.04 and newer. The Debian package contains `node-26`. */
 const nodeReleases = { 'node-22': '22.24.0', 'node-24': '24.24.0', 'node-26': '26.15.1' };
-export const nodePrograms = Object.fromEntries(
+const nodePrograms = Object.fromEntries(
   Object.entries(nodeReleases).map(([name, version]) => [
     name,
     {
-      places: [`${name}/bin/node`],
-      ways: [[`release ${version}`, (temporary) => unpackNode(temporary, name, version)]],
-      remedy: 'The Debian package and tests on this release of Node are left out without it.',
+      paths: [`${name}/bin/node`],
+      sources: [[`release ${version}`, (temporary) => unpackNode(temporary, name, version)]],
+      remedy: 'The Debian package and tests on this release of Node are skipped without it.',
     },
   ]),
 );
@@ -110,33 +110,33 @@ export const nodePrograms = Object.fromEntries(
 /** A newer etcd than the machine's, for tests of what differs between releases. */
 const storePrograms = {
   'etcd-3.5': {
-    places: ['etcd-3.5/usr/bin/etcd'],
-    ways: [["Debian's package of forky", unpackNewerEtcd]],
-    remedy: 'Tests on this release of etcd are left out without it.',
+    paths: ['etcd-3.5/usr/bin/etcd'],
+    sources: [["Debian's package of forky", unpackNewerEtcd]],
+    remedy: 'Tests on this release of etcd are skipped without it.',
   },
 };
 
-/** Others' clients of Skein's etcd API and CNI plugin, for tests with them. Debian has none of them. */
+/** Third-party clients of the etcd API and the CNI plugin, for tests. Debian does not package them. */
 const clientPrograms = {
   clients: {
-    places: ['clients/bin/traefik'],
-    ways: [
+    paths: ['clients/bin/traefik'],
+    sources: [
       [
         "conda-forge's packages",
         (temporary) => unpackConda(temporary, 'clients', ['traefik', 'cni']),
       ],
     ],
-    remedy: 'The tests with Traefik and cnitool are left out unless these are on PATH.',
+    remedy: 'The tests with Traefik and cnitool are skipped unless these are on PATH.',
   },
   kubernetes: {
-    places: ['kubernetes/bin/kube-apiserver'],
-    ways: [
+    paths: ['kubernetes/bin/kube-apiserver'],
+    sources: [
       [
         "conda-forge's package",
         (temporary) => unpackConda(temporary, 'kubernetes', ['kubernetes-server=1.34']),
       ],
     ],
-    remedy: 'The test with kube-apiserver is left out unless it is on PATH.',
+    remedy: 'The test with kube-apiserver is skipped unless it is on PATH.',
   },
 };
 
@@ -147,21 +147,21 @@ const known = {
 
 /** Path of the program, on PATH or unpacked; null if it is neither. */
 export function found(name) {
-  const unpacked = known[name].places.map((place) => join(tools, place));
+  const unpacked = known[name].paths.map((place) => join(tools, place));
   return onPath(name) ?? unpacked.find(isFile) ?? null;
 }
 
-/** Sees to it that the program is there; says from where. */
+/** Fetches the program unless it exists. Returns where it came from. */
 export async function provide(name, temporary) {
   const path = found(name);
   if (path !== null) return path.startsWith(`${tools}/`) ? 'unpacked earlier' : 'on PATH';
-  const { ways, remedy } = known[name];
+  const { sources, remedy } = known[name];
   const reasons = [];
-  for (const [title, way] of ways) {
+  for (const [title, fetchProgram] of sources) {
     try {
-      await way(temporary);
+      await fetchProgram(temporary);
       if (found(name) !== null) return title;
-      reasons.push(`${title} does not hold it`);
+      reasons.push(`${title} does not contain it`);
     } catch (error) {
       reasons.push(`${title}: ${reasonOf(error)}`);
     }
@@ -175,7 +175,7 @@ function reasonOf(error) {
   return error.cause?.code ?? lines.find((line) => line.startsWith('E: ')) ?? lines[0];
 }
 
-/** Moves what is complete into its place at once: an interrupted set-up leaves no half of a program there. */
+/** Renames a complete folder, so that an interrupted set-up leaves no partial program. */
 function install(folder, name) {
   mkdirSync(tools, { recursive: true });
   rmSync(join(tools, name), { recursive: true, force: true });
@@ -184,14 +184,14 @@ function install(folder, name) {
 
 const nftLibraries =
   'libnftables1 libnftnl11 libmnl0 libjansson4 libxtables12 libedit2 libbsd0 libmd0 libgmp10';
-/** Starts an unpacked program, which stands beside it, with the libraries that came with it. */
+/** A wrapper script that starts an unpacked program with its unpacked libraries. */
 const scriptOf = (program) => `#!/bin/sh
 here=\${0%/*}
 for folder in "$here"/lib/*-linux-gnu "$here"/usr/lib/*-linux-gnu; do libraries=\${libraries:+$libraries:}$folder; done
 LD_LIBRARY_PATH=$libraries exec "$here/${program}" "$@"
 `;
 
-/** With the libraries that few machines have, and a script that finds them. */
+/** Includes the libraries that few machines have. */
 async function unpackNftables(temporary) {
   const folder = await unpackDebianPackages(['nftables', ...nftLibraries.split(' ')], temporary);
   writeFileSync(join(folder, 'nft'), scriptOf('usr/sbin/nft'), { mode: 0o755 });
@@ -214,7 +214,7 @@ async function unpackOldTools(temporary) {
 
 async function unpackNode(temporary, name, version) {
   const source = `node-linux-${process.arch}`;
-  // npm compares what it gets with the registry's checksum.
+  // npm verifies the download with the registry's checksum.
   await run('npm', ['pack', '--silent', `${source}@${version}`, '--pack-destination', temporary]);
   await run('tar', ['-xzf', join(temporary, `${source}-${version}.tgz`), '-C', temporary]);
   install(join(temporary, 'package'), name);
@@ -235,7 +235,7 @@ async function unpackConda(temporary, name, packages) {
 
 async function fetchNatsRelease(temporary) {
   const [arch, sha256] = natsRelease.sha256[process.arch] ?? [];
-  if (!arch) throw new SetupError(`none is pinned for ${process.arch}`);
+  if (!arch) throw new SetupError(`no release is pinned for ${process.arch}`);
   const name = `nats-server-v${natsRelease.version}-linux-${arch}`;
   const url = `https://github.com/nats-io/nats-server/releases/download/v${natsRelease.version}/${name}.tar.gz`;
   const answer = await fetch(url, { signal: AbortSignal.timeout(60_000) });

@@ -1,4 +1,4 @@
-// Sees to it that a program is there that only some commands need, and prints its path: node tools/setup/provide.mjs etcd
+// Fetches a program that only some commands need, unless it exists, and prints its path: node tools/setup/provide.mjs etcd
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SetupError, setupFolder } from './process.mjs';

@@ -23,6 +23,6 @@ function textOf({ machine, rows, processes, idleSeconds }: FootprintReport, out:
     processes.map(({ name, cpuPercent, pssMib }) => [name, number(cpuPercent), number(pssMib)]),
     'nothing was measured',
   );
-  const foot = `three managers, three hosts with one container each, idle for ${idleSeconds} s`;
+  const foot = `the installed package: three managers, three hosts with one container each, idle for ${idleSeconds} s`;
   return [machineLine(machine), figures, byProcess, foot].join('\n\n');
 }

@@ -1,11 +1,14 @@
 // `bench footprint`: measures what a local cluster of three managers and three hosts costs without load: the time of its start, its
-// processor time and memory when idle, and the processor time of one command.
+// processor time and memory when idle, and the processor time of one command. It runs a temporary copy of the installed package,
+// which is what users run.
 
 import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { findProgram, memoryOf } from '@skein/local-cluster';
+import { findProgram, memoryOf, searchPath } from '@skein/local-cluster';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import { describeMachine, type Machine } from '../machine';
 import { BenchStack, interruptible } from '../stack/bench-stack';
@@ -48,7 +51,24 @@ const quickPlan: Plan = { starts: 1, settleMs: 0, idleMs: 1_000, commandRounds: 
 const callsPerRound = 4;
 const network = 'bench';
 
-export function benchFootprint(options: FootprintOptions): Promise<FootprintReport> {
+export async function benchFootprint(options: FootprintOptions): Promise<FootprintReport> {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-package-'));
+  const home = join(folder, 'skein');
+  // The launcher of a clone sets it, and the services would inherit it.
+  const { NODE_COMPILE_CACHE: cache } = process.env;
+  delete process.env['NODE_COMPILE_CACHE'];
+  try {
+    await promisify(execFile)(process.execPath, [join(options.home, 'tools/release.mjs'), home]);
+    // Keeps the cluster's files out of the user's state folder.
+    mkdirSync(join(home, '.skein'));
+    return await measurePackage({ ...options, home, path: searchPath(options.home, options.path) });
+  } finally {
+    if (cache !== undefined) process.env['NODE_COMPILE_CACHE'] = cache;
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function measurePackage(options: FootprintOptions): Promise<FootprintReport> {
   const { home, path, progress } = options;
   const plan = options.quick ? quickPlan : fullPlan;
   return interruptible<FootprintReport>(async (signal) => {
