@@ -80,22 +80,6 @@ describe('gossip keys', () => {
     expect(late.members()).toHaveLength(1);
   }, 30_000);
 
-  it('can be introduced in a running cluster without encryption', async () => {
-    const members = await startFour({});
-    const steps = [
-      { isAccepted: true, isSent: true },
-      { isAccepted: true, isSent: false },
-      { isAccepted: false, isSent: false },
-    ];
-    for (const [step, plaintext] of steps.entries()) {
-      for (const [index, member] of members.entries()) {
-        member.setKeys([newKey], plaintext);
-        await allHearAll(members, `${step}-${index}`);
-      }
-    }
-    expect(members.map((member) => member.stats().refused)).toEqual([{}, {}, {}, {}]);
-  }, 30_000);
-
   it('of another length are refused, and the keyring is not changed', async () => {
     const members = await startFour({ keys: [oldKey] });
     expect(() => members[0]?.setKeys([new Uint8Array(20)])).toThrow(RangeError);

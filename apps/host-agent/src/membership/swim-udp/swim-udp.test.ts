@@ -131,7 +131,7 @@ describe('swim over UDP', () => {
     const join = [a.self.address];
     await start('stranger', { join });
     await start('other', { join, keys: [newKey] });
-    const b = await start('b', { join, keys: [newKey, oldKey], plaintext: { isAccepted: true } });
+    const b = await start('b', { join, keys: [newKey, oldKey] });
     const c = await start('c', { join, keys: [oldKey, newKey] });
     await until(c, () => liveNames(c) >= 2);
     await until(a, () => stateOf(a, 'c') === 'alive');

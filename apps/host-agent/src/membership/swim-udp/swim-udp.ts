@@ -34,7 +34,6 @@ export interface SwimUdpOptions {
   /** The `ip:port` at which others reach this member. Default: the bound address. */
   readonly advertise?: string;
   readonly bootId: string;
-  readonly tags?: Readonly<Record<string, string>>;
   readonly config: SwimConfig;
   /** Members to contact at the start, and again while no other member is alive. */
   readonly join?: readonly string[];
@@ -43,20 +42,7 @@ export interface SwimUdpOptions {
    * unencrypted frames are refused. `setKeys` changes them on a running cluster.
    */
   readonly keys?: readonly Uint8Array[];
-  readonly plaintext?: Plaintext;
-  /** Default 5000. */
-  readonly streamTimeoutMs?: number;
-  /** For reproducible tests. Default: random. */
-  readonly seed?: number;
   readonly onTrace?: (trace: SwimTrace) => void;
-}
-
-/** Allows unencrypted frames in spite of keys, while encryption is being enabled on a running cluster. */
-export interface Plaintext {
-  /** Default false. */
-  readonly isAccepted?: boolean;
-  /** Default false. */
-  readonly isSent?: boolean;
 }
 
 /** A member, with the results of this member's own probes. */
@@ -83,6 +69,7 @@ export type Refusal = FrameFault | 'plaintext' | 'unknownKey';
 export type SwimListener = (event: SwimEvent) => void;
 
 const portTries = 20;
+const streamTimeoutMs = 5_000;
 
 export class SwimUdp {
   readonly #swim: Swim;
@@ -92,7 +79,6 @@ export class SwimUdp {
   readonly #listeners = new Set<SwimListener>();
   readonly #stats: SwimUdpStats;
   #keyring: GossipKeyring | null = null;
-  #plaintext: Plaintext = {};
   #timer: NodeJS.Timeout | undefined;
   #isStopped = false;
 
@@ -116,12 +102,12 @@ export class SwimUdp {
   }
 
   private constructor(options: SwimUdpOptions, opening: BoundSockets, bound: SocketAddress) {
-    const { name, bootId, tags = {}, config, keys = [] } = options;
-    this.setKeys(keys, options.plaintext);
+    const { name, bootId, config, keys = [] } = options;
+    this.setKeys(keys);
     const address = options.advertise ?? formatAddress(bound);
-    const random = seededRandom(options.seed ?? randomInt(2 ** 32));
+    const random = seededRandom(randomInt(2 ** 32));
     const isTraced = options.onTrace !== undefined;
-    const self = { name, address, meta: { bootId, tags } };
+    const self = { name, address, meta: { bootId, tags: {} } };
     this.#swim = createSwim(config, self, random, { isTraced });
     this.#datagrams = opening.datagrams;
     this.#streams = opening.streams;
@@ -153,9 +139,8 @@ export class SwimUdp {
    * running cluster, add the new key after the old one on every member, then put the new one first, then remove the
    * old one. Members understand each other all the time. Throws RangeError for keys of another length.
    */
-  setKeys(keys: readonly Uint8Array[], plaintext: Plaintext = {}): void {
+  setKeys(keys: readonly Uint8Array[]): void {
     this.#keyring = keys.length === 0 ? null : new GossipKeyring(keys);
-    this.#plaintext = plaintext;
   }
 
   stats(): Readonly<SwimUdpStats> {
@@ -225,7 +210,7 @@ export class SwimUdp {
       return opened === null ? { ok: false, code: 'unknownKey' } : decodeSwimFrame(opened);
     }
     const decoded = decodeSwimFrame(frame);
-    const isAccepted = this.#keyring === null || this.#plaintext.isAccepted === true;
+    const isAccepted = this.#keyring === null;
     return decoded.ok && !isAccepted ? { ok: false, code: 'plaintext' } : decoded;
   }
 
@@ -251,8 +236,7 @@ export class SwimUdp {
 
   #seal(messages: readonly SwimMessage[]): Uint8Array {
     const plain = encodeSwimFrame(messages);
-    const sealing = this.#plaintext.isSent === true ? null : this.#keyring;
-    const frame = sealing === null ? plain : sealing.seal(plain);
+    const frame = this.#keyring?.seal(plain) ?? plain;
     this.#stats.packetsOut += 1;
     this.#stats.bytesOut += frame.length;
     return frame;
@@ -300,7 +284,7 @@ class BoundSockets {
         answered: (frame, from) => this.answered(frame, from),
         failed,
       },
-      options.streamTimeoutMs ?? 5_000,
+      streamTimeoutMs,
     );
   }
 
