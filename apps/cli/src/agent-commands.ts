@@ -1,12 +1,9 @@
 // Commands that install and uninstall the agent on this machine. They do not use the gateway.
 
 import { homeFolder } from '@skein/machine';
-import type { Command } from 'commander';
 import { count, label } from './command-options';
 import type { InstallOptions, UninstallOptions } from './commands/agent';
-
-const examples = (lines: readonly string[]) =>
-  `\nExamples:\n${lines.map((line) => `  ${line}`).join('\n')}`;
+import type { SkeinCommand } from './skein-command';
 
 interface AgentFlags {
   readonly json?: boolean;
@@ -22,7 +19,7 @@ type GivenInstall = AgentFlags &
 
 const commonOf = ({ json = false, dryRun = false, root }: AgentFlags) => ({ json, dryRun, root });
 
-const common = (command: Command): Command =>
+const common = (command: SkeinCommand): SkeinCommand =>
   command
     .option('--dry-run', 'only print what would be done')
     .option(
@@ -30,10 +27,9 @@ const common = (command: Command): Command =>
       'install into this root folder; in a folder other than / nothing is started',
       '/',
     )
-    .option('--json', 'print JSON')
-    .option('--no-color', 'print without colors');
+    .outputOptions();
 
-export function registerAgentCommands(program: Command): void {
+export function registerAgentCommands(program: SkeinCommand): void {
   const agent = program
     .command('agent')
     .description('install or uninstall the agent on this machine');
@@ -64,14 +60,11 @@ export function registerAgentCommands(program: Command): void {
       .option('--replace', 'overwrite existing files that were not written by an installation')
       .option('--no-start', 'do not start the agent'),
   )
-    .addHelpText(
-      'after',
-      examples([
-        'skein agent install --host-id h4 --vtep 192.0.2.4 --nats nats://nats-1.example:4222 \\',
-        '  --creds join.creds --ca ca.pem --settings agent.env --token skein-join-…',
-        'skein agent install … --dry-run',
-        'skein agent install … --root /mnt/image',
-      ]),
+    .examples(
+      'skein agent install --host-id h4 --vtep 192.0.2.4 --nats nats://nats-1.example:4222 \\',
+      '  --creds join.creds --ca ca.pem --settings agent.env --token skein-join-…',
+      'skein agent install … --dry-run',
+      'skein agent install … --root /mnt/image',
     )
     .action(async (given: GivenInstall) => {
       const { install } = await import('./commands/agent');
@@ -87,7 +80,7 @@ export function registerAgentCommands(program: Command): void {
       .description('uninstall the agent and list what is left')
       .option('--purge', "also delete the host's identity and the state of its Docker plugin"),
   )
-    .addHelpText('after', examples(['skein agent uninstall --dry-run', 'skein agent uninstall']))
+    .examples('skein agent uninstall --dry-run', 'skein agent uninstall')
     .action(async (given: AgentFlags & Pick<Partial<UninstallOptions>, 'purge'>) => {
       const { uninstall } = await import('./commands/agent');
       uninstall({ ...commonOf(given), home: homeFolder(), purge: given.purge === true });

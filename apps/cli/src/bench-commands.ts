@@ -1,13 +1,14 @@
 // Benchmarks of the store, optionally with a peer for comparison, and of whole clusters.
 
-import { Argument, Option, type Command } from 'commander';
+import { Argument, Option } from 'commander';
 import type { BenchFlags } from '@skein/commands';
 import { commas, count, milliseconds, seconds } from './command-options';
 import { loadLab } from './load-lab';
+import type { SkeinCommand } from './skein-command';
 
 const engineReleases: readonly NonNullable<BenchFlags['engine']>[] = ['docker-26', 'docker-28'];
 
-export function registerBenchCommands(program: Command): void {
+export function registerBenchCommands(program: SkeinCommand): void {
   program
     .command('bench')
     .addArgument(
@@ -65,8 +66,7 @@ export function registerBenchCommands(program: Command): void {
     )
     .option('--from <file>', 'all: show the JSON of an earlier run instead of measuring')
     .option('--write <page>', 'all: replace the table between the markers of this Markdown file')
-    .option('--json', 'print JSON')
-    .option('--no-color', 'print without colors')
+    .outputOptions()
     .addHelpText(
       'after',
       '\nGroups:\n  all        store,failover,docker,runtimes,tcp,footprint' +

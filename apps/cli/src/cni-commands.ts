@@ -1,10 +1,10 @@
 // The command that lets container runtimes on this machine use Skein's networks through CNI. It asks no gateway.
 
 import { homeFolder } from '@skein/machine';
-import type { Command } from 'commander';
 import type { CniOptions } from './commands/cni';
+import type { SkeinCommand } from './skein-command';
 
-export function registerCniCommands(program: Command): void {
+export function registerCniCommands(program: SkeinCommand): void {
   program
     .command('cni')
     .description('connect containers of Podman, containerd and other CNI runtimes')
@@ -28,14 +28,10 @@ export function registerCniCommands(program: Command): void {
       'also install the plugin for Podman 5 and later, for example into /usr/local/libexec/netavark',
     )
     .option('--dry-run', 'only print what would be done')
-    .option('--json', 'print JSON')
-    .option('--no-color', 'print without colors')
-    .addHelpText(
-      'after',
-      `
-Examples:
-  skein cni install --network web
-  skein cni install --network web --bin-dir /usr/lib/cni`,
+    .outputOptions()
+    .examples(
+      'skein cni install --network web',
+      'skein cni install --network web --bin-dir /usr/lib/cni',
     )
     .action(async (given: Omit<CniOptions, 'home'>) => {
       const { installCni } = await import('./commands/cni');

@@ -1,7 +1,7 @@
 // Commands for the keys of a cluster's authority and for join tokens.
 
-import type { Command } from 'commander';
-import { count, withSession, listCommand } from './command-options';
+import { count, repeat } from './command-options';
+import type { SkeinCommand } from './skein-command';
 
 interface AuthorityOptions {
   readonly json?: boolean;
@@ -11,35 +11,30 @@ interface AuthorityOptions {
   readonly renew: readonly string[];
 }
 
-const list = (value: string, before: readonly string[]): string[] => [...before, value];
-
 /** `host` is the group of commands for hosts. */
-export function registerJoinCommands(program: Command, host: Command): void {
+export function registerJoinCommands(program: SkeinCommand, host: SkeinCommand): void {
   const token = host.command('token').description('manage join tokens for new hosts');
   const load = () => import('./commands/host-token');
-  withSession(
-    token
-      .command('create')
-      .description('create a join token; it is only shown once')
-      .option('--host <id>', 'only for this host, even if it has joined before')
-      .option('--ttl <duration>', 'how long the token is valid, such as 30m, 12h or 2d; default 1h')
-      .option('--uses <n>', 'how many hosts can join with the token; default 1', count)
-      .option('--declares-networks', 'allow the Docker engines of these hosts to create networks'),
-    async () => (await load()).create,
-    ['skein host token create --host h4', 'skein host token create --uses 20 --ttl 12h'],
-  );
-  listCommand(
-    token.command('list').alias('ls').description('list join tokens and their remaining uses'),
-    async () => (await load()).list,
-    ['skein host token list'],
-  );
-  withSession(
-    token
-      .command('revoke <id>')
-      .description('revoke a join token; hosts that have joined stay in the cluster'),
-    async () => (await load()).revoke,
-    ['skein host token revoke 4kz0w1qd'],
-  );
+  token
+    .command('create')
+    .description('create a join token; it is only shown once')
+    .option('--host <id>', 'only for this host, even if it has joined before')
+    .option('--ttl <duration>', 'how long the token is valid, such as 30m, 12h or 2d; default 1h')
+    .option('--uses <n>', 'how many hosts can join with the token; default 1', count)
+    .option('--declares-networks', 'allow the Docker engines of these hosts to create networks')
+    .examples('skein host token create --host h4', 'skein host token create --uses 20 --ttl 12h')
+    .runs(load, 'create');
+  token
+    .command('list')
+    .alias('ls')
+    .description('list join tokens and their remaining uses')
+    .examples('skein host token list')
+    .lists(load, 'list');
+  token
+    .command('revoke <id>')
+    .description('revoke a join token; hosts that have joined stay in the cluster')
+    .examples('skein host token revoke 4kz0w1qd')
+    .runs(load, 'revoke');
   program
     .command('authority')
     .description('manage the keys and certificates of a cluster')
@@ -48,32 +43,28 @@ export function registerJoinCommands(program: Command, host: Command): void {
     .option(
       '--server <id>',
       'create a TLS certificate for this NATS server; can be repeated',
-      list,
+      repeat,
       [],
     )
     .option(
       '--manager <id=address>',
       'create a folder for /etc/skein of this manager, NATS server and host; can be repeated',
-      list,
+      repeat,
       [],
     )
     .option('--join-token', 'create a join token in the settings of the registry')
     .option(
       '--renew <what>',
       'replace admin-token, join-token or account; can be repeated',
-      list,
+      repeat,
       [],
     )
     .option('--json', 'print JSON')
-    .addHelpText(
-      'after',
-      [
-        '\nExamples:',
-        '  skein authority create /etc/skein/authority',
-        '  skein authority create /etc/skein/authority --server nats-1=nats-1.example,192.0.2.1',
-        '  skein authority create authority --manager h1=192.0.2.1 --manager h2=192.0.2.2 --manager h3=192.0.2.3',
-        '  skein authority create /etc/skein/authority --renew admin-token',
-      ].join('\n'),
+    .examples(
+      'skein authority create /etc/skein/authority',
+      'skein authority create /etc/skein/authority --server nats-1=nats-1.example,192.0.2.1',
+      'skein authority create authority --manager h1=192.0.2.1 --manager h2=192.0.2.2 --manager h3=192.0.2.3',
+      'skein authority create /etc/skein/authority --renew admin-token',
     )
     .action(async (folder: string, options: AuthorityOptions) => {
       const { create } = await import('./commands/authority');

@@ -1,17 +1,8 @@
 // Defines all commands with their arguments and help. The implementation of a command is loaded when it runs, so that help is fast.
 
 import { stdout } from '@skein/machine';
-import { Argument, Command } from 'commander';
-import {
-  count,
-  withSession,
-  listCommand,
-  label,
-  milliseconds,
-  repeat,
-  seconds,
-  yes,
-} from './command-options';
+import { Argument } from 'commander';
+import { count, label, milliseconds, repeat, seconds } from './command-options';
 import { registerAgentCommands } from './agent-commands';
 import { helpTopics } from './help/topics';
 import { registerCniCommands } from './cni-commands';
@@ -25,10 +16,11 @@ import { registerTokenCommands } from './token-commands';
 import { registerStoreCommands } from './store-commands';
 import { registerServiceCommands } from './service-commands';
 import { registerSimulateCommands } from './simulate-commands';
+import { SkeinCommand } from './skein-command';
 
 /** With the name of a command, leaves out the groups of commands after its own: defining all takes a tenth of a short call. */
-export async function makeProgram(wanted?: string): Promise<Command> {
-  const program = new Command('skein')
+export async function makeProgram(wanted?: string): Promise<SkeinCommand> {
+  const program = new SkeinCommand('skein')
     .description('Overlay networks for container hosts.')
     .option('-v, --version', 'print the version, commit and data format; with --json as JSON')
     .enablePositionalOptions()
@@ -62,105 +54,89 @@ export async function makeProgram(wanted?: string): Promise<Command> {
   return program;
 }
 
-function networks(program: Command): void {
+function networks(program: SkeinCommand): void {
   const network = program.command('network').description('manage networks and their subnets');
   const load = () => import('./commands/network');
-  withSession(
-    network
-      .command('create <name>')
-      .description('create a network; without --subnet, one is allocated from the default pools')
-      .option('--subnet <cidr>', 'IPv4 or IPv6 subnet in CIDR format; can be repeated', repeat)
-      .option('--range <cidr>', 'allocate addresses from this part of the first subnet only')
-      .option('--gateway <address>', 'gateway of the first subnet')
-      .option(
-        '--reserve <name=address>',
-        'reserve an address of the first subnet; can be repeated',
-        label,
-      )
-      .option('--ipv4', 'add an IPv4 subnet from the default pools, unless --subnet gives one')
-      .option('--ipv6', 'add an IPv6 subnet from the default pools, unless --subnet gives one')
-      .option('--allow-overlap', 'allow subnets that overlap those of other networks')
-      .option('--vni <n>', 'VXLAN network identifier (VNI)', count)
-      .option('--mtu <bytes>', "MTU of the network's interfaces", count)
-      .option('--internal', 'restrict external access to the network')
-      .option('--multicast', 'forward broadcast and multicast between hosts')
-      .option('--on-host-loss <policy>', 'addresses of a host that is down: keep or fence')
-      .option('--label <name=value>', 'set a label; can be repeated', label),
-    async () => (await load()).create,
-    [
+  network
+    .command('create <name>')
+    .description('create a network; without --subnet, one is allocated from the default pools')
+    .option('--subnet <cidr>', 'IPv4 or IPv6 subnet in CIDR format; can be repeated', repeat)
+    .option('--range <cidr>', 'allocate addresses from this part of the first subnet only')
+    .option('--gateway <address>', 'gateway of the first subnet')
+    .option(
+      '--reserve <name=address>',
+      'reserve an address of the first subnet; can be repeated',
+      label,
+    )
+    .option('--ipv4', 'add an IPv4 subnet from the default pools, unless --subnet gives one')
+    .option('--ipv6', 'add an IPv6 subnet from the default pools, unless --subnet gives one')
+    .option('--allow-overlap', 'allow subnets that overlap those of other networks')
+    .option('--vni <n>', 'VXLAN network identifier (VNI)', count)
+    .option('--mtu <bytes>', "MTU of the network's interfaces", count)
+    .option('--internal', 'restrict external access to the network')
+    .option('--multicast', 'forward broadcast and multicast between hosts')
+    .option('--on-host-loss <policy>', 'addresses of a host that is down: keep or fence')
+    .option('--label <name=value>', 'set a label; can be repeated', label)
+    .examples(
       'skein network create web',
       'skein network create both --ipv4 --ipv6',
       'skein network create db --subnet 10.9.0.0/24 --reserve printer=10.9.0.9',
-    ],
-  );
-  listCommand(
-    network.command('list').alias('ls').description('list networks'),
-    async () => (await load()).list,
-    ['skein network list --json'],
-  );
-  withSession(
-    network.command('show <network>').description('show details of a network'),
-    async () => (await load()).show,
-    ['skein network show web'],
-  );
-  withSession(
-    yes(
-      network
-        .command('delete <network>')
-        .alias('rm')
-        .description('delete a network that has no endpoints')
-        .option('--force', 'also delete its endpoints on hosts that are down'),
-    ),
-    async () => (await load()).remove,
-    ['skein network delete web --yes'],
-  );
-  withSession(
-    network
-      .command('add-subnet <network> <cidr>')
-      .description('add a subnet to an existing network')
-      .option('--range <cidr>', 'allocate addresses from this part of the subnet only')
-      .option('--gateway <address>', 'gateway of the subnet')
-      .option(
-        '--reserve <name=address>',
-        'reserve an address of the subnet; can be repeated',
-        label,
-      ),
-    async () => (await load()).addSubnet,
-    ['skein network add-subnet web 10.10.0.0/24'],
-  );
-  listCommand(
-    network
-      .command('addresses <network>')
-      .description('show address usage and the holder of each address'),
-    async () => (await load()).addresses,
-    ['skein network addresses web'],
-  );
-  listCommand(
-    network.command('exclusions').description('list prefixes that are excluded from allocation'),
-    async () => (await load()).exclusions,
-    ['skein network exclusions'],
-  );
-  withSession(
-    network
-      .command('exclude <cidr>')
-      .description('exclude a prefix: new networks cannot use it')
-      .option('--reason <text>', 'reason, shown when a network asks for the prefix'),
-    async () => (await load()).exclude,
-    ["skein network exclude 10.9.0.0/16 --reason 'the office'"],
-  );
-  withSession(
-    network
-      .command('include <cidr>')
-      .description('remove an exclusion: networks can use the prefix again'),
-    async () => (await load()).include,
-    ['skein network include 10.9.0.0/16'],
-  );
+    )
+    .runs(load, 'create');
+  network
+    .command('list')
+    .alias('ls')
+    .description('list networks')
+    .examples('skein network list --json')
+    .lists(load, 'list');
+  network
+    .command('show <network>')
+    .description('show details of a network')
+    .examples('skein network show web')
+    .runs(load, 'show');
+  network
+    .command('delete <network>')
+    .alias('rm')
+    .description('delete a network that has no endpoints')
+    .option('--force', 'also delete its endpoints on hosts that are down')
+    .yesOption()
+    .examples('skein network delete web --yes')
+    .runs(load, 'remove');
+  network
+    .command('add-subnet <network> <cidr>')
+    .description('add a subnet to an existing network')
+    .option('--range <cidr>', 'allocate addresses from this part of the subnet only')
+    .option('--gateway <address>', 'gateway of the subnet')
+    .option('--reserve <name=address>', 'reserve an address of the subnet; can be repeated', label)
+    .examples('skein network add-subnet web 10.10.0.0/24')
+    .runs(load, 'addSubnet');
+  network
+    .command('addresses <network>')
+    .description('show address usage and the holder of each address')
+    .examples('skein network addresses web')
+    .lists(load, 'addresses');
+  network
+    .command('exclusions')
+    .description('list prefixes that are excluded from allocation')
+    .examples('skein network exclusions')
+    .lists(load, 'exclusions');
+  network
+    .command('exclude <cidr>')
+    .description('exclude a prefix: new networks cannot use it')
+    .option('--reason <text>', 'reason, shown when a network asks for the prefix')
+    .examples("skein network exclude 10.9.0.0/16 --reason 'the office'")
+    .runs(load, 'exclude');
+  network
+    .command('include <cidr>')
+    .description('remove an exclusion: networks can use the prefix again')
+    .examples('skein network include 10.9.0.0/16')
+    .runs(load, 'include');
 }
 
-function endpoints(program: Command): void {
+function endpoints(program: SkeinCommand): void {
   const endpoint = program.command('endpoint').description('manage endpoints');
   const load = () => import('./commands/endpoint');
-  const attach = (command: Command): Command =>
+  const attach = (command: SkeinCommand): SkeinCommand =>
     command
       .requiredOption('--host <host>', 'host that the endpoint is on')
       .option('--name <name>', 'name of the endpoint; default: derived from its id')
@@ -181,187 +157,153 @@ function endpoints(program: Command): void {
     'skein attach web --host h1 --name a --netns /run/netns/a',
     'skein attach web --host h2 --address 10.1.0.20',
   ];
-  const detach = (command: Command): Command =>
-    yes(command).option(
-      '--wait <ms>',
-      'how long to wait until all hosts have removed it',
-      milliseconds,
-    );
-  const doAttach = async () => (await load()).attach;
-  const doDetach = async () => (await load()).detach;
+  const detach = (command: SkeinCommand): SkeinCommand =>
+    command
+      .yesOption()
+      .option('--wait <ms>', 'how long to wait until all hosts have removed it', milliseconds);
 
-  withSession(
-    attach(endpoint.command('create <network>').description('attach an endpoint to a network')),
-    doAttach,
-    attachExamples,
-  );
-  listCommand(
+  attach(endpoint.command('create <network>').description('attach an endpoint to a network'))
+    .examples(...attachExamples)
+    .runs(load, 'attach');
+  endpoint
+    .command('list [network]')
+    .alias('ls')
+    .description('list endpoints of one network, or of all')
+    .examples('skein endpoint list web')
+    .lists(load, 'list');
+  endpoint
+    .command('show <network> <endpoint>')
+    .description('show details of an endpoint')
+    .examples('skein endpoint show web a')
+    .runs(load, 'show');
+  detach(
     endpoint
-      .command('list [network]')
-      .alias('ls')
-      .description('list endpoints of one network, or of all'),
-    async () => (await load()).list,
-    ['skein endpoint list web'],
-  );
-  withSession(
-    endpoint.command('show <network> <endpoint>').description('show details of an endpoint'),
-    async () => (await load()).show,
-    ['skein endpoint show web a'],
-  );
-  withSession(
-    detach(
-      endpoint
-        .command('delete <network> <endpoint>')
-        .alias('rm')
-        .description('detach an endpoint and release its addresses'),
-    ),
-    doDetach,
-    ['skein endpoint delete web a --yes'],
-  );
-  withSession(
-    attach(program.command('attach <network>').description('attach an endpoint to a network')),
-    doAttach,
-    attachExamples,
-  );
-  withSession(
-    detach(
-      program
-        .command('detach <network> <endpoint>')
-        .description('detach an endpoint from a network'),
-    ),
-    doDetach,
-    ['skein detach web a --yes'],
-  );
+      .command('delete <network> <endpoint>')
+      .alias('rm')
+      .description('detach an endpoint and release its addresses'),
+  )
+    .examples('skein endpoint delete web a --yes')
+    .runs(load, 'detach');
+  attach(program.command('attach <network>').description('attach an endpoint to a network'))
+    .examples(...attachExamples)
+    .runs(load, 'attach');
+  detach(
+    program.command('detach <network> <endpoint>').description('detach an endpoint from a network'),
+  )
+    .examples('skein detach web a --yes')
+    .runs(load, 'detach');
 }
 
-function hosts(program: Command): void {
+function hosts(program: SkeinCommand): void {
   const host = program.command('host').description('manage hosts');
   const load = () => import('./commands/host');
-  listCommand(
-    host.command('list').alias('ls').description('list hosts'),
-    async () => (await load()).list,
-    ['skein host list'],
-  );
-  withSession(
-    host.command('show <host>').description('show details of a host'),
-    async () => (await load()).show,
-    ['skein host show h1'],
-  );
-  withSession(
-    yes(
-      host
-        .command('remove <host>')
-        .aliases(['rm', 'delete'])
-        .description(
-          'remove a host that is down, with its endpoints; lists them and asks for confirmation',
-        )
-        .option('--dry-run', 'only list what would be removed'),
-    ),
-    async () => (await load()).remove,
-    ['skein host remove h3 --dry-run', 'skein host remove h3 --yes'],
-  );
-  withSession(
-    host
-      .command('readmit <host>')
-      .description('allow a removed host to register again without a reboot'),
-    async () => (await load()).readmit,
-    ['skein host readmit h3'],
-  );
-  withSession(
-    host
-      .command('drain <host>')
-      .description('stop placing new endpoints on a host, and list those it has'),
-    async () => (await load()).drain,
-    ['skein host drain h3'],
-  );
-  withSession(
-    host.command('undrain <host>').description('allow new endpoints on a drained host again'),
-    async () => (await load()).undrain,
-    ['skein host undrain h3'],
-  );
-  listCommand(
-    host.command('networks <host>').description('list the networks that a host has endpoints on'),
-    async () => (await load()).networks,
-    ['skein host networks h1'],
-  );
-  listCommand(
-    host.command('matrix').description('show which hosts reach each other over the overlay'),
-    async () => (await import('./commands/host-matrix')).matrix,
-    ['skein host matrix'],
-  );
-  withSession(
-    host
-      .command('traffic')
-      .description('measure the overlay traffic between hosts')
-      .option('--seconds <n>', 'how long to measure; default 2', seconds),
-    async () => (await import('./commands/host-traffic')).traffic,
-    ['skein host traffic', 'skein host traffic --seconds 10 --json'],
-  );
+  host
+    .command('list')
+    .alias('ls')
+    .description('list hosts')
+    .examples('skein host list')
+    .lists(load, 'list');
+  host
+    .command('show <host>')
+    .description('show details of a host')
+    .examples('skein host show h1')
+    .runs(load, 'show');
+  host
+    .command('remove <host>')
+    .aliases(['rm', 'delete'])
+    .description(
+      'remove a host that is down, with its endpoints; lists them and asks for confirmation',
+    )
+    .option('--dry-run', 'only list what would be removed')
+    .yesOption()
+    .examples('skein host remove h3 --dry-run', 'skein host remove h3 --yes')
+    .runs(load, 'remove');
+  host
+    .command('readmit <host>')
+    .description('allow a removed host to register again without a reboot')
+    .examples('skein host readmit h3')
+    .runs(load, 'readmit');
+  host
+    .command('drain <host>')
+    .description('stop placing new endpoints on a host, and list those it has')
+    .examples('skein host drain h3')
+    .runs(load, 'drain');
+  host
+    .command('undrain <host>')
+    .description('allow new endpoints on a drained host again')
+    .examples('skein host undrain h3')
+    .runs(load, 'undrain');
+  host
+    .command('networks <host>')
+    .description('list the networks that a host has endpoints on')
+    .examples('skein host networks h1')
+    .lists(load, 'networks');
+  host
+    .command('matrix')
+    .description('show which hosts reach each other over the overlay')
+    .examples('skein host matrix')
+    .lists(() => import('./commands/host-matrix'), 'matrix');
+  host
+    .command('traffic')
+    .description('measure the overlay traffic between hosts')
+    .option('--seconds <n>', 'how long to measure; default 2', seconds)
+    .examples('skein host traffic', 'skein host traffic --seconds 10 --json')
+    .runs(() => import('./commands/host-traffic'), 'traffic');
   registerJoinCommands(program, host);
 }
 
-function history(program: Command): void {
+function history(program: SkeinCommand): void {
   const address = program.command('address').description('look up addresses and audit them');
   const load = () => import('./commands/address');
-  withSession(
-    address
-      .command('audit')
-      .description('compare the addresses in the store, the services and the kernels of all hosts')
-      .option('--network <network>', 'audit this network only')
-      .option('--repair', 'repair the differences that are safe to repair')
-      .option(
-        '--grace <ms>',
-        'how long an address may be allocated without an endpoint',
-        milliseconds,
-      ),
-    async () => (await load()).audit,
-    ['skein address audit', 'skein address audit --network web --repair'],
-  );
-  withSession(
-    address
-      .command('show <address>')
-      .description('show the current holder of an address and its earlier holders')
-      .option('--network <network>', 'look in this network only')
-      .option(
-        '--at <when>',
-        "show the state at this time: 14:32, '10m ago', an RFC 3339 time or a revision",
-      ),
-    async () => (await load()).show,
-    ['skein address show 10.1.0.2', 'skein address show 10.1.0.2 --at 14:32'],
-  );
-  withSession(
-    program
-      .command('explain <network> <from> <to>')
-      .description('trace the path between two endpoints or services'),
-    async () => (await load()).explain,
-    ['skein explain web a b'],
-  );
-  withSession(
-    program
-      .command('events')
-      .description('print past events; with --follow, also new ones')
-      .option('--from <revision>', 'start at this revision', count)
-      .option('--prefix <type>', 'only event types with this prefix, such as host.')
-      .option('-f, --follow', 'keep printing new events'),
-    async () => (await import('./commands/events')).events,
-    ['skein events --from 1', 'skein events --follow --prefix endpoint.'],
-  );
+  address
+    .command('audit')
+    .description('compare the addresses in the store, the services and the kernels of all hosts')
+    .option('--network <network>', 'audit this network only')
+    .option('--repair', 'repair the differences that are safe to repair')
+    .option(
+      '--grace <ms>',
+      'how long an address may be allocated without an endpoint',
+      milliseconds,
+    )
+    .examples('skein address audit', 'skein address audit --network web --repair')
+    .runs(load, 'audit');
+  address
+    .command('show <address>')
+    .description('show the current holder of an address and its earlier holders')
+    .option('--network <network>', 'look in this network only')
+    .option(
+      '--at <when>',
+      "show the state at this time: 14:32, '10m ago', an RFC 3339 time or a revision",
+    )
+    .examples('skein address show 10.1.0.2', 'skein address show 10.1.0.2 --at 14:32')
+    .runs(load, 'show');
+  program
+    .command('explain <network> <from> <to>')
+    .description('trace the path between two endpoints or services')
+    .examples('skein explain web a b')
+    .runs(load, 'explain');
+  program
+    .command('events')
+    .description('print past events; with --follow, also new ones')
+    .option('--from <revision>', 'start at this revision', count)
+    .option('--prefix <type>', 'only event types with this prefix, such as host.')
+    .option('-f, --follow', 'keep printing new events')
+    .examples('skein events --from 1', 'skein events --follow --prefix endpoint.')
+    .runs(() => import('./commands/events'), 'events');
 }
 
-function machine(program: Command): void {
-  withSession(
-    program
-      .command('top')
-      .description('show managers, hosts, networks and events, updated live')
-      .option('--once', 'print the current state once and exit'),
-    async () => (await import('./commands/top')).top,
-    ['skein top', 'skein top --once', 'skein top --json | jq .cluster.commitsPerSecond'],
-  );
-  withSession(
-    program.command('doctor').description('check the cluster for problems'),
-    async () => (await import('./commands/doctor')).doctor,
-    ['skein doctor'],
-  );
+function machine(program: SkeinCommand): void {
+  program
+    .command('top')
+    .description('show managers, hosts, networks and events, updated live')
+    .option('--once', 'print the current state once and exit')
+    .examples('skein top', 'skein top --once', 'skein top --json | jq .cluster.commitsPerSecond')
+    .runs(() => import('./commands/top'), 'top');
+  program
+    .command('doctor')
+    .description('check the cluster for problems')
+    .examples('skein doctor')
+    .runs(() => import('./commands/doctor'), 'doctor');
   registerSimulateCommands(program);
   registerBenchCommands(program);
   registerProofCommands(program);
@@ -375,7 +317,7 @@ function machine(program: Command): void {
     .command('help')
     .description('explain a concept, such as networks or tokens, or a command')
     .addArgument(topic)
-    .addHelpText('after', '\nExamples:\n  skein help networks\n  skein help network create')
+    .examples('skein help networks', 'skein help network create')
     .action(async (words: string[]) => {
       const { helpText } = await import('./help/print-help');
       stdout.write(helpText(program, words));
@@ -386,7 +328,7 @@ function machine(program: Command): void {
     .description(
       'print a shell completion script; it also completes the names of networks, hosts and endpoints',
     )
-    .addHelpText('after', '\nExamples:\n  source <(skein completion bash)')
+    .examples('source <(skein completion bash)')
     .action(async (shell: 'bash' | 'zsh' | 'fish') => {
       const { completionScript } = await import('./commands/completion');
       stdout.write(completionScript(program, shell));

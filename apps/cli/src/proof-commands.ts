@@ -1,22 +1,19 @@
 // Commands that verify a clone: its promises on real processes, and whether its tests detect broken rules.
 
 import { homeFolder } from '@skein/machine';
-import { Argument, Option, type Command } from 'commander';
+import { Argument, Option } from 'commander';
 import type { Verifiable, VerifyOptions } from '@skein/commands';
 import { commas, count, repeat } from './command-options';
 import { loadLab } from './load-lab';
+import type { SkeinCommand } from './skein-command';
 
-export function registerProofCommands(program: Command): void {
+export function registerProofCommands(program: SkeinCommand): void {
   program
     .command('sabotage')
     .description('break one safety rule at a time in a copy, and check that the tests detect it')
     .option('--only <name>', 'only this sabotage or list; can be repeated', repeat)
-    .option('--json', 'print JSON')
-    .option('--no-color', 'print without colors')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  skein sabotage\n  skein sabotage --only leases --only raft-two-votes',
-    )
+    .outputOptions()
+    .examples('skein sabotage', 'skein sabotage --only leases --only raft-two-votes')
     .action(async ({ json = false, only }: { json?: boolean; only?: string[] }) => {
       const { sabotage } = await (await loadLab('sabotage')).sabotage();
       const home = homeFolder();
@@ -64,11 +61,15 @@ export function registerProofCommands(program: Command): void {
       '--package <file>',
       'application: install this Debian package; default: one of this clone',
     )
-    .option('--json', 'print JSON')
-    .option('--no-color', 'print without colors')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  skein verify consensus\n  skein verify consensus --only faults --seconds 600\n  skein verify system --seconds 60 --seed 7\n  skein verify system --store etcd\n  skein verify gateway --seconds 30 --seed 7\n  skein verify etcd-api --requests 2000\n  skein verify application --only restore,power-cut',
+    .outputOptions()
+    .examples(
+      'skein verify consensus',
+      'skein verify consensus --only faults --seconds 600',
+      'skein verify system --seconds 60 --seed 7',
+      'skein verify system --store etcd',
+      'skein verify gateway --seconds 30 --seed 7',
+      'skein verify etcd-api --requests 2000',
+      'skein verify application --only restore,power-cut',
     )
     .action(async (what: Verifiable, options: Omit<VerifyOptions, 'home' | 'path'>) => {
       const { verify } = await (await loadLab('verify')).verify();

@@ -16,7 +16,7 @@ export function openSession(json: boolean): Session {
 }
 
 /** Asks for confirmation before a destructive operation. Without a terminal, `--yes` is required. */
-export async function demandConsent(question: string, yes: boolean): Promise<boolean> {
+export async function demandConsent(question: string, yes = false): Promise<boolean> {
   if (yes) return true;
   if (!process.stdin.isTTY || !stderr.isTerminal) {
     const message = `Cannot ask for confirmation without a terminal; add --yes (${question})`;

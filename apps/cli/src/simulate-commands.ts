@@ -1,10 +1,10 @@
 // Commands that simulate whole clusters, and hidden ones for their worker processes.
 
-import type { Command } from 'commander';
 import { count, type Options } from './command-options';
 import { loadLab } from './load-lab';
+import type { SkeinCommand } from './skein-command';
 
-export function registerSimulateCommands(program: Command): void {
+export function registerSimulateCommands(program: SkeinCommand): void {
   program
     .command('simulate <what>')
     .description('simulate a cluster with faults and all checkers, once for each seed')
@@ -22,8 +22,7 @@ export function registerSimulateCommands(program: Command): void {
     )
     .option('--members <n>', 'with --paper: default 128', count)
     .option('--minutes <n>', 'with --paper: simulated time of a run; default 2', count)
-    .option('--json', 'print JSON')
-    .option('--no-color', 'print without colors')
+    .outputOptions()
     .addHelpText(
       'after',
       '\nExamples:\n  skein simulate raft --seeds 1000\n  skein simulate raft --seed 42 --plant stale-reads\n  skein simulate cluster --seeds 500\n  skein simulate cluster --seed 7 --trace\n  skein simulate etcd --seeds 100' +

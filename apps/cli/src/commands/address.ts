@@ -44,8 +44,7 @@ export async function audit(
   options: { network?: string; repair?: boolean; grace?: number },
 ) {
   const { network, repair, grace: graceMs } = options;
-  const wish = Object.entries({ network, repair, graceMs }).filter(([, one]) => one !== undefined);
-  const asked = api.post('/v1/addresses:audit', Object.fromEntries(wish));
+  const asked = api.post('/v1/addresses:audit', { network, repair, graceMs });
   const found = await out.progress(
     'comparing the store, the services and the kernels of all hosts',
     asked,

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { SkeinError } from '@skein/errors';
+import { invalidField } from '../invalid-field';
 
 export const unitPath = '/etc/systemd/system/skein-agent.service';
 /** Unit of the Debian package. `skein.target` starts it at boot. */
@@ -73,8 +74,7 @@ export function settingsText(choices: AgentChoices): string {
 function quoted(name: string, value: string): string {
   if (/^[\w./:,=@%+-]*$/.test(value)) return value;
   if (/^[^'\n\\]*$/.test(value)) return `'${value}'`;
-  const message = `Field '${name}': quotes, backslashes and line breaks are not allowed`;
-  throw new SkeinError('invalid_request', message, { field: name });
+  throw invalidField(name, 'quotes, backslashes and line breaks are not allowed');
 }
 
 /** The packaged unit with the paths of the program and of Node on this machine. */

@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
 import { address, formatAddress } from '@skein/ip';
 import { agentUnit, askAgent, type LoggedError } from '../client/local-agent';
+import { invalidField } from '../invalid-field';
 
 /** Longer than an election of managers, and than a change of the active registry. */
 const upTimeoutMs = 60_000;
@@ -27,8 +28,7 @@ export function demandPorts(settings: string, agentPid: number): void {
   const vtep = formatAddress(address(valueOf('SKEIN_VTEP') ?? ''));
   const own = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
   if (!own.some((each) => each.address === vtep)) {
-    const message = `Field 'vtep': no link of this machine that is up has the address ${vtep}`;
-    throw new SkeinError('invalid_request', message, { field: 'vtep' });
+    throw invalidField('vtep', `no link of this machine that is up has the address ${vtep}`);
   }
   const gossipPort = Number(valueOf('SKEIN_GOSSIP_PORT') ?? 7_946);
   const vxlanPort = Number(valueOf('SKEIN_VXLAN_PORT') ?? 4_789);

@@ -24,6 +24,7 @@ import { plainValue } from '@skein/basics';
 import { parseAddress } from '@skein/ip';
 import { Output } from '@skein/cli-output';
 import { agentUnit, loggedError } from '../client/local-agent';
+import { invalidField } from '../invalid-field';
 import {
   authorityPath,
   commonSettingsPath,
@@ -182,14 +183,15 @@ function filesOf(options: InstallOptions): InstalledFile[] {
   const vtep = plainValue(options.vtep);
   const nats = plainValue(options.nats);
   const token = options.token === undefined ? undefined : plainValue(options.token);
-  if (!idSchema.safeParse(hostId).success) refuse('host-id', 'expected A–Z a–z 0–9 _ -');
-  if (!parseAddress(vtep).ok) refuse('vtep', 'expected an IPv4 or IPv6 address');
-  if (!/^(nats|tls):\/\/\S+$/.test(nats)) refuse('nats', 'expected nats://NAME:4222');
+  if (!idSchema.safeParse(hostId).success)
+    throw invalidField('host-id', 'expected A–Z a–z 0–9 _ -');
+  if (!parseAddress(vtep).ok) throw invalidField('vtep', 'expected an IPv4 or IPv6 address');
+  if (!/^(nats|tls):\/\/\S+$/.test(nats)) throw invalidField('nats', 'expected nats://NAME:4222');
   if (token !== undefined && !joinTokenPattern.test(token)) {
-    refuse('token', 'expected a join token from `skein host token create`');
+    throw invalidField('token', 'expected a join token from `skein host token create`');
   }
   if (gossipPort !== undefined && (gossipPort < 1 || gossipPort > 65_535)) {
-    refuse('gossip-port', 'expected a port from 1 to 65535');
+    throw invalidField('gossip-port', 'expected a port from 1 to 65535');
   }
   const choices = {
     ...{ hostId, vtep, gossipPort, labels },
@@ -216,10 +218,6 @@ function unitFiles(home: string): InstalledFile[] {
     { path: unitPath, mode: 0o644, text },
     { path: wantedPath, mode: 0o777, link: unitPath, text: '' },
   ];
-}
-
-function refuse(field: string, message: string): never {
-  throw new SkeinError('invalid_request', `Field '${field}': ${message}`, { field });
 }
 
 function foundIn(root: string): Found {

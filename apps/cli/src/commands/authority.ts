@@ -4,10 +4,10 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isSeed } from '@skein/authority';
-import { SkeinError } from '@skein/errors';
 import { fileError, readJson } from '@skein/machine';
 import { parseAddress } from '@skein/ip';
 import { counted, Output } from '@skein/cli-output';
+import { invalidField } from '../invalid-field';
 import { authorityFiles, makeKeys, renewable, type Keys, type Renewable } from './authority-files';
 import type { Manager } from './manager-files';
 
@@ -72,32 +72,18 @@ function write(path: string, text: string): void {
 function parseRenewable(text: string): Renewable {
   const found = renewable.find((each) => each === text);
   if (found !== undefined) return found;
-  throw new SkeinError(
-    'invalid_request',
-    `Field 'renew': expected one of ${renewable.join(', ')}`,
-    {
-      field: 'renew',
-    },
-  );
+  throw invalidField('renew', `expected one of ${renewable.join(', ')}`);
 }
 
 function parseServer(text: string): { readonly id: string; readonly names: readonly string[] } {
   const [, id = '', names = id] =
     /^([a-z0-9][a-z0-9-]{0,62})(?:=([\w.:,-]{1,1000}))?$/.exec(text) ?? [];
   if (id !== '') return { id, names: names.split(',') };
-  throw new SkeinError(
-    'invalid_request',
-    "Field 'server': expected a name such as nats-1 or nats-1=name,address",
-    {
-      field: 'server',
-    },
-  );
+  throw invalidField('server', 'expected a name such as nats-1 or nats-1=name,address');
 }
 
 function parseManager(text: string): Manager {
   const [id = '', address = ''] = text.split('=');
   if (/^[a-z0-9][a-z0-9-]{0,62}$/.test(id) && parseAddress(address).ok) return { id, address };
-  throw new SkeinError('invalid_request', "Field 'manager': expected h1=192.0.2.1", {
-    field: 'manager',
-  });
+  throw invalidField('manager', 'expected h1=192.0.2.1');
 }

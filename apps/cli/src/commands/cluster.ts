@@ -12,6 +12,7 @@ import {
   type Cell,
 } from '@skein/cli-output';
 import { localManagers } from '../local/managers';
+import { pause, untilInterrupt } from '../interrupt';
 import type { Session } from '../session';
 import { marginText, quorumMargin } from './quorum';
 
@@ -31,14 +32,17 @@ export async function status(session: Session, { watch, local }: StatusOptions) 
     if (seen.isIll) process.exitCode = 5;
     return;
   }
-  await repeat(secondsOf(watch), async () => {
+  const intervalMs = secondsOf(watch) * 1_000;
+  const signal = untilInterrupt();
+  while (!signal.aborted) {
     const seen = await look().catch((thrown: unknown) => {
       const { code, message } = SkeinError.from(thrown);
       return { value: { error: { code, message } }, text: () => colors.red(message), isIll: true };
     });
     if (out.json) out.line(JSON.stringify(seen.value));
     else out.screen(`${time(Date.now())}\n${seen.text()}`);
-  });
+    await pause(intervalMs, signal);
+  }
 }
 
 interface View {
@@ -325,20 +329,4 @@ function secondsOf(watch: string | boolean): number {
       field: 'watch',
     },
   );
-}
-
-/** Repeats the work until Ctrl-C. */
-async function repeat(seconds: number, work: () => Promise<void>): Promise<void> {
-  const control = new AbortController();
-  process.once('SIGINT', () => control.abort());
-  while (!control.signal.aborted) {
-    await work();
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, seconds * 1_000);
-      control.signal.addEventListener('abort', () => {
-        clearTimeout(timer);
-        resolve();
-      });
-    });
-  }
 }

@@ -6,6 +6,7 @@ import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/machine';
 import { plainValue } from '@skein/basics';
 import { Output } from '@skein/cli-output';
+import { invalidField } from '../invalid-field';
 
 export interface CniOptions {
   readonly home: string;
@@ -28,9 +29,12 @@ export function installCni(options: CniOptions): void {
   const network = plainValue(options.network);
   const name = plainValue(options.name ?? network);
   if (!/^[A-Za-z0-9][\w.-]*$/.test(name)) {
-    refuse('name', 'must begin with a letter or digit and contain only letters, digits, _ . -');
+    throw invalidField(
+      'name',
+      'must begin with a letter or digit and contain only letters, digits, _ . -',
+    );
   }
-  if (!/^\/[\w./-]+$/.test(calls)) refuse('calls', 'must be an absolute path');
+  if (!/^\/[\w./-]+$/.test(calls)) throw invalidField('calls', 'must be an absolute path');
   const template = readOwnFile(join(home, 'deploy/cni/skein'));
   const script = { mode: 0o755, text: template.replace('/var/lib/skein-agent/cni', calls) };
   const plugins = [
@@ -76,8 +80,4 @@ function put({ path, mode, text }: { path: string; mode: number; text: string })
     const reason = thrown instanceof Error ? thrown.message : String(thrown);
     throw new SkeinError('forbidden', `Cannot write ${path}: ${reason}`, { cause: thrown });
   }
-}
-
-function refuse(field: string, message: string): never {
-  throw new SkeinError('invalid_request', `Field '${field}': ${message}`, { field });
 }

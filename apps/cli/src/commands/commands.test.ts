@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals';
+import type { Command } from 'commander';
 import { makeProgram } from '../program';
 import { completionScript } from './completion';
 
 const program = await makeProgram();
-type Command = typeof program;
 
 function leaves(command: Command): Command[] {
   if (command.commands.length === 0) return [command];

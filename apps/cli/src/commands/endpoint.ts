@@ -20,29 +20,17 @@ export interface AttachOptions {
 }
 
 export async function attach({ api, out }: Session, network: string, options: AttachOptions) {
-  const {
-    netns,
-    alias,
-    address,
-    label,
-    wait,
-    interface: device,
-    host,
-    name,
-    service,
-    mac,
-    family,
-  } = options;
+  const { host, name, netns, wait } = options;
   const body = {
     host,
     name,
-    service,
-    mac,
-    aliases: alias,
-    addresses: address,
-    families: family,
-    labels: label,
-    sandbox: netns === undefined ? undefined : { netns, interface: device },
+    service: options.service,
+    mac: options.mac,
+    aliases: options.alias,
+    addresses: options.address,
+    families: options.family,
+    labels: options.label,
+    sandbox: netns === undefined ? undefined : { netns, interface: options.interface },
   };
   const created = api.post('/v1/networks/{network}/endpoints', body, { network, wait });
   const made = await out.progress(`attaching ${name ?? 'an endpoint'} to ${network}`, created);
@@ -101,7 +89,7 @@ export async function detach(
   endpoint: string,
   options: { yes?: boolean; wait?: number },
 ) {
-  if (!(await demandConsent(`Detach ${endpoint} from ${network}?`, options.yes ?? false))) return;
+  if (!(await demandConsent(`Detach ${endpoint} from ${network}?`, options.yes))) return;
   const detached = api.delete('/v1/networks/{network}/endpoints/{endpoint}', {
     network,
     endpoint,

@@ -5,6 +5,7 @@ import type { StreamedEvent } from '@skein/gateway-client';
 import { printableLine, stdout } from '@skein/machine';
 import { colors, time } from '@skein/cli-output';
 import { followEvents } from '../client/event-stream';
+import { untilInterrupt } from '../interrupt';
 import type { Session } from '../session';
 
 const pageSize = 1_000;
@@ -41,10 +42,9 @@ async function past({ api, out }: Session, { from = 0, prefix }: EventsOptions) 
 }
 
 async function follow({ api, out }: Session, { from, prefix }: EventsOptions) {
-  const control = new AbortController();
-  process.once('SIGINT', () => control.abort());
+  const signal = untilInterrupt();
   const onEvent = (event: StreamedEvent): void => print(out.json, event);
-  await followEvents(api, { from, prefix, signal: control.signal, onEvent });
+  await followEvents(api, { from, prefix, signal, onEvent });
 }
 
 /** One line for each event, also as JSON. */

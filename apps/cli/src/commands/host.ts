@@ -92,7 +92,7 @@ export async function remove(
     );
   }
   const question = `Remove host ${host} and all of its endpoints?`;
-  if (!(await demandConsent(question, options.yes ?? false))) return;
+  if (!(await demandConsent(question, options.yes))) return;
   const gone = await api.delete('/v1/hosts/{host}', { host });
   out.show(gone, () => `host ${host} and ${counted(gone.releasedEndpoints, 'endpoint')} removed`);
 }
@@ -102,25 +102,15 @@ export async function readmit({ api, out }: Session, host: string) {
   out.show(done, () => `${host} may register again; its former endpoints stay removed`);
 }
 
-export async function drain(session: Session, host: string) {
-  await setDraining(session, host, 'drain');
+export async function drain({ api, out }: Session, host: string) {
+  const done = await api.post('/v1/hosts/{host}:drain', {}, { host });
+  const held = (): string => holdingsText(out, done.remaining, 'it has no endpoints left');
+  out.show(done, () => `${done.host.name} accepts no new endpoints\n${held()}`);
 }
 
-export async function undrain(session: Session, host: string) {
-  await setDraining(session, host, 'undrain');
-}
-
-async function setDraining({ api, out }: Session, host: string, verb: 'drain' | 'undrain') {
-  const done = await api.post(
-    verb === 'drain' ? '/v1/hosts/{host}:drain' : '/v1/hosts/{host}:undrain',
-    {},
-    { host },
-  );
-  out.show(done, () => {
-    const takes = verb === 'drain' ? 'accepts no new endpoints' : 'accepts new endpoints again';
-    if (verb === 'undrain') return `${done.host.name} ${takes}`;
-    return `${done.host.name} ${takes}\n${holdingsText(out, done.remaining, 'it has no endpoints left')}`;
-  });
+export async function undrain({ api, out }: Session, host: string) {
+  const done = await api.post('/v1/hosts/{host}:undrain', {}, { host });
+  out.show(done, () => `${done.host.name} accepts new endpoints again`);
 }
 
 function holdingsText(

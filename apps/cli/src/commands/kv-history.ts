@@ -4,6 +4,7 @@ import { createParser } from 'eventsource-parser';
 import type { RevisionEvents, StoreEvent } from '@skein/contracts';
 import { isDenied, SkeinError } from '@skein/errors';
 import { colors, time, type Cell } from '@skein/cli-output';
+import { pause, untilInterrupt } from '../interrupt';
 import type { Session } from '../session';
 
 const pageSize = 500;
@@ -59,8 +60,7 @@ export interface WatchOptions {
 
 /** Runs until Ctrl-C. If the connection breaks, it continues after the last revision seen, so that no event is missed or repeated. */
 export async function watch(session: Session, key: string, options: WatchOptions) {
-  const control = new AbortController();
-  process.once('SIGINT', () => control.abort());
+  const signal = untilInterrupt();
   const { prefix, from, previous, progress, filter } = options;
   const query = {
     ...(prefix === true ? { prefix: key } : { key }),
@@ -69,16 +69,16 @@ export async function watch(session: Session, key: string, options: WatchOptions
     progress: progress === true ? true : undefined,
   };
   const place: Place = { next: from, hasOpened: false };
-  while (!control.signal.aborted) {
+  while (!signal.aborted) {
     try {
-      await follow(session, { ...query, from: place.next }, place, control.signal);
+      await follow(session, { ...query, from: place.next }, place, signal);
     } catch (thrown) {
-      if (control.signal.aborted) return;
+      if (signal.aborted) return;
       const { code } = SkeinError.from(thrown);
       // If the watch was never open, there is nothing to resume. Compacted revisions and ended tokens can't be recovered either.
       if (!place.hasOpened || code === 'revision_compacted' || isDenied(code)) throw thrown;
     }
-    if (!control.signal.aborted) await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    await pause(pauseMs, signal);
   }
 }
 

@@ -114,7 +114,7 @@ export async function del({ api, out }: Session, key: string, options: DeleteOpt
   const { prefix, rangeEnd, previous, yes } = options;
   if (!(await mayTouch(key, yes))) return;
   const isMany = prefix === true || rangeEnd !== undefined;
-  if (isMany && !(await demandConsent(await manyText(api, key, options), yes ?? false))) return;
+  if (isMany && !(await demandConsent(await manyText(api, key, options), yes))) return;
   const operation = {
     type: 'delete',
     key,
@@ -207,7 +207,7 @@ function replyText(reply: ReplyOf<typeof transactionContract>): string {
 
 export async function compact({ api, out }: Session, revision: number, options: { yes?: boolean }) {
   const question = `Discard the history up to revision ${revision}?`;
-  if (!(await demandConsent(question, options.yes ?? false))) return;
+  if (!(await demandConsent(question, options.yes))) return;
   const done = await out.progress('compacting', api.post('/v1/kv:compact', { revision }));
   out.show(
     done,

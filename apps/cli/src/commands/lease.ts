@@ -2,12 +2,12 @@
 
 import { SkeinError } from '@skein/errors';
 import { counted, fields, formatDuration, parseDuration } from '@skein/cli-output';
+import { pause, untilInterrupt } from '../interrupt';
 import type { Session } from '../session';
 
 export async function grant({ api, out }: Session, ttl: string, options: { name?: string }) {
   const ttlMs = parseDuration(ttl, 'ttl');
-  const named = options.name === undefined ? {} : { lease: options.name };
-  const granted = await api.post('/v1/leases', { ttlMs, ...named });
+  const granted = await api.post('/v1/leases', { ttlMs, lease: options.name });
   out.show(
     granted,
     () => `lease ${granted.lease} granted with TTL ${formatDuration(granted.ttlMs)}`,
@@ -43,11 +43,10 @@ export async function show({ api, out }: Session, lease: string, options: { keys
 
 /** Renews the lease after each third of its time until Ctrl-C. With `--once`, renews it once. */
 export async function keepAlive({ api, out }: Session, lease: string, options: { once?: boolean }) {
-  const control = new AbortController();
-  process.once('SIGINT', () => control.abort());
+  const signal = untilInterrupt();
   let ttlMs = 0;
   let renewedAt = -Infinity;
-  while (!control.signal.aborted) {
+  while (!signal.aborted) {
     try {
       const renewed = await api.post('/v1/leases/{lease}:keepalive', {}, { lease });
       ttlMs = renewed.ttlMs;
@@ -60,7 +59,7 @@ export async function keepAlive({ api, out }: Session, lease: string, options: {
       if (options.once === true || isOver || !SkeinError.from(thrown).retryable) throw thrown;
     }
     if (options.once === true) return;
-    await pause(ttlMs / 3, control.signal);
+    await pause(ttlMs / 3, signal);
   }
 }
 
@@ -71,14 +70,4 @@ export async function revoke({ api, out }: Session, lease: string) {
     () =>
       `lease ${lease} revoked, ${counted(gone.deleted, 'key')} deleted, revision ${gone.revision}`,
   );
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms);
-    signal.addEventListener('abort', () => {
-      clearTimeout(timer);
-      resolve();
-    });
-  });
 }

@@ -79,7 +79,7 @@ export async function remove(session: Session, id: string, options: { yes?: bool
   };
   out.note(`without ${id}: ${marginText(quorumMargin(rest, left))}`);
   const question = `Remove manager ${id}? It cannot rejoin with its current data.`;
-  if (!(await demandConsent(question, options.yes ?? false))) return;
+  if (!(await demandConsent(question, options.yes))) return;
   if (leaderId === id)
     await out.progress('transferring leadership', api.post('/v1/cluster/leader', {}));
   const removal = api.delete('/v1/cluster/members/{member}', { member: id });

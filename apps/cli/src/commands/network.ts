@@ -16,23 +16,24 @@ export interface CreateOptions {
   readonly mtu?: number;
   readonly internal?: boolean;
   readonly multicast?: boolean;
-  readonly onHostLoss?: string;
+  readonly onHostLoss?: NetworkView['onHostLoss'];
   readonly label?: Record<string, string>;
 }
 
 export async function create({ api, out }: Session, name: string, options: CreateOptions) {
   const { subnet, range, gateway, reserve, label, ipv4, ipv6, ...rest } = options;
-  const subnets = subnet?.map((cidr, index) => ({
-    cidr,
-    ...(index === 0 && range !== undefined ? { range } : {}),
-    ...(index === 0 && gateway !== undefined ? { gateway } : {}),
-    ...(index === 0 && reserve !== undefined ? { reserved: reserve } : {}),
-  }));
-  const families = [...(ipv4 === true ? ['ipv4'] : []), ...(ipv6 === true ? ['ipv6'] : [])];
+  const subnets = subnet?.map((cidr, index) =>
+    index === 0 ? { cidr, range, gateway, reserved: reserve } : { cidr },
+  );
+  const families = (['ipv4', 'ipv6'] as const).filter(
+    (family) => ({ ipv4, ipv6 })[family] === true,
+  );
   const body = {
     name,
-    ...defined(rest),
-    ...defined({ subnets, labels: label, families: families.length > 0 ? families : undefined }),
+    ...rest,
+    subnets,
+    labels: label,
+    families: families.length > 0 ? families : undefined,
   };
   const made = await out.progress(`creating ${name}`, api.post('/v1/networks', body));
   out.show(made, describe);
@@ -65,7 +66,7 @@ export async function remove(
   network: string,
   options: { force?: boolean; yes?: boolean },
 ) {
-  if (!(await demandConsent(`Delete network ${network}?`, options.yes ?? false))) return;
+  if (!(await demandConsent(`Delete network ${network}?`, options.yes))) return;
   const gone = await api.delete('/v1/networks/{network}', { network, force: options.force });
   out.show(gone, () => `deleted ${network} at revision ${gone.revision}`);
 }
@@ -77,7 +78,7 @@ export async function addSubnet(
   options: { range?: string; gateway?: string; reserve?: Record<string, string> },
 ) {
   const { range, gateway, reserve: reserved } = options;
-  const body = { cidr, ...defined({ range, gateway, reserved }) };
+  const body = { cidr, range, gateway, reserved };
   out.show(await api.post('/v1/networks/{network}/subnets', body, { network }), describe);
 }
 
@@ -98,7 +99,7 @@ export async function exclusions({ api, out }: Session) {
 }
 
 export async function exclude({ api, out }: Session, cidr: string, options: { reason?: string }) {
-  const made = await api.post('/v1/exclusions', { cidr, ...defined({ reason: options.reason }) });
+  const made = await api.post('/v1/exclusions', { cidr, reason: options.reason });
   out.show(made, () => `${made.exclusion.cidr} excluded: new networks cannot use it`);
 }
 
@@ -158,8 +159,4 @@ function describe(network: NetworkView): string {
 
 function cidrs(network: NetworkView): string {
   return network.subnets.map((subnet) => subnet.cidr).join(', ');
-}
-
-function defined(options: object): object {
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
 }

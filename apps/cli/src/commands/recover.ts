@@ -48,7 +48,7 @@ export async function recover(session: Session, replica: string, options: Recove
     );
   }
   const question = `Make ${replica} the only voter of epoch ${chosen.nextEpoch}? Data that only other replicas have is lost.`;
-  if (!(await demandConsent(question, options.yes ?? false))) return;
+  if (!(await demandConsent(question, options.yes))) return;
   const force = options.force === true ? { force: true } : {};
   const body = { action: 'confirm', token: chosen.token, ...force };
   const confirmed = api.post('/v1/cluster/replicas/{replica}:recover', body, { replica });
@@ -179,7 +179,7 @@ export async function rotateKey(
       : { kind: 'unlock', newKey: keyFrom(options.newKeyFile, 'new-key-file') };
   if (body.kind === 'unlock') {
     const question = `Encrypt ${named.join(', ')} with the new key? The old key will no longer unlock them.`;
-    if (!(await demandConsent(question, options.yes ?? false))) return;
+    if (!(await demandConsent(question, options.yes))) return;
   }
   const done: ReplyOf<typeof rotateKeyContract>[] = [];
   for (const replica of named) {

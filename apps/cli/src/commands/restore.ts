@@ -70,7 +70,7 @@ export async function restore(json: boolean, home: string, file: string, options
   if (options.preview === true) return out.show({ ...plan, restored: false }, planText);
   out.note(planText(plan));
   const question = `Replace the current data with the backup of revision ${plan.backupRevision}?`;
-  if (!(await demandConsent(question, options.yes ?? false))) return;
+  if (!(await demandConsent(question, options.yes))) return;
   const key = options.keyFile === undefined ? undefined : keyBytes(options.keyFile);
   if (!markRestored(loaded.store)) {
     out.note(

@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { commandName, homeFolder, stateFolder } from '@skein/machine';
 import { parseEtcdAddress } from '@skein/basics';
-import type { Command } from 'commander';
 import { RefusedOption } from '../output/usage';
+import type { SkeinCommand } from '../skein-command';
 
 const searchPath = () => process.env['PATH'] ?? '';
 
@@ -33,7 +33,7 @@ function storeAddress(text: string): string {
 const maxPort = 65_535;
 const skein = commandName();
 
-export function registerLocalCommands(program: Command): void {
+export function registerLocalCommands(program: SkeinCommand): void {
   registerDemo(program);
   registerCluster(program);
   registerContainers(program);
@@ -47,7 +47,7 @@ export function registerLocalCommands(program: Command): void {
       'after',
       '\nFurther arguments are passed to Jest: ./skein test libs/consensus/raft',
     )
-    .action(async ({ retry }: { retry?: boolean }, command: Command) => {
+    .action(async ({ retry }: { retry?: boolean }, command: SkeinCommand) => {
       process.exitCode = await runProgram(process.execPath, [
         join(homeFolder(), 'tools', 'test.mjs'),
         ...(retry === true ? ['--retry'] : []),
@@ -56,7 +56,7 @@ export function registerLocalCommands(program: Command): void {
     });
 }
 
-function registerDemo(program: Command): void {
+function registerDemo(program: SkeinCommand): void {
   program
     .command('demo')
     .description('start a temporary cluster and show what Skein does, step by step')
@@ -80,7 +80,7 @@ function registerDemo(program: Command): void {
     });
 }
 
-function registerCluster(program: Command): void {
+function registerCluster(program: SkeinCommand): void {
   program
     .command('up')
     .description(
@@ -150,7 +150,7 @@ function registerCluster(program: Command): void {
     });
 }
 
-function registerContainers(program: Command): void {
+function registerContainers(program: SkeinCommand): void {
   const container = program
     .command('container')
     .description(
@@ -169,8 +169,7 @@ function registerContainers(program: Command): void {
     .command('list')
     .alias('ls')
     .description('list test containers and their endpoints')
-    .option('--json', 'print JSON')
-    .option('--no-color', 'print without colors')
+    .outputOptions()
     .action(async ({ json }: { json?: boolean }) => {
       const { printContainers } = await import('./containers');
       await printContainers({ home: homeFolder(), json: json ?? false });
@@ -187,10 +186,7 @@ function registerContainers(program: Command): void {
     .command('exec <place> [command...]')
     .description('run a command in a test container, or on a host (host:h1), of the local cluster')
     .passThroughOptions()
-    .addHelpText(
-      'after',
-      `\nExamples:\n  ${skein} exec a ping b\n  ${skein} exec host:h1 ip -d link`,
-    )
+    .examples(`${skein} exec a ping b`, `${skein} exec host:h1 ip -d link`)
     .action(async (place: string, words: string[]) => {
       // The parser passes on everything after the place, including the `--` that ends options.
       const argv = words[0] === '--' ? words.slice(1) : words;

@@ -53,8 +53,7 @@ class Move {
     const plan = { from, to, clusterId: this.clusterId, ...countsOf(first) };
     if (preview === true) return out.show({ ...plan, copied: false }, planText);
     out.note(planText(plan));
-    if (!(await demandConsent('Copy, and then refuse changes on the managers?', yes ?? false)))
-      return;
+    if (!(await demandConsent('Copy, and then refuse changes on the managers?', yes))) return;
     process.once('SIGINT', () => this.#canceled.abort(new SkeinError('unavailable', 'Canceled')));
     await this.#write(first, false);
     const pausedAt = performance.now();

@@ -46,7 +46,7 @@ async function move(
   out.note(planText(plan));
   const question =
     local === undefined ? 'Write a backup file for the managers?' : 'Copy and change?';
-  if (!(await demandConsent(question, yes ?? false))) return;
+  if (!(await demandConsent(question, yes))) return;
   if (local !== undefined) {
     const pausedAt = performance.now();
     const counts = await moveLocal(copy, local);
