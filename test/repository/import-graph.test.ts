@@ -74,3 +74,10 @@ it('only the lab and `single` import files of other apps', () => {
     (imports.get(file) ?? []).some((to) => ![undefined, appOf(file)].includes(appOf(to)));
   expect(importers.filter(usesOtherApp)).toEqual([]);
 });
+
+it('no two classes of the product have the same name', () => {
+  const declaration = /(?<=^(?:export )?(?:abstract )?class )\w+/gm;
+  const names = files.filter(isProduct).flatMap((file) => read(file).match(declaration) ?? []);
+  expect(names.length).toBeGreaterThan(100);
+  expect(names.filter((name, at) => names.indexOf(name) !== at)).toEqual([]);
+});
