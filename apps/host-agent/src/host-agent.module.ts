@@ -7,10 +7,10 @@ import type { Meter } from '@skein/telemetry';
 import { measureAgent } from './agent-metrics';
 import { HostAgent } from './host-agent';
 import { ShareController } from './share.controller';
-import { StatusController } from './status.controller';
+import { AgentStatusController } from './status.controller';
 
 @Module({
-  controllers: [ShareController, StatusController],
+  controllers: [ShareController, AgentStatusController],
   providers: [
     HostAgent,
     {

@@ -11,7 +11,7 @@ import { Serve } from '@skein/service-boot';
 import { HostAgent } from './host-agent';
 
 @Controller()
-export class StatusController {
+export class AgentStatusController {
   constructor(@Inject(HostAgent) private readonly agent: HostAgent) {}
 
   @Serve(agentStatusContract)

@@ -20,7 +20,7 @@ import { answerEach, type RequestContext } from '@skein/messaging';
 import { Serve } from '@skein/service-boot';
 
 @Controller()
-export class AddressesController {
+export class IpamAddressesController {
   constructor(@Inject(AddressRouter) private readonly router: AddressRouter) {}
 
   @Serve(commandContract, { maxPending: 8_192 })

@@ -9,14 +9,14 @@ import { Messenger, type Logger } from '@skein/messaging';
 import { CONFIG, LOGGER, ServiceTransport, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import { probePrefix } from '@skein/vxlan';
-import { AddressesController } from './addresses.controller';
+import { IpamAddressesController } from './addresses.controller';
 import { AuditCollector } from './audit-collector';
 import type { IpamConfig } from './ipam.config';
-import { NetworksController } from './networks.controller';
+import { IpamNetworksController } from './networks.controller';
 import { UsageReport } from './usage-report';
 
 @Module({
-  controllers: [NetworksController, AddressesController],
+  controllers: [IpamNetworksController, IpamAddressesController],
   providers: [
     UsageReport,
     AuditCollector,

@@ -16,7 +16,7 @@ import { systemTime } from '@skein/machine';
 import { AddressRouter, NetworkCatalog } from '@skein/address-service';
 import { ServiceTransport } from '@skein/service-boot';
 import { serveControllers } from '../../../lab/simulation/src/serve-controllers';
-import { AddressesController } from './addresses.controller';
+import { IpamAddressesController } from './addresses.controller';
 import { UsageReport } from './usage-report';
 
 type AnyHandler = (request: never, context: RequestContext) => unknown;
@@ -85,7 +85,7 @@ function replica(name: string, over: { store?: Store; pools?: SubnetPools; restM
     logger: silentLogger,
     time: systemTime,
   });
-  serveControllers(transport, [new AddressesController(router)]);
+  serveControllers(transport, [new IpamAddressesController(router)]);
   routers.push(router);
   return { catalog, router, usage: new UsageReport(own, catalog) };
 }

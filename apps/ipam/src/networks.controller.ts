@@ -19,7 +19,7 @@ import { AuditCollector } from './audit-collector';
 import { UsageReport } from './usage-report';
 
 @Controller()
-export class NetworksController {
+export class IpamNetworksController {
   constructor(
     @Inject(NetworkCatalog) private readonly catalog: NetworkCatalog,
     @Inject(AddressRouter) private readonly router: AddressRouter,

@@ -7,8 +7,8 @@ import { CONFIG, LOGGER, METER, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import type { Meter } from '@skein/telemetry';
 import { DiagnosticsController } from './controllers/diagnostics.controller';
-import { EndpointsController } from './controllers/endpoints.controller';
-import { HostsController } from './controllers/hosts.controller';
+import { RegistryEndpointsController } from './controllers/endpoints.controller';
+import { RegistryHostsController } from './controllers/hosts.controller';
 import { QueriesController } from './controllers/queries.controller';
 import { CurrentDomain } from './current-domain';
 import { RegistryService } from './registry-service';
@@ -17,7 +17,12 @@ import { ReplicaState } from './replica-state';
 import { measureView } from './view-metrics';
 
 @Module({
-  controllers: [QueriesController, EndpointsController, HostsController, DiagnosticsController],
+  controllers: [
+    QueriesController,
+    RegistryEndpointsController,
+    RegistryHostsController,
+    DiagnosticsController,
+  ],
   providers: [
     RegistryService,
     CurrentDomain,

@@ -24,7 +24,7 @@ const waitingForHosts = { role: 'active', maxPending: 4_096 } as const;
 
 @Controller()
 @UseGuards(ActivationGuard)
-export class EndpointsController {
+export class RegistryEndpointsController {
   constructor(@Inject(CurrentDomain) private readonly current: CurrentDomain) {}
 
   @Serve(createEndpointsContract, waitingForHosts)

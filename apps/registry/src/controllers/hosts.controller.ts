@@ -24,7 +24,7 @@ const joining = { role: 'active', maxPending: 64 } as const;
 
 @Controller()
 @UseGuards(ActivationGuard)
-export class HostsController {
+export class RegistryHostsController {
   constructor(@Inject(CurrentDomain) private readonly current: CurrentDomain) {}
 
   @Serve(createJoinTokenContract, { role: 'active' })

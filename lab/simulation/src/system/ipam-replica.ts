@@ -6,7 +6,7 @@ import { silentLogger, type Conversations } from '@skein/messaging';
 import { ServiceTransport } from '@skein/service-boot';
 import type { Store, TransactionRequest } from '@skein/store-client';
 import type { Time } from '@skein/basics';
-import { AddressesController } from '../../../../apps/ipam/src/addresses.controller';
+import { IpamAddressesController } from '../../../../apps/ipam/src/addresses.controller';
 import { serveControllers } from '../serve-controllers';
 import type { FencedCommit } from './checkers/activations';
 import { withTransactions } from './store-wrap';
@@ -42,7 +42,7 @@ export function startIpamReplica(options: IpamOptions): void {
     },
     time,
   });
-  serveControllers(transport, [new AddressesController(router)]);
+  serveControllers(transport, [new IpamAddressesController(router)]);
 }
 
 /** Reports the fencing token of each commit. */

@@ -22,8 +22,8 @@ import {
 import { ServiceTransport } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
-import { EndpointsController } from '../../../../apps/registry/src/controllers/endpoints.controller';
-import { HostsController } from '../../../../apps/registry/src/controllers/hosts.controller';
+import { RegistryEndpointsController } from '../../../../apps/registry/src/controllers/endpoints.controller';
+import { RegistryHostsController } from '../../../../apps/registry/src/controllers/hosts.controller';
 import type { Random } from '../random';
 import { serveControllers } from '../serve-controllers';
 import type { FencedCommit } from './checkers/activations';
@@ -60,7 +60,7 @@ export class RegistryReplica {
   isServing = false;
   /** Without a join service, since simulated hosts need no credentials. */
   private readonly current = { isReadOnly: false } as ConstructorParameters<
-    typeof HostsController
+    typeof RegistryHostsController
   >[0];
   private readonly transport: ServiceTransport;
   private readonly follower: StoreFollower;
@@ -72,7 +72,10 @@ export class RegistryReplica {
     const view = new FreshView(parts);
     this.view = view;
     this.transport = new ServiceTransport(options.messenger);
-    const controllers = [new EndpointsController(this.current), new HostsController(this.current)];
+    const controllers = [
+      new RegistryEndpointsController(this.current),
+      new RegistryHostsController(this.current),
+    ];
     serveControllers(this.transport, controllers, (handle, contract) =>
       this.observe(handle, contract),
     );
