@@ -2,7 +2,7 @@ import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import inputOutput from './tools/lint/input-output.mjs';
 
-// A pure core takes time, randomness and the outside world from its input, never by itself.
+// A core gets time, randomness and all other input as arguments.
 const cores = [
   'basics',
   'errors',
@@ -19,7 +19,7 @@ const cores = [
   'actor',
 ];
 
-// A domain may await, but on the clock and the randomness that it is given.
+// A domain may be asynchronous, but gets its clock and randomness from outside.
 const domains = ['registry', 'store-server', 'address-service', 'agent'];
 
 // A domain inside an app, with the same rules.
@@ -66,6 +66,17 @@ const secureContextOnly = [
   ]),
 ];
 
+const zodImport = {
+  selector: 'ImportDeclaration[source.value="zod"][importKind="value"] > [imported.name="z"]',
+  message: 'Write `import * as z`, so that the bundles contain only the used parts of Zod.',
+};
+
+const serveCall = {
+  selector:
+    'CallExpression[callee.property.name="serve"]:matches([arguments.0.name=/contract$/i], [callee.object.name="messenger"], [callee.object.property.name="messenger"])',
+  message: 'Answer a contract with a method of a controller, under `@Serve`.',
+};
+
 export default tseslint.config(
   {
     ignores: ['**/dist/**', '**/node_modules/**', '**/generated/**', '.nx/**', '.skein/**'],
@@ -90,14 +101,7 @@ export default tseslint.config(
         { argsIgnorePattern: '^_', varsIgnorePattern: '^_' },
       ],
       '@typescript-eslint/consistent-type-imports': ['error', { fixStyle: 'inline-type-imports' }],
-      'no-restricted-syntax': [
-        'error',
-        {
-          selector:
-            'ImportDeclaration[source.value="zod"][importKind="value"] > [imported.name="z"]',
-          message: 'Write `import * as z`, so that the bundles contain only the used parts of Zod.',
-        },
-      ],
+      'no-restricted-syntax': ['error', zodImport],
       '@nx/enforce-module-boundaries': [
         'error',
         {
@@ -129,12 +133,17 @@ export default tseslint.config(
     rules: { 'skein/one-reader': 'off' },
   },
   {
-    // The writer itself, which also asks questions.
+    // The writer itself, which also reads answers from the terminal.
     files: [
       'libs/platform/machine/src/terminal/writer.ts',
       'libs/platform/cli-output/src/colors.ts',
     ],
     rules: { 'skein/one-reader': 'off', 'skein/one-writer': 'off' },
+  },
+  {
+    files: ['{apps,libs,lab}/**/src/**/*.ts'],
+    ignores: ['**/*.test.ts', 'libs/messages/messaging/**', '**/service-transport.ts'],
+    rules: { 'no-restricted-syntax': ['error', zodImport, serveCall] },
   },
   {
     // Tests may use the fixtures of other projects.

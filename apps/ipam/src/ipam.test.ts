@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import {
   keys,
@@ -12,8 +13,10 @@ import { Deadline, silentLogger, type RequestContext } from '@skein/messaging';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import type { Store } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
-import { AddressRouter } from '@skein/address-service';
-import { NetworkCatalog } from './network-catalog';
+import { AddressRouter, NetworkCatalog } from '@skein/address-service';
+import { ServiceTransport } from '@skein/service-boot';
+import { serveControllers } from '../../../lab/simulation/src/serve-controllers';
+import { IpamAddressesController } from './addresses.controller';
 import { UsageReport } from './usage-report';
 
 type AnyHandler = (request: never, context: RequestContext) => unknown;
@@ -22,6 +25,8 @@ type AnyHandler = (request: never, context: RequestContext) => unknown;
 class Bus {
   readonly handlers = new Map<string, AnyHandler>();
   requests = 0;
+
+  listEndpoint(): void {}
 
   serve(contract: Contract, handler: AnyHandler, { instance }: { instance?: string } = {}) {
     const subject = contract.subject(instance);
@@ -38,9 +43,10 @@ class Bus {
     { instance, context }: { instance?: string; context?: RequestContext } = {},
   ): Promise<never> {
     this.requests += 1;
-    const handler = this.handlers.get(contract.subject(instance));
+    const subject = contract.subject(instance);
+    const handler = this.handlers.get(subject);
     if (handler === undefined) throw new SkeinError('unavailable', 'no handler');
-    return (await handler(body as never, context ?? contextOf())) as never;
+    return (await handler(body as never, { ...(context ?? contextOf()), subject })) as never;
   }
 }
 
@@ -64,11 +70,14 @@ afterEach(async () => {
 
 function replica(name: string, over: { store?: Store; pools?: SubnetPools; restMs?: number } = {}) {
   const own = over.store ?? store;
-  const catalog = new NetworkCatalog(own, over.pools ?? defaultPools);
+  const catalog = new NetworkCatalog(own, over.pools ?? defaultPools, systemTime, () =>
+    randomBytes(9).toString('hex'),
+  );
+  const transport = new ServiceTransport(bus as never);
   const router = new AddressRouter({
     store: own,
     messenger: bus as never,
-    actorService: () => bus as never,
+    serveActor: (networkId) => transport.begin('actor', networkId),
     networkIdOf: async (reference, context) => (await catalog.find(reference, context)).record.id,
     replica: name,
     restMs: over.restMs ?? 30_000,
@@ -76,6 +85,7 @@ function replica(name: string, over: { store?: Store; pools?: SubnetPools; restM
     logger: silentLogger,
     time: systemTime,
   });
+  serveControllers(transport, [new IpamAddressesController(router)]);
   routers.push(router);
   return { catalog, router, usage: new UsageReport(own, catalog) };
 }

@@ -6,7 +6,7 @@ import type { ServerResponse } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { backupContentType, backupContract, SkeinError, withRetry } from '@skein/contracts';
 import { backupFile } from '@skein/store-client';
-import type { StreamContext } from './router';
+import type { StreamContext } from './streams';
 
 /** A client that reads nothing for this long is disconnected. */
 const stallLimitMs = 30_000;
@@ -66,7 +66,7 @@ async function write(response: ServerResponse, bytes: Uint8Array): Promise<void>
     const drained = settle();
     const gone = settle(new SkeinError('unavailable', 'the client has disconnected'));
     const stalled = setTimeout(
-      settle(new SkeinError('deadline_exceeded', 'the client does not read')),
+      settle(new SkeinError('deadline_exceeded', 'the client is not reading')),
       stallLimitMs,
     );
     response.once('drain', drained);

@@ -25,10 +25,6 @@ export class Durability {
     return this.pending.length > 0;
   }
 
-  get lastId(): number {
-    return this.nextId - 1;
-  }
-
   issue(lastIndex: number, lastTerm: number): number {
     const id = this.nextId;
     this.nextId += 1;
@@ -54,7 +50,7 @@ export class Durability {
     if (completed === undefined) return false;
     if (completed.lastIndex !== lastIndex || completed.lastTerm !== lastTerm) return false;
     for (const write of this.pending.splice(0, at + 1)) {
-      assert(write.provenIndex <= write.lastIndex, 'a write proves more than it wrote');
+      assert(write.provenIndex <= write.lastIndex, 'a write confirms entries beyond its last one');
       this.durable = Math.max(this.durable, write.provenIndex);
     }
     return true;

@@ -78,6 +78,6 @@ export class LeaseGuard {
       return;
     }
     this.#written.delete(netns);
-    logger.warn({ netns, fault: fault.message }, 'the guard could not be renewed');
+    logger.warn({ netns, fault: fault.message }, 'failed to renew the guard');
   }
 }

@@ -186,7 +186,6 @@ export const exclusionSchema = z.object({
   reason: z.string().max(256).optional(),
   created: causeSchema,
 });
-export type Exclusion = z.output<typeof exclusionSchema>;
 
 export const subnetTableSchema = z.object({
   subnets: z.array(z.object({ cidr: cidrSchema, networkId: idSchema })),
@@ -249,7 +248,6 @@ export const sandboxSchema = z.object({
     .regex(/^[a-z][a-z0-9_.-]{0,14}$/)
     .optional(),
 });
-export type Sandbox = z.output<typeof sandboxSchema>;
 
 /** Container engines that move the interface into the sandbox themselves. */
 export const engineSchema = z.literal('docker');
@@ -266,7 +264,6 @@ export type ContainerReference = z.output<typeof containerSchema>;
  * ended, but its runtime has not released the endpoint yet.
  */
 export const unreadySchema = z.enum(['starting', 'unhealthy', 'paused', 'stopping', 'stopped']);
-export type Unready = z.output<typeof unreadySchema>;
 
 export const endpointRecordSchema = z.object({
   id: idSchema,
@@ -354,6 +351,3 @@ export type DetachmentRecord = z.output<typeof detachmentRecordSchema>;
 export const networkOfSchema = z.object({ networkId: idSchema });
 /** MAC addresses that are not derived from the holder's IPv4 address. */
 export const macRecordSchema = z.object({ endpointId: idSchema });
-
-export const activationRecordSchema = z.object({ replica: idSchema, at: timeSchema });
-export type ActivationRecord = z.output<typeof activationRecordSchema>;

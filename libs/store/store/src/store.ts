@@ -22,7 +22,6 @@ import { deleteFault, growthOf, putFault, transact } from './transaction';
 import {
   type Alarm,
   type DeleteOperation,
-  type KeyValue,
   type LeaseRecord,
   type LeaseTimeToLive,
   type Outcome,
@@ -155,11 +154,6 @@ export class Store {
   /** If `from` is a future revision, there are no events and `through` is `from - 1`. */
   eventsSince(query: EventsQuery): Outcome<EventsSlice> {
     return this.state.history.since(query, this.state.index);
-  }
-
-  /** All stored versions of a key, oldest first. Deletions have version 0. */
-  versions(key: string): KeyValue[] {
-    return this.state.index.versions(key, this.state.compactRevision);
   }
 
   /** The newest revision committed at `timeMs` or before. The compacted one if all stored ones are newer. */

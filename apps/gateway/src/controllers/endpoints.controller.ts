@@ -1,0 +1,247 @@
+// Routes to attach, list and detach the endpoints of a network. `registry` does the work.
+
+import { Controller, Inject } from '@nestjs/common';
+import {
+  createEndpointsContract,
+  createEndpointsEachContract,
+  deleteEndpointContract,
+  endpointSpecSchema,
+  endpointViewSchema,
+  getEndpointContract,
+  getNetworkContract,
+  idSchema,
+  keys,
+  listEndpointsContract,
+  maxBatch,
+  networkFaultSchema,
+  referenceSchema,
+  revisionSchema,
+  SkeinError,
+  type EndpointSpec,
+  type ErrorCode,
+  type RequestOf,
+} from '@skein/contracts';
+import { systemTime } from '@skein/machine';
+import { RequestBatcher } from '@skein/messaging';
+import { METER } from '@skein/service-boot';
+import type { Meter } from '@skein/telemetry';
+import * as z from 'zod';
+import { Idempotency } from '../http/idempotency';
+import { measureAttach } from '../http/metrics';
+import { renameField } from '../http/rename-field';
+import { RetryingMessenger } from '../http/retrying-messenger';
+import type { Body, Params, Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { networkParams, pageQuery, waitQuery, type InNetwork, type Paged } from '../http/shapes';
+
+const endpointParams = networkParams.extend({
+  endpoint: referenceSchema.meta({ description: 'Name or id of an endpoint.', example: 'a' }),
+});
+type Attach = InNetwork & Query<typeof waitQuery>;
+const endpointSchema = endpointViewSchema.meta({ id: 'Endpoint' });
+
+const behindSchema = z.array(idSchema).meta({
+  description: 'Hosts that had not programmed the change in time. Empty if every live host had.',
+});
+const hostFaultsSchema = z.array(networkFaultSchema).optional().meta({
+  description: 'Kernel errors of hosts that could not program the change.',
+});
+const attachedSchema = endpointViewSchema
+  .extend({ behind: behindSchema, hostFaults: hostFaultsSchema })
+  .meta({ id: 'AttachedEndpoint' });
+
+const attachErrors: readonly ErrorCode[] = [
+  'network_not_found',
+  'host_not_found',
+  'host_not_up',
+  'host_draining',
+  'feature_missing',
+  'endpoint_name_taken',
+  'address_taken',
+  'address_reserved',
+  'address_outside_subnet',
+  'mac_taken',
+  'pool_exhausted',
+  'limit_reached',
+  'request_superseded',
+  'sandbox_not_found',
+  'fenced',
+];
+
+const endpointExample = {
+  id: 'e-5f2c1a',
+  networkId: 'n-3f9a',
+  network: 'web',
+  host: 'h1',
+  name: 'a',
+  aliases: [],
+  addresses: ['10.1.0.2/24'],
+  mac: '02:42:0a:01:00:02',
+  labels: {},
+  created: { request: 'cli-8c3', at: 1_795_000_000_000 },
+  state: 'live',
+  revision: 19,
+};
+
+const defaultWaitMs = 3_000;
+/** Added to the wait for hosts: time for the commit, and for an election if one is needed. */
+const attachMarginMs = 12_000;
+
+/** The gateway chooses the ids, so that the request can be sent again if a service ends before it answers. */
+function attachRequest(
+  { params, query }: Attach,
+  endpoints: EndpointSpec[],
+  { newId }: RouteContext,
+) {
+  const waitMs = query.wait ?? defaultWaitMs;
+  const endpointIds = endpoints.map((_, index) => newId(index));
+  const request = { network: params.network, endpoints, endpointIds, waitMs };
+  return { request, timeoutMs: waitMs + attachMarginMs };
+}
+
+const batchBody = z.strictObject({ endpoints: z.array(endpointSpecSchema).min(1).max(maxBatch) });
+
+@Controller()
+@Tag('endpoints')
+export class EndpointsController {
+  /** Attach requests that arrive at the same time share a message. */
+  readonly #attaches: RequestBatcher<typeof createEndpointsContract>;
+
+  constructor(
+    @Inject(RetryingMessenger) messenger: RetryingMessenger,
+    @Inject(Idempotency) private readonly idempotency: Idempotency,
+    @Inject(METER) private readonly meter: Meter,
+  ) {
+    this.#attaches = new RequestBatcher(messenger, createEndpointsEachContract, systemTime);
+  }
+
+  @Route('GET', '/v1/networks/{network}/endpoints', {
+    summary: 'Lists the endpoints of a network.',
+    role: 'viewer',
+    params: networkParams,
+    query: pageQuery,
+    returns: 'A page of endpoints. `cursor` is set if there are more.',
+    reply: listEndpointsContract.reply,
+    example: { endpoints: [endpointExample], revision: 20 },
+    errors: ['network_not_found'],
+  })
+  listEndpoints({ params, query }: InNetwork & Paged, { ask }: RouteContext) {
+    return ask(listEndpointsContract, { ...params, ...query });
+  }
+
+  @Route('POST', '/v1/networks/{network}/endpoints', {
+    summary: 'Attaches an endpoint.',
+    description:
+      'Attaches an endpoint. Answers when every live host of the network has programmed it, or when `wait` has passed; `behind` then ' +
+      'lists the hosts that have not. Without a sandbox, the endpoint has no interface until a container runtime joins it.',
+    role: 'operator',
+    params: networkParams,
+    query: waitQuery,
+    body: endpointSpecSchema,
+    bodyExample: { host: 'h1', name: 'a', sandbox: { netns: '/run/netns/a' } },
+    status: 201,
+    returns: 'The endpoint.',
+    reply: attachedSchema,
+    example: { ...endpointExample, behind: [] },
+    location: ({ networkId, id }) => `/v1/networks/${networkId}/endpoints/${id}`,
+    hasEtag: true,
+    errors: [...attachErrors, 'endpoint_gone'],
+    commitsKey: true,
+  })
+  async createEndpoint(input: Attach & Body<typeof endpointSpecSchema>, context: RouteContext) {
+    const { request, timeoutMs } = attachRequest(input, [input.body], context);
+    const lane = `${request.waitMs} ${request.network}`;
+    const attach = (body: RequestOf<typeof createEndpointsContract>) =>
+      this.#attaches.request(lane, { body, requestId: context.requestId, timeoutMs });
+    const attached =
+      input.keyed === undefined
+        ? attach(request)
+        : this.idempotency.committing(input.keyed, (once) => attach({ ...request, once }));
+    const reply = await measureAttach(this.meter, attached).catch(
+      renameField(/^(requests|endpoints)\.0\./, ''),
+    );
+    const endpoint = reply.endpoints[0];
+    if (endpoint === undefined) throw new Error('the registry answered without the endpoint');
+    if (reply.isReplayed === true) context.markReplayed();
+    const { behind, hostFaults } = reply;
+    const faults = reply.faults.filter((fault) => fault.endpointId === endpoint.id);
+    return { ...endpoint, behind, hostFaults, ...(faults.length === 0 ? {} : { faults }) };
+  }
+
+  @Route('POST', '/v1/networks/{network}/endpoints:batch', {
+    summary: 'Attaches several endpoints, all or nothing.',
+    role: 'operator',
+    params: networkParams,
+    query: waitQuery,
+    body: batchBody,
+    bodyExample: {
+      endpoints: [
+        { host: 'h1', name: 'a' },
+        { host: 'h2', name: 'b' },
+      ],
+    },
+    status: 201,
+    returns: 'The endpoints, in the order of the request.',
+    reply: createEndpointsContract.reply,
+    example: { endpoints: [endpointExample], revision: 19, behind: [], faults: [] },
+    location: (_, { params }) => `/v1/networks/${encodeURIComponent(params.network)}/endpoints`,
+    errors: [...attachErrors, 'endpoint_gone'],
+    // The registry recognizes the ids, but forgets those of detached endpoints.
+    resume: async (earlier, { params: { network }, body }, { ask, newId }) => {
+      const { id } = await ask(getNetworkContract, { network });
+      const own = new Set(body.endpoints.map((_, index) => keys.endpoint(id, newId(index))));
+      for await (const { type, kv } of earlier.changes({ key: keys.endpoints(id), prefix: true })) {
+        if (type !== 'delete' || !own.has(kv.key)) continue;
+        throw new SkeinError(
+          'endpoint_gone',
+          'An endpoint was attached with this key and has been detached',
+        );
+      }
+      return earlier.run();
+    },
+  })
+  createEndpoints(input: Attach & Body<typeof batchBody>, context: RouteContext) {
+    const { request, timeoutMs } = attachRequest(input, input.body.endpoints, context);
+    return context
+      .ask(createEndpointsContract, request, { timeoutMs })
+      .catch(renameField(/^requests\./, 'endpoints.'));
+  }
+
+  @Route('GET', '/v1/networks/{network}/endpoints/{endpoint}', {
+    summary: 'Returns an endpoint.',
+    role: 'viewer',
+    params: endpointParams,
+    returns: 'The endpoint.',
+    reply: endpointSchema,
+    example: endpointExample,
+    hasEtag: true,
+    errors: ['precondition_failed', 'network_not_found', 'endpoint_not_found'],
+  })
+  getEndpoint({ params }: Params<typeof endpointParams>, { ask }: RouteContext) {
+    return ask(getEndpointContract, params);
+  }
+
+  @Route('DELETE', '/v1/networks/{network}/endpoints/{endpoint}', {
+    summary:
+      'Detaches an endpoint. Its addresses become free when its host has removed the interface and they have rested for 30 seconds.',
+    role: 'operator',
+    params: endpointParams,
+    query: waitQuery,
+    returns: 'Revision of the deletion.',
+    reply: z.object({
+      revision: revisionSchema,
+      behind: behindSchema,
+      hostFaults: hostFaultsSchema,
+    }),
+    example: { revision: 21, behind: [] },
+    errors: ['network_not_found', 'endpoint_not_found', 'precondition_failed', 'unknown_outcome'],
+  })
+  deleteEndpoint(
+    { params, query, precondition }: Params<typeof endpointParams> & Query<typeof waitQuery>,
+    { ask, newId }: RouteContext,
+  ) {
+    const waitMs = query.wait ?? defaultWaitMs;
+    const request = { ...params, waitMs, ...precondition, command: newId() };
+    return ask(deleteEndpointContract, request, { timeoutMs: waitMs + attachMarginMs });
+  }
+}

@@ -1,0 +1,203 @@
+// Routes for hosts: state, networks, draining and removal.
+
+import { Controller } from '@nestjs/common';
+import {
+  drainHostContract,
+  getHostContract,
+  hostNetworksContract,
+  hostRecordSchema,
+  hostViewSchema,
+  idSchema,
+  keys,
+  listHostsContract,
+  readmitHostContract,
+  referenceSchema,
+  removeHostContract,
+  type RemovedHostRecord,
+} from '@skein/contracts';
+import * as z from 'zod';
+import { undoneSince, type Resumption } from '../http/resume';
+import type { Params, Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { emptyBody, pageQuery, queryFlag, type Paged } from '../http/shapes';
+
+const hostParams = z.strictObject({
+  host: referenceSchema.meta({ description: 'Name or id of a host.', example: 'h1' }),
+});
+type OfHost = Params<typeof hostParams>;
+const hostSchema = hostViewSchema.meta({ id: 'Host' });
+
+const hostExample = {
+  id: 'h1',
+  name: 'h1',
+  vtep: '192.0.2.1',
+  gossip: '192.0.2.1:7946',
+  underlayMtu: 1500,
+  bootId: 'b-81c0',
+  epoch: 3,
+  state: 'up',
+  since: 1_795_000_000_000,
+  labels: {},
+  features: ['fencing', 'ipv6', 'multicast'],
+  revision: 12,
+  programmed: 21,
+  networks: 1,
+  endpoints: 2,
+  repairs: 0,
+};
+
+const holdingsExample = {
+  host: 'h1',
+  name: 'h1',
+  state: 'down' as const,
+  revision: 43,
+  counts: { networks: 1, endpoints: 1, addresses: 1, names: 2 },
+  networks: [{ id: 'n-3f9a', name: 'web', onHostLoss: 'keep' as const, endpoints: 1 }],
+  endpoints: [
+    { id: 'e-81c0', network: 'web', name: 'a', addresses: ['10.1.0.5/24'], names: ['a', 'first'] },
+  ],
+};
+
+function drainOptions(isDraining: boolean) {
+  return {
+    role: 'operator',
+    params: hostParams,
+    ...emptyBody,
+    returns: 'The host and its remaining endpoints.',
+    reply: drainHostContract.reply,
+    example: {
+      host: isDraining ? { ...hostExample, isDraining } : hostExample,
+      remaining: { ...holdingsExample, state: 'up' },
+    },
+    errors: ['host_not_found', 'unknown_outcome'],
+    resume: async <Reply>(
+      earlier: Resumption<Reply>,
+      { params }: OfHost,
+      { ask }: RouteContext,
+    ) => {
+      const { id } = await ask(getHostContract, params);
+      const states: boolean[] = [];
+      for await (const { type, kv } of earlier.changes({ key: keys.host(id) })) {
+        if (type === 'put')
+          states.push(hostRecordSchema.parse(JSON.parse(kv.value)).isDraining === true);
+      }
+      if (states.includes(isDraining) && states.at(-1) !== isDraining) throw undoneSince();
+      return earlier.run();
+    },
+  } as const;
+}
+
+const removeQuery = z.strictObject({
+  dryRun: queryFlag('Only list what would be removed.').optional(),
+});
+const idParams = z.strictObject({
+  host: idSchema.meta({ description: 'Id of a host.', example: 'h1' }),
+});
+
+@Controller()
+@Tag('hosts')
+export class HostsController {
+  @Route('GET', '/v1/hosts', {
+    summary: 'Lists hosts.',
+    role: 'viewer',
+    query: pageQuery,
+    returns: 'A page of hosts. `cursor` is set if there are more.',
+    reply: listHostsContract.reply,
+    example: { hosts: [hostExample], revision: 21 },
+  })
+  listHosts({ query }: Paged, { ask }: RouteContext) {
+    return ask(listHostsContract, query);
+  }
+
+  @Route('GET', '/v1/hosts/{host}', {
+    summary: 'Returns a host.',
+    role: 'viewer',
+    params: hostParams,
+    returns: 'The host.',
+    reply: hostSchema,
+    example: hostExample,
+    hasEtag: true,
+    errors: ['precondition_failed', 'host_not_found'],
+  })
+  getHost({ params }: OfHost, { ask }: RouteContext) {
+    return ask(getHostContract, params);
+  }
+
+  @Route('DELETE', '/v1/hosts/{host}', {
+    summary: 'Removes a host that is down, with its endpoints.',
+    role: 'operator',
+    params: hostParams,
+    query: removeQuery,
+    returns: 'Revision of the removal, or with `dryRun`, what would be removed.',
+    reply: removeHostContract.reply,
+    example: { revision: 43, releasedEndpoints: 0, preview: holdingsExample },
+    errors: [
+      'host_not_found',
+      'host_in_use',
+      'unavailable',
+      'precondition_failed',
+      'unknown_outcome',
+    ],
+  })
+  removeHost(
+    { params, query, precondition }: OfHost & Query<typeof removeQuery>,
+    { ask }: RouteContext,
+  ) {
+    return ask(removeHostContract, { ...params, dryRun: false, ...query, ...precondition });
+  }
+
+  @Route('POST', '/v1/hosts/{host}:readmit', {
+    summary: 'Allows a removed host to register again without a reboot.',
+    role: 'operator',
+    params: idParams,
+    ...emptyBody,
+    returns: 'Revision from which the host can register again.',
+    reply: readmitHostContract.reply,
+    example: { revision: 45 },
+    errors: ['host_not_found', 'unknown_outcome'],
+    resume: (earlier, { params: { host } }) =>
+      earlier.unlessWritten<RemovedHostRecord>(
+        { key: keys.removedHost(host) },
+        ({ isReadmitted }, revision) => (isReadmitted === true ? { revision } : undefined),
+      ),
+  })
+  readmitHost({ params }: Params<typeof idParams>, { ask }: RouteContext) {
+    return ask(readmitHostContract, params);
+  }
+
+  @Route('POST', '/v1/hosts/{host}:drain', {
+    summary: 'Drains a host: it accepts no new endpoints and keeps those it has, which are listed.',
+    ...drainOptions(true),
+  })
+  drainHost({ params }: OfHost, { ask }: RouteContext) {
+    return ask(drainHostContract, { ...params, isDraining: true });
+  }
+
+  @Route('POST', '/v1/hosts/{host}:undrain', {
+    summary: 'Allows new endpoints on a drained host again.',
+    ...drainOptions(false),
+  })
+  undrainHost({ params }: OfHost, { ask }: RouteContext) {
+    return ask(drainHostContract, { ...params, isDraining: false });
+  }
+
+  @Route('GET', '/v1/hosts/{host}/networks', {
+    summary:
+      'Lists the networks that a host has endpoints on, and the revision that it has programmed.',
+    role: 'viewer',
+    params: hostParams,
+    returns: 'Networks of the host.',
+    reply: hostNetworksContract.reply,
+    example: {
+      host: 'h1',
+      programmed: 21,
+      revision: 21,
+      networks: [{ id: 'n-3f9a', name: 'web', vni: 1_000_001, endpoints: 2 }],
+    },
+    hasEtag: true,
+    errors: ['precondition_failed', 'host_not_found'],
+  })
+  hostNetworks({ params }: OfHost, { ask }: RouteContext) {
+    return ask(hostNetworksContract, params);
+  }
+}

@@ -1,0 +1,35 @@
+// The controllers of the API and their routes, in the order of the documentation.
+
+import type { TaggedRoute } from '../http/route';
+import { routesOf } from '../http/route.decorator';
+import { AddressesController } from './addresses.controller';
+import { ClusterController } from './cluster.controller';
+import { EndpointsController } from './endpoints.controller';
+import { HistoryController } from './history.controller';
+import { HostsController } from './hosts.controller';
+import { JoinTokensController } from './join-tokens.controller';
+import { KvController } from './kv.controller';
+import { LeasesController } from './leases.controller';
+import { NetworksController } from './networks.controller';
+import { ReachabilityController } from './reachability.controller';
+import { ReplicasController } from './replicas.controller';
+import { ServicesController } from './services.controller';
+import { TokensController } from './tokens.controller';
+
+export const apiControllers = [
+  NetworksController,
+  AddressesController,
+  EndpointsController,
+  ServicesController,
+  HostsController,
+  ReachabilityController,
+  JoinTokensController,
+  TokensController,
+  HistoryController,
+  ClusterController,
+  ReplicasController,
+  KvController,
+  LeasesController,
+];
+
+export const routes: readonly TaggedRoute[] = apiControllers.flatMap(routesOf);

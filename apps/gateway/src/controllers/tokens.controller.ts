@@ -1,0 +1,103 @@
+// Routes to create, list and revoke API tokens. Tokens from the gateway's configuration are not included.
+
+import { Controller, Inject } from '@nestjs/common';
+import {
+  accessRequestSchema,
+  accessViewSchema,
+  idSchema,
+  pageOf,
+  revisionSchema,
+  roles,
+} from '@skein/contracts';
+import * as z from 'zod';
+import type { Body, Input, Params, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { pageQuery, type Paged } from '../http/shapes';
+import { TokenCache } from '../http/token-cache';
+
+const tokenExample = {
+  id: 'k7q2mzra',
+  name: 'ci',
+  role: 'operator' as const,
+  created: { request: 'cli-8c2', at: 1_795_000_000_000 },
+  by: 'local',
+  expiresAt: 1_795_086_400_000,
+  state: 'usable' as const,
+};
+
+const tokenParams = z.strictObject({
+  token: idSchema.meta({ description: 'Id of a token.', example: 'k7q2mzra' }),
+});
+
+@Controller()
+@Tag('tokens')
+export class TokensController {
+  constructor(@Inject(TokenCache) private readonly tokens: TokenCache) {}
+
+  @Route('POST', '/v1/tokens', {
+    summary: 'Creates an API token with a role.',
+    description:
+      'Creates an API token with a role. The token is only shown in this answer; only a digest of it is stored. `Idempotency-Key` is ' +
+      'ignored: a repeated request creates another token.',
+    role: 'admin',
+    body: accessRequestSchema,
+    bodyExample: { name: 'ci', role: 'operator', ttlMs: 86_400_000 },
+    status: 201,
+    returns: 'The token.',
+    reply: accessViewSchema.extend({ token: z.string(), revision: revisionSchema }),
+    example: {
+      ...tokenExample,
+      token: 'skein-k7q2mzra-x3yL0Qk2fO8m7y0bq9h5wJz1rVt4uXn6pKc2sDa8eG0',
+      revision: 44,
+    },
+    location: ({ id }) => `/v1/tokens/${id}`,
+    errors: ['tokens_exhausted', 'no_leader', 'no_space', 'unknown_outcome'],
+    isUnkeyed: true,
+  })
+  createToken({ body }: Body<typeof accessRequestSchema>, { caller, requestId }: RouteContext) {
+    return this.tokens.create(body, { name: caller.name, requestId });
+  }
+
+  @Route('GET', '/v1/tokens', {
+    summary: 'Lists API tokens with their roles and last use, without their secrets.',
+    role: 'viewer',
+    query: pageQuery,
+    returns: 'A page of tokens. `cursor` is set if there are more.',
+    reply: z.object({
+      tokens: z.array(accessViewSchema),
+      cursor: z.string().optional(),
+      revision: revisionSchema,
+    }),
+    example: { tokens: [tokenExample], revision: 44 },
+    errors: ['no_leader'],
+  })
+  async listTokens({ query: { limit = 100, cursor } }: Paged) {
+    const { tokens, revision } = await this.tokens.list();
+    const { items, ...rest } = pageOf(tokens, ({ id }) => id, { limit, cursor });
+    return { tokens: items, ...rest, revision };
+  }
+
+  @Route('GET', '/v1/tokens/self', {
+    summary: 'Shows the name and the role of the token that the request was sent with.',
+    role: 'viewer',
+    returns: 'The token.',
+    reply: z.object({ name: z.string(), role: z.enum(roles) }),
+    example: { name: 'ci', role: 'operator' },
+  })
+  showOwnToken(_: Input, { caller: { name, role } }: RouteContext) {
+    return { name, role };
+  }
+
+  @Route('DELETE', '/v1/tokens/{token}', {
+    summary: 'Revokes a token immediately and closes all streams that were opened with it.',
+    role: 'admin',
+    params: tokenParams,
+    returns: 'Revision of the change.',
+    reply: z.object({ revision: revisionSchema }),
+    example: { revision: 45 },
+    errors: ['token_not_found', 'no_leader', 'unknown_outcome'],
+  })
+  revokeToken({ params }: Params<typeof tokenParams>) {
+    return this.tokens.revoke(params.token);
+  }
+}

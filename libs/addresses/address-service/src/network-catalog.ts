@@ -1,0 +1,379 @@
+// The networks in the store: finds them by name or id, creates and deletes them, and adds subnets. Each change is one transaction that
+// compares everything it was based on. If something has changed meanwhile, the change is planned again.
+
+import { elapsed, type Time } from '@skein/basics';
+import {
+  demandRevision,
+  demandWithin,
+  jsonBytes,
+  keys,
+  SkeinError,
+  type AddressRecord,
+  type EndpointRecord,
+  type HostRecord,
+  type NetworkRecord,
+  type NetworkSpec,
+  type OperationResult,
+  type ParsedRequestOf,
+  type ReplyOf,
+  type SubnetTable,
+  type addSubnetContract,
+  type deleteNetworkContract,
+  type excludeContract,
+  type includeContract,
+  type listExclusionsContract,
+} from '@skein/contracts';
+import { cidrText, parseCidr, type Cidr } from '@skein/ip';
+import {
+  planExclusion,
+  planInclusion,
+  planNetwork,
+  planNetworkDeletion,
+  planSubnetAddition,
+  type HostRoute,
+  type NetworkDirectory,
+  type Outcome,
+  type Plan,
+  type SubnetPools,
+  type Transaction,
+  type Versioned,
+} from '@skein/ipam';
+import type { RequestContext } from '@skein/messaging';
+import {
+  parseValue,
+  readAll,
+  type CallOptions,
+  type KeyValue,
+  type Store,
+} from '@skein/store-client';
+import { causeOf, replyOrThrow } from './address-router';
+import { demandHostFeatures } from './host-features';
+import { findSharedContainers } from './shared-containers';
+
+/** Attempts to commit a change that conflicts with other changes. */
+const maxAttempts = 10;
+/** A forced deletion ignores an address whose endpoint was still not registered after this time. */
+const abandonedAfterMs = 60_000;
+const maxNamesInError = 5;
+/** How long a deletion waits for hosts to unplug the network's last endpoints. */
+const unplugTimeoutMs = 1_000;
+const pollMs = 50;
+
+export interface NetworkReply {
+  readonly network: NetworkRecord;
+  readonly revision: number;
+}
+
+export class NetworkCatalog {
+  constructor(
+    private readonly store: Store,
+    private readonly pools: SubnetPools,
+    private readonly time: Time,
+    /** Random hexadecimal digits for the id of a new network. */
+    private readonly randomHex: () => string,
+  ) {}
+
+  /** Finds a network by name, in any letter case, or by id. Throws `network_not_found`. */
+  async find(reference: string, context: RequestContext): Promise<Versioned<NetworkRecord>> {
+    const options = callOptions(context);
+    if (/^[A-Za-z0-9_-]+$/.test(reference)) {
+      const [named, direct] = await this.read(
+        [keys.networkName(reference.toLowerCase()), keys.network(reference)],
+        options,
+      );
+      if (direct !== undefined) return versioned(direct);
+      if (named !== undefined) {
+        const { networkId } = parseValue<{ networkId: string }>(named);
+        const found = await this.store.get(keys.network(networkId), options);
+        if (found !== undefined) return versioned(found);
+      }
+    }
+    const facts = { network: reference };
+    throw new SkeinError('network_not_found', `Network '${reference}' not found`, {
+      field: 'network',
+      facts,
+    });
+  }
+
+  async create(spec: NetworkSpec, context: RequestContext): Promise<NetworkReply> {
+    // `rest` has the options that only hosts need. They are stored unchanged.
+    const { name, subnets, vni, families, allowOverlap, mtu, ...rest } = spec;
+    demandWithin('recordLabelBytes', jsonBytes(spec.labels), {
+      field: 'labels',
+      message: 'The labels are too large',
+    });
+    const overlap = allowOverlap === true ? { allowOverlap } : {};
+    const id = `n${this.randomHex()}`;
+    const cause = causeOf(context, this.time);
+    const { reply: network, revision } = await this.change(context, async (options) => {
+      const [taken, { count }] = await Promise.all([
+        this.store.get(keys.networkName(name), options),
+        this.store.range({ key: keys.networks, prefix: true, countOnly: true }, options),
+      ]);
+      if (taken !== undefined) {
+        const { networkId } = parseValue<{ networkId: string }>(taken);
+        const facts = { name, networkId };
+        const message = `Network name '${name}' is already in use`;
+        throw new SkeinError('network_name_taken', message, { field: 'name', facts });
+      }
+      const message = `The cluster would have ${count + 1} networks`;
+      demandWithin('networks', count + 1, { field: 'name', message });
+      return this.decide(options, (directory) =>
+        planNetwork({ id, name, subnets, vni, families, mtu, ...overlap }, directory, {
+          keys,
+          pools: this.pools,
+          cause,
+          complete: (part) => ({
+            ...rest,
+            ...part,
+            subnets: part.subnets as NetworkRecord['subnets'],
+            created: cause,
+          }),
+        }),
+      );
+    });
+    return { network, revision };
+  }
+
+  async addSubnet(
+    { network: reference, subnet, ifRevisions }: ParsedRequestOf<typeof addSubnetContract>,
+    context: RequestContext,
+  ): Promise<NetworkReply> {
+    const cause = causeOf(context, this.time);
+    const { reply, revision } = await this.change(context, async (options) => {
+      const network = await this.find(reference, context);
+      demandRevision(network.modRevision, ifRevisions);
+      const { record: table } = await this.readTable(options);
+      const reading = { store: this.store, options };
+      const sharedContainers = await findSharedContainers(
+        network.record,
+        subnet.cidr,
+        table,
+        reading,
+      );
+      const common = { keys, pools: this.pools, cause, sharedContainers };
+      const plan = await this.decide(options, (directory) =>
+        planSubnetAddition(subnet, network, { ...common, directory }),
+      );
+      return demandHostFeatures(network.record, plan, { ...reading, field: 'subnet.cidr' });
+    });
+    return { network: reply, revision };
+  }
+
+  async delete(
+    { network: reference, force, ifRevisions }: ParsedRequestOf<typeof deleteNetworkContract>,
+    context: RequestContext,
+  ): Promise<{ revision: number; releasedEndpoints: number }> {
+    const options = callOptions(context);
+    for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
+      const network = await this.find(reference, context);
+      demandRevision(network.modRevision, ifRevisions);
+      const { id } = network.record;
+      const inUse = await (force
+        ? this.endpointsOf(id, options)
+        : this.endpointsAfterUnplug(id, context));
+      const blocking = force ? await this.notAbandoned(inUse.holders, options) : inUse.holders;
+      if (blocking.length > 0) throw networkInUse(network.record, blocking);
+      const table = await this.readTable(options);
+      const { revision } = inUse;
+      const plan = planNetworkDeletion(network, { keys, table, revision });
+      const reply = await this.commit(plan, options);
+      if (reply.succeeded) {
+        return { revision: reply.revision, releasedEndpoints: inUse.holders.length };
+      }
+    }
+    throw tooBusy();
+  }
+
+  async listExclusions(context: RequestContext): Promise<ReplyOf<typeof listExclusionsContract>> {
+    const options = callOptions(context);
+    const [{ record }, routes, { revision }] = await Promise.all([
+      this.readTable(options),
+      this.readRoutes(options),
+      this.store.range({ key: keys.subnetTable, keysOnly: true }, options),
+    ]);
+    const of = (one: Cidr): { cidr: string } => ({ cidr: cidrText(one) });
+    const exclusions = [
+      ...this.pools.excluded.map((one) => ({ ...of(one), excludedBy: 'configuration' as const })),
+      ...(record.excluded ?? []).map((one) => ({ ...one, excludedBy: 'store' as const })),
+      ...routes.map((one) => ({ ...of(one.cidr), excludedBy: 'route' as const, host: one.host })),
+    ];
+    return { exclusions, revision };
+  }
+
+  async exclude(
+    request: { cidr: string; reason?: string | undefined },
+    context: RequestContext,
+  ): Promise<ReplyOf<typeof excludeContract>> {
+    const cause = causeOf(context, this.time);
+    const { reply: exclusion, revision } = await this.change(context, (options) =>
+      this.decide(options, (directory) => planExclusion(request, directory, { keys, cause })),
+    );
+    return { exclusion, revision };
+  }
+
+  async include(
+    { cidr }: { cidr: string },
+    context: RequestContext,
+  ): Promise<ReplyOf<typeof includeContract>> {
+    const { reply: exclusion, revision } = await this.change(context, async (options) => {
+      const plan = planInclusion(cidr, { table: await this.readTable(options) }, { keys });
+      if (plan !== null) return plan;
+      const message = `${cidr} is not excluded by the store`;
+      throw new SkeinError('exclusion_not_found', message, { field: 'cidr', facts: { cidr } });
+    });
+    return { exclusion, revision };
+  }
+
+  /** Plans and commits a change, again if another change came first. */
+  private async change<Reply>(
+    context: RequestContext,
+    plan: (options: CallOptions) => Promise<Plan<Reply>>,
+  ): Promise<{ reply: Reply; revision: number }> {
+    const options = callOptions(context);
+    for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
+      const { transaction, reply } = await plan(options);
+      const { succeeded, revision } = await this.commit(transaction, options);
+      if (succeeded) return { reply, revision };
+    }
+    throw tooBusy();
+  }
+
+  /** The names of other networks are read only if an error message needs one. */
+  private async decide<Reply>(
+    options: CallOptions,
+    plan: (directory: NetworkDirectory) => Outcome<Plan<Reply>>,
+  ): Promise<Plan<Reply>> {
+    const [table, vnis, routes] = await Promise.all([
+      this.readTable(options),
+      readAll(this.store, { prefix: keys.vnis, keysOnly: true }, options),
+      this.readRoutes(options),
+    ]);
+    const directory = {
+      table,
+      vnis: new Set(vnis.kvs.map(({ key }) => Number(key.slice(keys.vnis.length)))),
+      routes,
+      nameOf: (networkId: string) => networkId,
+    };
+    const outcome = plan(directory);
+    if (outcome.ok || outcome.refusal.code !== 'subnet_overlap') return replyOrThrow(outcome);
+    const { kvs } = await readAll(this.store, { prefix: keys.networks }, options);
+    const names = new Map(
+      kvs.map((kv) => parseValue<NetworkRecord>(kv)).map(({ id, name }) => [id, name]),
+    );
+    return replyOrThrow(plan({ ...directory, nameOf: (id) => names.get(id) ?? id }));
+  }
+
+  /** Routes that the agents reported. The audit finds routes that were added after an overlapping subnet. */
+  private async readRoutes(options: CallOptions): Promise<HostRoute[]> {
+    const { kvs } = await readAll(this.store, { prefix: keys.hosts }, options);
+    return kvs
+      .map((kv) => parseValue<HostRecord>(kv))
+      .flatMap(({ name: host, routes = [] }) =>
+        routes.flatMap((text) => {
+          const parsed = parseCidr(text);
+          return parsed.ok ? [{ cidr: parsed.value, host }] : [];
+        }),
+      );
+  }
+
+  /**
+   * Waits until hosts have unplugged detached endpoints, whose addresses are held until then. Returns early if endpoints are still
+   * attached.
+   */
+  private async endpointsAfterUnplug(networkId: string, context: RequestContext) {
+    const options = callOptions(context);
+    const timeoutMs = Math.min(unplugTimeoutMs, context.deadline.remainingMs() / 2);
+    const end = this.time.monotonicMs() + timeoutMs;
+    for (;;) {
+      const found = await this.endpointsOf(networkId, options);
+      const isLeaving = found.holders.every(({ isRegistered }) => !isRegistered);
+      if (found.holders.length === 0 || !isLeaving || this.time.monotonicMs() >= end) return found;
+      await elapsed(this.time, pollMs);
+    }
+  }
+
+  private async endpointsOf(networkId: string, options: CallOptions) {
+    const addresses = await readAll(this.store, { prefix: keys.addresses(networkId) }, options);
+    const { revision } = addresses;
+    const endpoints = await readAll(
+      this.store,
+      { prefix: keys.endpoints(networkId), revision },
+      options,
+    );
+    const holders = new Map<string, Holder>();
+    for (const kv of addresses.kvs) {
+      const { state, kind, endpointId: id, host, cause } = parseValue<AddressRecord>(kv);
+      if (state !== 'held' || kind !== 'endpoint' || id === undefined) continue;
+      holders.set(id, { id, name: id, host: host ?? '', since: cause.at, isRegistered: false });
+    }
+    for (const kv of endpoints.kvs) {
+      const { id, name, host, created } = parseValue<EndpointRecord>(kv);
+      holders.set(id, { id, name, host, since: created.at, isRegistered: true });
+    }
+    return { holders: [...holders.values()], revision };
+  }
+
+  /** Endpoints on hosts that are up, if they are registered or may still be registered. */
+  private async notAbandoned(holders: readonly Holder[], options: CallOptions): Promise<Holder[]> {
+    const { kvs } = await readAll(this.store, { prefix: keys.hosts }, options);
+    const hosts = kvs.map((kv) => parseValue<HostRecord>(kv));
+    const up = new Set(hosts.filter(({ state }) => state === 'up').map(({ id }) => id));
+    const now = this.time.wallMs();
+    return holders.filter(
+      ({ host, isRegistered, since }) =>
+        up.has(host) && (isRegistered || now - since < abandonedAfterMs),
+    );
+  }
+
+  private async readTable(options: CallOptions): Promise<Versioned<SubnetTable>> {
+    const kv = await this.store.get(keys.subnetTable, options);
+    return kv === undefined ? { record: { subnets: [] }, modRevision: 0 } : versioned(kv);
+  }
+
+  private commit({ compare, success }: Transaction, options: CallOptions) {
+    return this.store.txn({ compare: [...compare], success: [...success], failure: [] }, options);
+  }
+
+  /** Reads several keys in one round trip. */
+  private async read(
+    wanted: readonly string[],
+    options: CallOptions,
+  ): Promise<(KeyValue | undefined)[]> {
+    const success = wanted.map((key) => ({ type: 'range' as const, key }));
+    const { results } = await this.store.txn({ compare: [], success, failure: [] }, options);
+    return results.map((result: OperationResult) =>
+      result.type === 'range' ? result.kvs[0] : undefined,
+    );
+  }
+}
+
+interface Holder {
+  readonly id: string;
+  readonly name: string;
+  readonly host: string;
+  readonly since: number;
+  /** False if it has addresses, but the registry has no record of it. */
+  readonly isRegistered: boolean;
+}
+
+export function callOptions(context: RequestContext): CallOptions {
+  return { context, timeoutMs: Math.max(1, context.deadline.remainingMs()) };
+}
+
+function versioned<Record>(kv: KeyValue): Versioned<Record> {
+  return { record: parseValue<Record>(kv), modRevision: kv.modRevision };
+}
+
+function networkInUse({ name }: NetworkRecord, holders: readonly Holder[]): SkeinError {
+  const names = holders.slice(0, maxNamesInError).map((holder) => holder.name);
+  const facts = { endpoints: holders.length, names };
+  const message = `${name} has ${holders.length} endpoint(s): ${names.join(', ')}`;
+  return new SkeinError('network_in_use', message, { field: 'network', facts });
+}
+
+function tooBusy(): SkeinError {
+  return new SkeinError('overloaded', 'Too many concurrent changes of networks: try again', {
+    facts: { attempts: maxAttempts },
+  });
+}
