@@ -197,6 +197,7 @@ export class NetworksController {
       'subnet_routed',
       'address_outside_subnet',
       'address_reserved',
+      'feature_missing',
       'precondition_failed',
     ],
     resume: (earlier, { params, body }, { ask, requestId }) =>

@@ -2,7 +2,7 @@
 // length, a type and a value, which may be attributes again. Numbers are in the processor's byte order, except in nftables.
 
 import { endianness } from 'node:os';
-import { address, addressBytes, addressFromBytes, formatAddress, mac, macBytes } from '@skein/ip';
+import { address, addressBytes, addressFromBytes, formatAddress, mac } from '@skein/ip';
 
 export interface Request {
   readonly type: number;
@@ -78,7 +78,7 @@ export const be32 = (type: number, value: number): Buffer =>
 export const ipAttribute = (type: number, value: string): Buffer =>
   attribute(type, addressBytes(address(value)));
 export const macAttribute = (type: number, value: string): Buffer =>
-  attribute(type, macBytes(mac(value)));
+  attribute(type, Buffer.from(mac(value).replaceAll(':', ''), 'hex'));
 
 export const familyOf = (ip: string): number => (ip.includes(':') ? AF.INET6 : AF.INET);
 

@@ -10,6 +10,7 @@ export const hostOptionsSchema = z.object({
   onHostLoss: z.enum(['keep', 'fence']).default('keep'),
 });
 
+type Shape = typeof hostOptionsSchema.shape;
 export type HostOptions = z.input<typeof hostOptionsSchema>;
 
 /** The same without defaults: a share has only the options that differ from theirs. */
@@ -18,7 +19,7 @@ export const sharedOptionsShape = Object.fromEntries(
     name,
     schema.unwrap().optional(),
   ]),
-) as { [Name in keyof HostOptions]-?: z.ZodOptional<z.ZodType<NonNullable<HostOptions[Name]>>> };
+) as unknown as { [Name in keyof Shape]: z.ZodOptional<ReturnType<Shape[Name]['unwrap']>> };
 
 const defaults: HostOptions = hostOptionsSchema.parse({});
 

@@ -81,3 +81,11 @@ export function reverseName(of: Address): string {
   const digits = of.value.toString(16).padStart(32, '0');
   return `${[...digits].reverse().join('.')}.ip6.arpa`;
 }
+
+/** Converts 4 or 16 bytes in network order. Throws on any other length. */
+export function addressFromBytes(bytes: Uint8Array): Address {
+  if (bytes.length !== 4 && bytes.length !== 16) throw new Error(`${bytes.length} bytes`);
+  let value = 0n;
+  for (const byte of bytes) value = (value << 8n) | BigInt(byte);
+  return { family: bytes.length === 4 ? 4 : 6, value };
+}

@@ -4,6 +4,7 @@ export { required, type Parsed, type ParseReason, type Refused } from './parsed'
 export {
   address,
   addressBytes,
+  addressFromBytes,
   addressFromSortable,
   compareAddresses,
   familyBits,

@@ -1,8 +1,10 @@
 // Adding an IPv6 subnet to a network while some hosts lack IPv6.
 
+import { randomBytes } from 'node:crypto';
 import { beforeEach, expect, it, jest } from '@jest/globals';
 import { keys, SkeinError } from '@skein/contracts';
 import { defaultPools } from '@skein/ipam';
+import { systemTime } from '@skein/machine';
 import { Deadline, type RequestContext } from '@skein/messaging';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { NetworkCatalog } from './network-catalog';
@@ -27,7 +29,9 @@ const add = (cidr: string): Promise<unknown> =>
 
 beforeEach(async () => {
   store = createMemoryStore();
-  catalog = new NetworkCatalog(store, defaultPools);
+  catalog = new NetworkCatalog(store, defaultPools, systemTime, () =>
+    randomBytes(9).toString('hex'),
+  );
   const flags = { attachable: true, internal: false, multicast: false, encrypted: false };
   const spec = { name: 'web', ...flags, onHostLoss: 'keep' as const, labels: {} };
   networkId = (await catalog.create(spec, context())).network.id;
