@@ -61,6 +61,7 @@ function shownIn(namespace: string): string[] {
       (item) => item['dst'] !== 'fe80::/64' && (item['state'] !== 'permanent' || 'dst' in item),
     );
   return items.map((item) => {
+    (item['addr_info'] as Item[] | undefined)?.sort((one, other) => String(one['local']).localeCompare(String(other['local'])));
     // The other links have random MACs.
     const mac = ['br0', 'eth0', 'probe1'].includes(String(item['ifname'])) ? item['address'] : '';
     return `${namespace} ${JSON.stringify(item, fields)} ${String(mac)}`;
@@ -145,5 +146,7 @@ for (const candidates of order) {
     faults,
     left: [...changes, ...differences],
   });
+  // Later rounds would start from a damaged kernel.
+  if (differences.length > 0) break;
 }
 process.stdout.write(JSON.stringify(rounds));

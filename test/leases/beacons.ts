@@ -2,7 +2,6 @@
 // the machine's clock, so messages can be compared with commits.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Stack } from '../support/stack';
 
@@ -71,24 +70,4 @@ export async function waitForBeacons(file: string, who: string, times: number): 
   const count = () => receivedIn(file).filter((each) => each.who === who).length;
   const before = count();
   await until(`${who} was received ${times} more times`, () => count() >= before + times);
-}
-
-/**
- * Replaces `nft`: on h1 it waits as long as the file `hold` exists, so it writes rules that were computed earlier. It creates `held` while
- * it waits and `written` afterwards.
- */
-export function slowNft(folder: string, real: string): string {
-  const at = (name: string) => join(folder, name);
-  return `#!/bin/sh
-if [ "$SKEIN_HOST_ID" = h1 ] && [ "$1" = -f ] && [ -e ${at('hold')} ]; then
-  cat > ${at('rules')}.$$
-  touch ${at('held')}
-  while [ -e ${at('hold')} ]; do sleep 0.05; done
-  ${real} -f ${at('rules')}.$$
-  code=$?
-  echo $code > ${at('written')}
-  exit $code
-fi
-exec ${real} "$@"
-`;
 }

@@ -2,11 +2,9 @@
 // are namespaces of one machine, and agents are killed or stopped.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findProgram } from '@skein/local-cluster';
-import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 import {
   sendBeacons,
@@ -15,7 +13,6 @@ import {
   receivedIn,
   lastAt,
   listen,
-  slowNft,
   until,
 } from './beacons';
 
@@ -28,10 +25,7 @@ const file = (name: string) => join(folder, name);
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-leases-'));
-  const path = process.env['PATH'] ?? '';
-  writeFileSync(file('nft'), slowNft(folder, findProgram('nft', home, path)));
-  chmodSync(file('nft'), 0o755);
-  stack = await Stack.start({ path: `${folder}:${path}` });
+  stack = await Stack.start();
   await create('vault', 'fence', '10.81.0.0/24');
   await create('shelf', 'keep', '10.82.0.0/24');
   for (const name of ['one', 'two', 'three']) {
@@ -40,7 +34,6 @@ beforeAll(async () => {
 }, 180_000);
 
 afterAll(async () => {
-  if (folder !== undefined) rmSync(file('hold'), { force: true });
   await stack?.stop();
   if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
 }, 30_000);
@@ -82,6 +75,15 @@ async function linksOf(container: string): Promise<string> {
   return (await stack.cluster.control.call('run', { container, argv })).stdout;
 }
 
+/** Runs nft in the namespace of the fenced network on h1. */
+async function nftInVault(commands: string): Promise<string> {
+  const { vni } = (await stack.call('GET', '/v1/networks/vault')).body;
+  const argv = ['ip', 'netns', 'exec', `sk-h1-${vni}`, 'nft', commands];
+  const { code, stdout, stderr } = await stack.cluster.control.call('run', { netns: 'host-h1', argv });
+  expect(`${code} ${stderr}`).toBe('0 ');
+  return stdout;
+}
+
 const kill = (process: string) => stack.cluster.control.call('kill', { process });
 const signal = (process: string, what: 'SIGSTOP' | 'SIGCONT') =>
   stack.cluster.control.call('signal', { process, signal: what });
@@ -104,9 +106,8 @@ describe('a lost host', () => {
     await waitForBeacons(file('heard'), 'old', 40);
     await waitForBeacons(file('heard'), 'kept', 40);
 
-    // The agent is killed while a lease renewal to the kernel is delayed.
-    writeFileSync(file('hold'), '');
-    await until('a renewal is delayed', () => existsSync(file('held')));
+    const renewal = await nftInVault('list table bridge skein-guard');
+    expect(renewal).toMatch(/"vxlan0" timeout/);
     await kill('agent-h1');
     await isDown('h1');
     const movedAt = await attachAsSoonAsFree('h2', 'successor', 'two', '10.81.0.9');
@@ -114,9 +115,8 @@ describe('a lost host', () => {
     const refused = await attach('shelf', 'h2', 'thief', 'two', '10.82.0.9');
     expect(refused.body.code).toBe('address_taken');
 
-    // The delayed `nft` continues and writes rules that are no longer valid.
-    rmSync(file('hold'));
-    await until('the late renewal is written', () => existsSync(file('written')));
+    // One of the agent's last renewals reaches the kernel only now, so its timeouts start again.
+    await nftInVault(`delete table bridge skein-guard\n${renewal.replaceAll(/ expires \w+/g, '')}`);
     await waitForBeacons(file('heard'), 'new', 80);
 
     const heard = receivedIn(file('heard'));

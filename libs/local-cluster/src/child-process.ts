@@ -63,6 +63,7 @@ export class ServiceProcess {
     const child = spawn(command, args, {
       env: {
         PATH: process.env['PATH'] ?? '',
+        LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'],
         NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
         ...spec.env,
       },

@@ -14,7 +14,7 @@ import { ownEtcd, type LocalLayout } from './layout';
 import type { ListeningSocket } from './listening-socket';
 import { credentialsFile } from './nats-configuration';
 import { fileMode, writePrivateFile } from './private-files';
-import { findProgram, searchPath } from './programs';
+import { findProgram, libraryPath, searchPath } from './programs';
 import * as records from './run-record';
 import { cgroupParentOf } from './service-list';
 import { collectorOf } from './tracing';
@@ -144,7 +144,7 @@ function spawnSupervisor(
       cwd: home,
       detached: true,
       // Node would read these certificates at its start, and the supervisor uses no TLS.
-      env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, PATH: searchPath(home, path) },
+      env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, PATH: searchPath(home, path), LD_LIBRARY_PATH: libraryPath(home) },
       stdio: ['ignore', log, log, 'ipc', ...sockets, ...attendants.map(({ lifeline }) => lifeline)],
     },
   );

@@ -2,6 +2,7 @@
 // (tools/setup/programs.mjs).
 
 import { existsSync, statSync } from 'node:fs';
+import { machine } from 'node:os';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { remedyFor } from '@skein/machine';
@@ -23,6 +24,13 @@ export function searchPath(home: string, path: string): string {
   const folders = `${path}:/usr/local/sbin:/usr/sbin:/sbin`.split(':').filter((dir) => dir !== '');
   const places = unpacked.map((place) => join(home, '.skein', 'tools', place));
   return [...new Set([...folders, ...places])].join(':');
+}
+
+/** LD_LIBRARY_PATH for the programs in a cluster, with which agents find the libnftables that set-up has unpacked. */
+export function libraryPath(home: string): string | undefined {
+  const unpackedNftables = join(home, '.skein', 'tools', 'nftables');
+  if (!existsSync(unpackedNftables)) return process.env['LD_LIBRARY_PATH'];
+  return ['lib', 'usr/lib'].map((lib) => join(unpackedNftables, lib, `${machine()}-linux-gnu`)).join(':');
 }
 
 /** The path of a program. Throws `unavailable` with instructions if it is not found. */

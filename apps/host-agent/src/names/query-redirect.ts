@@ -3,8 +3,8 @@
 //   ip daddr 127.0.0.11 ip saddr != 127.0.83.107 th dport 53  th dport set 61053 notrack
 //   ip saddr 127.0.0.11 th sport 61053                        th sport set 53 notrack
 //
-// They keep no state, so they also apply to a socket that a program has used for long, as nginx does. They are written with netlink, not
-// with `nft`, to be there before the container's program starts, and to belong to this process: if it dies, the kernel deletes them and
+// They keep no state, so they also apply to a socket that a program has used for long, as nginx does. They are written as netlink messages,
+// without libnftables, to be there before the container's program starts, and to belong to this process: if it dies, the kernel deletes them and
 // Docker answers again.
 
 import { close } from 'node:fs';

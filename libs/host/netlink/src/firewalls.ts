@@ -169,23 +169,23 @@ const inHalves: Split = (changes) => {
 };
 
 /**
- * Tables come alone, because the kernel does not wake a dormant one in a transaction that changes its hooks. What a table's rules share
- * stays together. Nothing needs a port's chain or an element.
+ * Tables come alone, because the kernel does not wake a dormant one in a transaction that changes its hooks. So do replaced sets, whose
+ * old type the library may remember until the transaction ends. What a table's rules share stays together. Nothing needs a port's chain or an element.
  */
 const byIndependence: Split = (changes) => {
-  const [tables, leaves, removals]: [Change[], Change[], Change[]] = [[], [], []];
+  const [first, leaves, removals]: [Change[], Change[], Change[]] = [[], [], []];
   const shared = new Map<string, Change[]>();
   for (const change of changes) {
     const object = change.object as FirewallObject;
     const isLeaf =
       object.kind === 'element' || (object.kind === 'chain' && object.hook?.device !== undefined);
     if (change.action === 'remove') removals.push(change);
-    else if (object.kind === 'table') tables.push(change);
+    else if (object.kind === 'table' || (object.kind === 'set' && change.replaces)) first.push(change);
     else if (isLeaf) leaves.push(change);
     else shared.set(object.table, [...(shared.get(object.table) ?? []), change]);
   }
   const ofTables = [...shared.values()].map((part) => [part, never] as const);
-  return [[tables, inHalves], ...ofTables, [leaves, inHalves], [removals, inHalves]];
+  return [[first, inHalves], ...ofTables, [leaves, inHalves], [removals, inHalves]];
 };
 
 /** Whether a single removal has failed because its object, or the table around it, does not exist. */

@@ -1,7 +1,6 @@
 // What is asked of nftables without its library, which would fetch the whole ruleset first. The numbers are from
 // linux/netfilter/nf_tables.h.
 
-import { createHash } from 'node:crypto';
 import { constants } from 'node:os';
 import { Attributes, text, type Request } from './codec';
 import type { NetlinkSocket } from './netlink-socket';
@@ -46,7 +45,7 @@ export function tablesOf(
   });
 }
 
-/** A hash of a chain's rules as the kernel has them. It changes with any change of a rule, and with the count of an unnamed counter. */
+/** The bytes of a chain's rules as the kernel has them. They change with any change of a rule, and with the count of an unnamed counter. */
 export function fingerprintOf(socket: NetlinkSocket, table: string, chain: string): string {
   const [familyName = '', name = ''] = table.split(' ');
   const family = families[familyName] ?? 0;
@@ -66,7 +65,5 @@ export function fingerprintOf(socket: NetlinkSocket, table: string, chain: strin
       new Attributes(body, nfgenmsgBytes).bytes(NFTA_SET.HANDLE)?.toString('hex'),
     );
   });
-  return createHash('sha256')
-    .update(JSON.stringify([rules, handles]))
-    .digest('base64');
+  return [...rules, ...handles].join();
 }

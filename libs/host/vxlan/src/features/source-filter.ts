@@ -85,7 +85,8 @@ function sharedRules(mtu: number): readonly (readonly [chain: string, rules: rea
 
 /**
  * Sorted by how frequent the frames are. MAC and protocol are compared as one number at their position in the frame,
- * and so are addresses: with their names, nftables would add a comparison of the protocol to each.
+ * and so are addresses: with their names, nftables would add a comparison of the protocol to each. No rule has a list in
+ * braces: that is a set, and nftables reads all sets before each change, so a new port would cost more the more ports there are.
  */
 function portRules(mac: string, addresses: readonly string[]): string[] {
   if (!/^[0-9a-f]{2}(:[0-9a-f]{2}){5}$/.test(mac)) throw new Error(`'${mac}' is not a MAC address`);
@@ -109,16 +110,17 @@ function portRules(mac: string, addresses: readonly string[]): string[] {
     ...(ip6.length === 0 ? [] : advertisementRules(macBits, ip6)),
     ...ip6.map((own) => `@ll,48,64 ${macBits}86dd @nh,64,128 0x${hexOf(own)} goto version6`),
     // Every interface with IPv6 enabled sends these. That is not spoofing, so they are not counted.
-    'ip6 saddr { ::, fe80::/10 } drop',
+    'ip6 saddr :: drop',
+    'ip6 saddr fe80::/10 drop',
     'goto spoofed',
   ];
 }
 
 function advertisementRules(macBits: string, addresses: readonly string[]): string[] {
   const advertisement = 'icmpv6 type nd-neighbor-advert';
-  const own = addresses.map((text) => `0x${hexOf(text)}`).join(', ');
+  const isOther = addresses.map((text) => `@th,64,128 != 0x${hexOf(text)}`).join(' ');
   return [
-    `${advertisement} @th,64,128 != { ${own} } goto spoofed`,
+    `${advertisement} ${isOther} goto spoofed`,
     // An endpoint that is asked at its own MAC may answer without the MAC option, which changes no neighbor entry. If
     // there is an option, the first one must contain the port's MAC.
     `${advertisement} ip6 length != 24 @th,208,48 != ${macBits} goto spoofed`,
