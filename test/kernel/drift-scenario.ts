@@ -61,7 +61,9 @@ function shownIn(namespace: string): string[] {
       (item) => item['dst'] !== 'fe80::/64' && (item['state'] !== 'permanent' || 'dst' in item),
     );
   return items.map((item) => {
-    (item['addr_info'] as Item[] | undefined)?.sort((one, other) => String(one['local']).localeCompare(String(other['local'])));
+    (item['addr_info'] as Item[] | undefined)?.sort((one, other) =>
+      String(one['local']).localeCompare(String(other['local'])),
+    );
     // The other links have random MACs.
     const mac = ['br0', 'eth0', 'probe1'].includes(String(item['ifname'])) ? item['address'] : '';
     return `${namespace} ${JSON.stringify(item, fields)} ${String(mac)}`;

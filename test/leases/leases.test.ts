@@ -6,15 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Stack } from '../support/stack';
-import {
-  sendBeacons,
-  firstAt,
-  waitForBeacons,
-  receivedIn,
-  lastAt,
-  listen,
-  until,
-} from './beacons';
+import { sendBeacons, firstAt, waitForBeacons, receivedIn, lastAt, listen, until } from './beacons';
 
 let stack: Stack;
 let folder: string;
@@ -79,7 +71,10 @@ async function linksOf(container: string): Promise<string> {
 async function nftInVault(commands: string): Promise<string> {
   const { vni } = (await stack.call('GET', '/v1/networks/vault')).body;
   const argv = ['ip', 'netns', 'exec', `sk-h1-${vni}`, 'nft', commands];
-  const { code, stdout, stderr } = await stack.cluster.control.call('run', { netns: 'host-h1', argv });
+  const { code, stdout, stderr } = await stack.cluster.control.call('run', {
+    netns: 'host-h1',
+    argv,
+  });
   expect(`${code} ${stderr}`).toBe('0 ');
   return stdout;
 }

@@ -144,7 +144,12 @@ function spawnSupervisor(
       cwd: home,
       detached: true,
       // Node would read these certificates at its start, and the supervisor uses no TLS.
-      env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, PATH: searchPath(home, path), LD_LIBRARY_PATH: libraryPath(home) },
+      env: {
+        ...process.env,
+        NODE_EXTRA_CA_CERTS: undefined,
+        PATH: searchPath(home, path),
+        LD_LIBRARY_PATH: libraryPath(home),
+      },
       stdio: ['ignore', log, log, 'ipc', ...sockets, ...attendants.map(({ lifeline }) => lifeline)],
     },
   );

@@ -30,7 +30,9 @@ export function searchPath(home: string, path: string): string {
 export function libraryPath(home: string): string | undefined {
   const unpackedNftables = join(home, '.skein', 'tools', 'nftables');
   if (!existsSync(unpackedNftables)) return process.env['LD_LIBRARY_PATH'];
-  return ['lib', 'usr/lib'].map((lib) => join(unpackedNftables, lib, `${machine()}-linux-gnu`)).join(':');
+  return ['lib', 'usr/lib']
+    .map((lib) => join(unpackedNftables, lib, `${machine()}-linux-gnu`))
+    .join(':');
 }
 
 /** The path of a program. Throws `unavailable` with instructions if it is not found. */

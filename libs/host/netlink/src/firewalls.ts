@@ -180,7 +180,8 @@ const byIndependence: Split = (changes) => {
     const isLeaf =
       object.kind === 'element' || (object.kind === 'chain' && object.hook?.device !== undefined);
     if (change.action === 'remove') removals.push(change);
-    else if (object.kind === 'table' || (object.kind === 'set' && change.replaces)) first.push(change);
+    else if (object.kind === 'table' || (object.kind === 'set' && change.replaces))
+      first.push(change);
     else if (isLeaf) leaves.push(change);
     else shared.set(object.table, [...(shared.get(object.table) ?? []), change]);
   }

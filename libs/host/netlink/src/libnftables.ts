@@ -1,4 +1,4 @@
-// The library behind the `nft` command, from 0.9.8 on. A context has a socket in the namespace in which it was created.
+// The library behind the `nft` command. A context has a socket in the namespace in which it was created.
 
 import { closeSync, openSync } from 'node:fs';
 

@@ -47,13 +47,12 @@ function setOf(named: Named, body: string): FirewallObject[] {
   // Elements that expire are the set's `content`.
   if (/^\t\tflags .*timeout/m.test(body))
     return [{ kind: 'set', ...named, type, hasTimeouts: true }];
-  const elements = /elements = \{([^}]*)\}/.exec(body)?.[1]?.split(',') ?? [];
+  const elements =
+    /elements = \{([^}]*)\}/.exec(body.replaceAll(/ comment "[^"]*"/g, ''))?.[1]?.split(',') ?? [];
   return [
     { kind: 'set', ...named, type },
     ...elements.map((element): FirewallObject => {
-      const [key = '', counter] = unquoted(element.replace(/ comment "[^"]*"/, ''))
-        .trim()
-        .split(' : ');
+      const [key = '', counter] = unquoted(element).trim().split(' : ');
       const value = counter === undefined ? {} : { counter };
       return { kind: 'element', netns, table, set: name, key: canonical(key), ...value };
     }),
