@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { commandOf, keyOf, type Chain, type Change, type KernelObject } from '@skein/kernel';
-import { hostRoutes, interfacesOf, linkMtuOf, NetlinkKernel } from '@skein/netlink';
+import { hostRoutes, interfacesOf, NetlinkKernel, underlayLinkOf } from '@skein/netlink';
 
 const sh = (script: string): string =>
   execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
@@ -249,7 +249,7 @@ const observed = {
   interfaces: await interfacesOf(sandbox),
   host: {
     routes: await hostRoutes(),
-    mtus: [await linkMtuOf('192.0.2.1'), await linkMtuOf('192.0.2.7')],
+    mtus: [(await underlayLinkOf('192.0.2.1'))?.mtu, await underlayLinkOf('192.0.2.7')],
   },
   rules: await changedRules(),
   inPlace: await inPlace(),

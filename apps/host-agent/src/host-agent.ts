@@ -15,6 +15,7 @@ import {
   Programmer,
   Reconciler,
   statusRows,
+  tryKernel,
   type Names,
   type Repair,
 } from '@skein/agent';
@@ -91,9 +92,12 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       time: systemTime,
       logger,
     });
+    const settings = { self: hostId, vtep, vxlanPort, netnsPrefix };
     this.#underlay = new Underlay({
       vtep,
       mtu: config.underlayMtu,
+      mayTune: config.tuneUnderlay,
+      tryKernel: () => tryKernel(this.#kernel, settings, logger),
       measuredMtu: () => this.#prober.measuredMtu,
       onChange: () => this.#heartbeats.renew(),
       logger,
@@ -106,11 +110,8 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     });
     const tunnelFaults = tunnelCheck(vtep);
     this.#reconciler = new Reconciler({
-      settings: {
-        ...{ self: hostId, vtep, vxlanPort, netnsPrefix },
-        hasProbes: hasIpv6(),
-        anycast: [resolverPrefix],
-      },
+      settings: { ...settings, hasProbes: hasIpv6(), anycast: [resolverPrefix] },
+      gsoMaxBytes: () => this.#underlay.gsoMaxBytes,
       kernel: this.#kernel,
       watch: this.#watch,
       names: this.#followers(),
@@ -313,6 +314,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
         vtep,
         gossip: this.#gossip.address,
         underlayMtu: this.#underlay.mtu,
+        features: this.#underlay.features,
         bootId,
         labels: this.#config.hostLabels,
         ...(this.#underlay.routes === null ? {} : { routes: this.#underlay.routes }),
@@ -323,6 +325,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
         programmed: this.#programmer.programmed.revision,
         digest: this.#programmer.programmed.digest,
         repairs: this.#programmer.repairs,
+        features: this.#underlay.features,
         ...limitReports(hostId, {
           opinions: this.#gossip.opinions(),
           reachability: this.#prober.report(),

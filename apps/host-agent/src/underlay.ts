@@ -1,19 +1,31 @@
-// What the overlay needs to know of this host's own network: the MTU, existing routes, and whether the tunnel address exists.
+// What the overlay needs to know of this host's own network: the MTU, what its kernel and card can do, existing routes, and whether the
+// tunnel address exists.
 
 import { networkInterfaces } from 'node:os';
-import type { AgentFault } from '@skein/contracts';
+import {
+  gsoMaxBytesOf,
+  hostFeatures,
+  underlayTuning,
+  type HostFacts,
+  type KernelAbilities,
+} from '@skein/agent';
+import type { AgentFault, Feature } from '@skein/contracts';
 import { address, formatAddress } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { overheadBytes } from '@skein/share';
 import { every, type Time } from '@skein/basics';
 import { systemTime } from '@skein/machine';
-import { hostRoutes, linkMtuOf } from '@skein/netlink';
+import { hostRoutes, setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from '@skein/netlink';
+import { hasIpv6 } from './overlay-probes';
 
 export interface UnderlayOptions {
   /** Address of this host's tunnel endpoint. */
   readonly vtep: string;
   /** Undefined: the MTU of the link with the tunnel endpoint. */
   readonly mtu: number | undefined;
+  /** Whether the link and its network cards may be set for BIG TCP. */
+  readonly mayTune: boolean;
+  readonly tryKernel: () => Promise<KernelAbilities>;
   /** The largest overlay packet that gets through to all hosts, if some lose larger ones. */
   readonly measuredMtu: () => number | null;
   readonly onChange: () => void;
@@ -24,7 +36,7 @@ export interface UnderlayOptions {
 const defaultMtu = 1_500;
 /** Maximum size of an IP packet. A loopback device reports one byte more. */
 const largestMtu = 65_535;
-const measuredEveryMs = 5_000;
+const linkEveryMs = 5_000;
 /** Routes change seldom, and each change is a commit. */
 const routesEveryMs = 30_000;
 /**
@@ -36,6 +48,10 @@ const foundAddressMs = 2_000;
 export class Underlay {
   readonly #options: UnderlayOptions;
   #mtu = defaultMtu;
+  /** The MTU that was configured or last found, before any measurement. */
+  #linkMtu: number | undefined;
+  #facts: HostFacts = { canFence: true, takesBigTcp: false, hasIpv6: hasIpv6(), devices: [] };
+  #hasTuningFailed = false;
   #routes: string[] | null = null;
   #stops: (() => void)[] = [];
 
@@ -47,19 +63,32 @@ export class Underlay {
     return this.#mtu;
   }
 
+  get features(): Feature[] {
+    return hostFeatures(this.#facts);
+  }
+
+  /** The largest packet for the devices of networks. */
+  get gsoMaxBytes(): number | undefined {
+    return gsoMaxBytesOf(this.#facts);
+  }
+
   /** Prefixes that the host routes itself; null until the kernel has reported them. */
   get routes(): string[] | null {
     return this.#routes;
   }
 
   async start(): Promise<void> {
-    const { vtep, mtu, logger } = this.#options;
-    const found = mtu ?? (await linkMtuOf(vtep));
-    if (found === null) logger.warn({ vtep }, 'no link carries the tunnel endpoint');
-    this.#mtu = Math.min(found ?? defaultMtu, largestMtu);
+    const { vtep, mayTune, tryKernel, logger } = this.#options;
+    this.#facts = { ...this.#facts, ...(await tryKernel()) };
+    await this.#checkLink();
+    if (this.#linkMtu === undefined) logger.warn({ vtep }, 'no link carries the tunnel endpoint');
+    if (mayTune && !this.features.includes('big-tcp-capable')) {
+      logger.warn({ vtep }, 'the underlay is not tuned: the kernel or the card has no BIG TCP');
+    }
     this.#routes = await hostRoutes();
     this.#stops = [
-      every(systemTime, measuredEveryMs, () => this.#checkMtu()),
+      every(systemTime, linkEveryMs, () => void this.#checkLink()),
+      every(systemTime, linkEveryMs, () => this.#checkMtu()),
       every(systemTime, routesEveryMs, () => void this.#checkRoutes()),
     ];
   }
@@ -68,9 +97,38 @@ export class Underlay {
     for (const stop of this.#stops) stop();
   }
 
+  /** Changed features need no `onChange`: the registry sees them in the next heartbeat. */
+  async #checkLink(): Promise<void> {
+    const { vtep, mtu, mayTune, onChange } = this.#options;
+    let link = await underlayLinkOf(vtep);
+    if (link !== null && mayTune && (await this.#tune(link))) link = await underlayLinkOf(vtep);
+    if (link !== null) this.#facts = { ...this.#facts, devices: link.devices };
+    const found = mtu ?? link?.mtu;
+    if (found === undefined || found === this.#linkMtu) return;
+    this.#linkMtu = found;
+    this.#mtu = Math.min(found, largestMtu);
+    onChange();
+  }
+
+  /** Returns whether it has changed the devices. They are set again if another program or their driver resets them. */
+  async #tune({ devices }: UnderlayLink): Promise<boolean> {
+    const { logger } = this.#options;
+    const bytes = underlayTuning({ ...this.#facts, devices });
+    if (bytes === null || this.#hasTuningFailed) return false;
+    const names = devices.map(({ name }) => name);
+    try {
+      await setGsoMaxBytes(names, bytes);
+      logger.info({ devices: names, bytes }, 'underlay tuned for BIG TCP');
+    } catch (thrown) {
+      this.#hasTuningFailed = true;
+      logger.warn({ devices: names, fault: String(thrown) }, 'failed to tune the underlay');
+    }
+    return true;
+  }
+
   /**
-   * Lowers the MTU if the underlay carries less than this host's link. It is never raised again, since no larger packets are tried
-   * afterwards: after a repair of the underlay, the agent must be restarted.
+   * Lowers the MTU if the underlay carries less than this host's link. Only a change of the link's MTU raises it again, since no larger
+   * packets are tried afterwards: after a repair elsewhere in the underlay, the agent must be restarted.
    */
   #checkMtu(): void {
     const { vtep, measuredMtu, onChange, logger } = this.#options;

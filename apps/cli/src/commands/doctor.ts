@@ -10,7 +10,7 @@ import { checkEngines } from './engine-checks';
 import type { Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
-import { mtuFindings } from './mtu-checks';
+import { bigTcpFindings, mtuFindings } from './underlay-checks';
 
 const marks = { ok: colors.green('✔'), warning: colors.yellow('!'), broken: colors.red('✘') };
 
@@ -131,6 +131,7 @@ async function hosts(api: Api): Promise<Finding[]> {
         const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port for UDP`;
         return from === undefined ? [] : [finding(`host ${name}`, 'warning', detail)];
       }),
+      ...bigTcpFindings(known),
       // Dropped frames caused no harm, and their sender may no longer exist.
       ...known.flatMap(({ name, dropped }) => {
         const text = droppedText(dropped);

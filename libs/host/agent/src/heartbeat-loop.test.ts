@@ -46,7 +46,7 @@ beforeEach(() => {
       wallMs: () => now + 1_000_000,
     },
     logger: silentLogger,
-    registration: () => ({ ...registration, bootId: 'boot-1' }),
+    registration: () => ({ ...registration, bootId: 'boot-1', features: ['ipv6'] }),
     heartbeat: () => ({
       host: 'h1',
       bootId: 'boot-1',
@@ -54,6 +54,7 @@ beforeEach(() => {
       digest: '',
       repairs: {},
       opinions: [],
+      features: ['ipv6'],
     }),
     onRegistered: () => undefined,
     onLease: (sentAt, leaseMs) => leases.push([sentAt.monotonicMs, sentAt.wallMs, leaseMs]),
@@ -68,7 +69,7 @@ async function next(): Promise<number> {
   const waited = timer.at - now;
   now = Math.max(now, timer.at);
   timer.action();
-  for (let turn = 0; turn < 10; turn += 1) await Promise.resolve();
+  for (let turn = 0; turn < 20; turn += 1) await Promise.resolve();
   return waited;
 }
 
@@ -90,6 +91,15 @@ describe('heartbeat loop', () => {
     expect(asked).toEqual(['register-host', 'heartbeat']);
     expect(requests.at(-1)).toMatchObject({ isStopping: true });
     expect(timers).toEqual([]);
+  });
+
+  it('leaves out its features for a registry that refuses them, and offers them again', async () => {
+    const older = new SkeinError('invalid_request', 'unknown field', { field: 'features' });
+    answers = [older, welcome, older, { revision: 1, registerAgain: false, leaseMs: 5_000 }];
+    for (let step = 0; step < 3; step += 1) await next();
+    expect(asked).toEqual(['register-host', 'register-host', ...Array(3).fill('heartbeat')]);
+    expect(requests.map((each) => 'features' in each)).toEqual([true, false, true, false, true]);
+    expect(leases).toHaveLength(1);
   });
 
   it('ignores an answer without a lease, or one that asks it to register again', async () => {

@@ -146,10 +146,8 @@ export class HeartbeatLoop {
   async #register(): Promise<void> {
     const { messenger, registration, onRegistered, logger } = this.#options;
     const replaces = this.#replaces === undefined ? {} : { replaces: this.#replaces };
-    const reply = await messenger.request(
-      registerHostContract,
-      { ...registration(), ...replaces },
-      { timeoutMs: registrationTimeoutMs },
+    const reply = await withFeaturesIfKnown({ ...registration(), ...replaces }, (request) =>
+      messenger.request(registerHostContract, request, { timeoutMs: registrationTimeoutMs }),
     );
     this.#isRegistered = true;
     this.#wasDismissed = false;
@@ -160,11 +158,26 @@ export class HeartbeatLoop {
   async #heartbeat(): Promise<void> {
     const { messenger, heartbeat, time, onLease, onEnrolment } = this.#options;
     const sentAt = { monotonicMs: time.monotonicMs(), wallMs: time.wallMs() };
-    const reply = await messenger.request(heartbeatContract, heartbeat(), {
-      timeoutMs: heartbeatTimeoutMs,
-    });
+    const reply = await withFeaturesIfKnown(heartbeat(), (request) =>
+      messenger.request(heartbeatContract, request, { timeoutMs: heartbeatTimeoutMs }),
+    );
     if (reply.isEnrolmentNew === true && !this.#isStopped) onEnrolment?.();
     if (reply.registerAgain) this.#isRegistered = false;
     else if (reply.leaseMs !== undefined && !this.#isStopped) onLease?.(sentAt, reply.leaseMs);
+  }
+}
+
+/** Older registries refuse the field. Each request tries it, so that the host's record is corrected as soon as a newer one is active. */
+async function withFeaturesIfKnown<Request extends { features?: unknown }, Reply>(
+  request: Request,
+  send: (request: Omit<Request, 'features'>) => Promise<Reply>,
+): Promise<Reply> {
+  try {
+    return await send(request);
+  } catch (thrown) {
+    const { code, field } = SkeinError.from(thrown);
+    if (code !== 'invalid_request' || field !== 'features') throw thrown;
+    const { features: _, ...older } = request;
+    return send(older);
   }
 }

@@ -20,6 +20,7 @@ const denied = 'Permission denied';
 let machine: SimulatedKernel;
 let reconciler: Reconciler;
 let refuses: (change: Change) => boolean;
+let gsoMaxBytes: number | undefined;
 /** Since the last `forget`. */
 let applied: string[];
 let reads: string[];
@@ -49,6 +50,7 @@ function startAgent(): void {
   const time = { after: () => () => undefined };
   reconciler = new Reconciler({
     settings,
+    gsoMaxBytes: () => gsoMaxBytes,
     kernel,
     names,
     time,
@@ -89,6 +91,7 @@ beforeEach(() => {
   );
   machine.openSandbox('/run/netns/a');
   refuses = () => false;
+  gsoMaxBytes = undefined;
   forget();
   startAgent();
 });
@@ -332,5 +335,21 @@ describe('the check for drift', () => {
       expect(reads.length).toBeLessThanOrEqual(namespacesPerCheck);
     }
     expect(machine.networks).toHaveLength(100);
+  });
+});
+
+describe('another size of the largest packets', () => {
+  it('changes only the devices that endpoints’ packets pass, and is no repair', async () => {
+    await program(share);
+    for (gsoMaxBytes of [196_608, 65_536]) {
+      forget();
+      expect(await check(20)).toEqual([]);
+      expect(applied).toHaveLength(3);
+      const found = await reconciler.read(`${settings.netnsPrefix}${web.vni}`);
+      const sized = found.filter(
+        (each) => 'gsoMaxBytes' in each && each.gsoMaxBytes === gsoMaxBytes,
+      );
+      expect(sized.map(({ kind }) => kind).sort()).toEqual(['interface', 'link', 'link']);
+    }
   });
 });

@@ -41,6 +41,8 @@ export interface Dropped {
 
 export interface ReconcilerOptions {
   readonly settings: OverlaySettings;
+  /** The setting that may change while the agent runs. Devices follow it with the next share or check. */
+  readonly gsoMaxBytes?: () => number | undefined;
   readonly kernel: Kernel;
   /** Absent: each check reads the kernel. */
   readonly watch?: ChangeWatch;
@@ -98,6 +100,7 @@ export class Reconciler {
     const wasInStep = this.#isInStep;
     this.#isInStep = false;
     if (!wasInStep) this.#desired = new DesiredState(settings);
+    this.#desired.setGsoMaxBytes(this.#options.gsoMaxBytes?.());
     this.#desired.setShare(share);
     names.withdraw(share);
     this.#observe(await this.#readAll(wasInStep ? this.#failed.keys() : this.#namespaces()));
@@ -141,6 +144,8 @@ export class Reconciler {
   async mend(look: Look): Promise<Repair[]> {
     this.#observe(look);
     const { made } = await this.#pass();
+    // In a pass of its own, since these changes are no repairs.
+    if (this.#desired.setGsoMaxBytes(this.#options.gsoMaxBytes?.())) await this.#pass();
     for (const netns of look.keys()) this.#schedule.done(netns);
     void this.#options.names.openAll();
     const ids = new Map(this.#desired.networks.map(({ netns, network }) => [netns, network.id]));

@@ -1,15 +1,10 @@
 // Reads and changes the Linux kernel's network state by netlink and libnftables, without other programs (ADR 7).
 
 export { attribute, be32, nested, NLM_F, text, type Request } from './codec';
-export {
-  changeLoopbackAddress,
-  hostRoutes,
-  interfacesOf,
-  linkMtuOf,
-  type SandboxInterface,
-} from './inspect';
+export { changeLoopbackAddress, hostRoutes, interfacesOf, type SandboxInterface } from './inspect';
 export { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from './libc';
 export { isNamespace, type KernelSettings } from './namespace-files';
 export { NetlinkKernel } from './netlink-kernel';
 export { NETLINK, NetlinkSocket } from './netlink-socket';
 export { NFNL_SUBSYS_NFTABLES, nftRequest } from './nftables-messages';
+export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';

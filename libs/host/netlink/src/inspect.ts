@@ -1,6 +1,6 @@
 // Small questions about the host's own namespace and about sandboxes. They are asked in the calling thread.
 
-import { address, cidr, containsCidr, formatAddress } from '@skein/ip';
+import { cidr, containsCidr } from '@skein/ip';
 import {
   deleteAddress,
   getAddresses,
@@ -29,7 +29,7 @@ export const maxHostRoutes = 256;
 const ofEveryHost = ['127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/4', 'fe80::/10', 'ff00::/8'];
 
 /** Null if there is no network namespace at this path. */
-async function inspect<T>(
+export async function inspect<T>(
   path: string,
   ask: (namespace: OpenNamespace) => Promise<T>,
 ): Promise<T | null> {
@@ -46,16 +46,6 @@ export function interfacesOf(sandbox: string): Promise<SandboxInterface[] | null
       return { name, mac, isUp, addresses };
     });
   });
-}
-
-/** MTU of the host's interface with this address. Null if there is none, or if that could not be read. */
-export function linkMtuOf(ip: string): Promise<number | null> {
-  return inspect(ownNamespace, async (host) => {
-    const wanted = `${formatAddress(address(ip))}/`;
-    const all = await host.socket.list(getAddresses, parseAddress);
-    const found = all.find((each) => each.address.startsWith(wanted));
-    return (found && host.link(found.index)?.mtu) ?? null;
-  }).catch(() => null);
 }
 
 /** The prefixes of the host's main table, which no network may use. Null if they could not be read. */

@@ -32,6 +32,8 @@ const IFLA = {
   NET_NS_FD: 28,
   EXT_MASK: 29,
   LINK_NETNSID: 37,
+  GSO_MAX_SEGS: 40,
+  TSO_MAX_SIZE: 59,
 };
 /** IFLA_GSO_MAX_SIZE, IFLA_GRO_MAX_SIZE and their twins for IPv4. Kernels ignore those that they don't know. */
 const packetLimits = [41, 58, 63, 64];
@@ -43,6 +45,8 @@ const IFLA_INET6_ADDR_GEN_MODE = 8;
 const IN6_ADDR_GEN_MODE_NONE = 1;
 const RTEXT_FILTER_SKIP_STATS = 8;
 const IFF_UP = 1;
+/** The payload of a TCP segment is larger, also in IPv6 with its least MTU. */
+const leastSegmentBytes = 1_200;
 const ifinfomsgBytes = 16;
 const { ENODEV, EAFNOSUPPORT } = constants.errno;
 
@@ -55,11 +59,15 @@ export interface FoundLink {
   readonly mac: string;
   readonly mtu: number;
   readonly gsoMaxBytes: number;
+  /** The most that its driver can segment, by size and by number of segments. 0 before Linux 5.19. */
+  readonly tsoMaxBytes: number;
   readonly isUp: boolean;
   /** Of a veth: the index of its other end, and the id of that end's namespace unless it is the same. */
   readonly peerIndex: number;
   readonly peerNamespaceId: number | undefined;
   readonly vxlan?: Pick<Vxlan, 'vni' | 'local' | 'udpPort' | 'isLearning'>;
+  /** Of the bridge or bond that it belongs to. */
+  readonly masterIndex: number | undefined;
   readonly bridgeIndex?: number;
   readonly port: Pick<Port, 'isLearning' | 'isFlooding' | 'suppressesNeighbors'>;
 }
@@ -180,11 +188,16 @@ export function parseLink(body: Buffer): FoundLink {
     mac: found.mac(IFLA.ADDRESS) ?? '',
     mtu: found.number(IFLA.MTU) ?? 0,
     gsoMaxBytes: Math.min(...packetLimits.flatMap((limit) => found.number(limit) ?? [])),
+    tsoMaxBytes: Math.min(
+      found.number(IFLA.TSO_MAX_SIZE) ?? 0,
+      (found.number(IFLA.GSO_MAX_SEGS) ?? 0) * leastSegmentBytes,
+    ),
     isUp: (numberAt(body, 8, 4) & IFF_UP) !== 0,
     // Older kernels leave it out if both ends have the same index.
     peerIndex: found.number(IFLA.LINK) ?? index,
     peerNamespaceId: found.number(IFLA.LINK_NETNSID),
     ...(type === 'vxlan' ? { vxlan: parseVxlan(info.nested(IFLA_INFO.DATA)) } : {}),
+    masterIndex: found.number(IFLA.MASTER),
     ...(isPort ? { bridgeIndex: found.number(IFLA.MASTER) } : {}),
     port: {
       isLearning: port.number(IFLA_BRPORT.LEARNING) === 1,

@@ -30,7 +30,7 @@ type Verb = 'want' | 'drop';
 
 export class DesiredState {
   readonly kernel = new KernelState();
-  readonly #settings: OverlaySettings;
+  #settings: OverlaySettings;
   #hosts: ReadonlyMap<string, OverlayHost> = new Map();
   #vnis: readonly number[] = [];
   /** Both by id. */
@@ -73,6 +73,19 @@ export class DesiredState {
     for (const endpoint of share.endpoints) {
       if (!this.#endpoints.has(endpoint.id)) this.#add(endpoint);
     }
+  }
+
+  /** Returns whether it differs from the one before. */
+  setGsoMaxBytes(gsoMaxBytes: number | undefined): boolean {
+    if (gsoMaxBytes === this.#settings.gsoMaxBytes) return false;
+    const hosts = [...this.#hosts.values()];
+    const networks = this.networks.map(({ network }) => network);
+    const endpoints = [...this.#endpoints.values()];
+    // Objects must be dropped with the settings from which they were derived.
+    this.setShare({ hosts: [], networks: [], endpoints: [] });
+    this.#settings = { ...this.#settings, gsoMaxBytes };
+    this.setShare({ hosts, networks, endpoints });
+    return true;
   }
 
   /** For a share whose hosts and networks are the same as before. */

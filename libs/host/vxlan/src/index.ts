@@ -10,3 +10,4 @@ export { bridgeName, gatewayMac, sourceName, vethName, vxlanName } from './names
 export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
 export type { HostedNetwork, OverlayEndpoint, OverlaySettings, OverlayShare } from './share';
+export { bigTcpBytes, trialsOf } from './trials';

@@ -46,6 +46,8 @@ export interface OverlaySettings {
   readonly hasProbes?: boolean;
   /** Addresses with prefix length that the bridges of all networks on all hosts have in addition to their gateways. Default: none. */
   readonly anycast?: readonly string[];
+  /** The largest packet on the devices between endpoints and the underlay (BIG TCP). Default: left as it is. */
+  readonly gsoMaxBytes?: number | undefined;
 }
 
 export interface InNetwork {

@@ -39,8 +39,8 @@ export const featureNeeds = [
   },
 ] as const satisfies readonly FeatureNeed[];
 
-/** The features that this release knows. No option needs `big-tcp`: it only makes a host faster. */
-export type Feature = (typeof featureNeeds)[number]['feature'] | 'big-tcp';
+/** The features that this release knows. No option needs BIG TCP: it only makes a host faster. */
+export type Feature = (typeof featureNeeds)[number]['feature'] | 'big-tcp' | 'big-tcp-capable';
 
 /** Agents of the releases that report no features implement these. Never add to this list. */
 const assumedFeatures: readonly Feature[] = ['fencing', 'ipv6', 'multicast'];

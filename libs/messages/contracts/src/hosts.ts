@@ -134,21 +134,21 @@ export const heartbeatContract = defineContract({
     enrolment: z.string().max(128).optional(),
     /** The last heartbeat of an agent that was told to stop, usually for a restart. Older registries refuse it. */
     isStopping: z.literal(true).optional(),
+    /** As in its registration. Older registries refuse the field. */
+    features: featuresSchema.optional(),
   }),
   speaker: 'host',
   reply: z.object({
     revision: revisionSchema,
     /**
-     * True if the registry does not know this host with this boot id, or has it as `down`: the host must register
-     * again.
+     * True if the registry does not know this host with this boot id, has it as `down`, or has other features in
+     * its record: the host must register again.
      */
     registerAgain: z.boolean(),
     /** Duration of the host's lease, counted from when this heartbeat was sent. Absent: none is granted now. */
     leaseMs: z.int().min(1).optional(),
     /** The enrolment has changed since the one that the host has. */
     isEnrolmentNew: z.literal(true).optional(),
-    /** The host's record has no features, for example because an older registry wrote it. An agent that has some registers again. */
-    wantsFeatures: z.literal(true).optional(),
   }),
   idempotent: true,
 });

@@ -15,6 +15,12 @@ const subnets = [
 ];
 const shown = (id: string) => world.domain.queries.host(world.view.state.host(id)!);
 
+function mustRegister(features: string[] | undefined): boolean {
+  const programmed = { programmed: 0, digest: '', repairs: {}, opinions: [] };
+  const heartbeat = { host: 'h1', bootId: 'boot-1', ...programmed, features };
+  return world.domain.registry.heartbeat(heartbeat).registerAgain;
+}
+
 beforeEach(async () => {
   world = await World.open();
 });
@@ -25,13 +31,19 @@ describe('the features of a host', () => {
     await world.host('h1', { features: ['ipv6', 'of-a-later-release'] });
     expect(shown('h1').features).toEqual(['ipv6', 'of-a-later-release']);
     expect(shown('h1').areFeaturesAssumed).toBeUndefined();
-    expect(world.heartbeat('h1').wantsFeatures).toBeUndefined();
+    expect(mustRegister(['ipv6', 'of-a-later-release'])).toBe(false);
   });
 
   it('are assumed after its agent has gone back to a release that reports none', async () => {
     await world.host('h1', { features: ['big-tcp'] });
     await world.host('h1');
     expect(shown('h1')).toMatchObject({ features: all, areFeaturesAssumed: true });
+    expect(mustRegister(undefined)).toBe(false);
+  });
+
+  it('are asked for again if its agent went back while an older registry was active', async () => {
+    await world.host('h1', { features: all });
+    expect(mustRegister(undefined)).toBe(true);
   });
 
   it('are asked for again after an older registry has dropped them', async () => {
@@ -39,7 +51,7 @@ describe('the features of a host', () => {
     const { features: _, ...dropped } = recordOf(world.view.state.host('h1')!);
     await world.store.txn({ success: [putHost(dropped)] });
     await settled();
-    expect(world.heartbeat('h1')).toMatchObject({ registerAgain: false, wantsFeatures: true });
+    expect(mustRegister(all)).toBe(true);
   });
 });
 

@@ -108,8 +108,11 @@ export class HostRegistry {
     roster.heartbeat(heartbeat, time.monotonicMs());
     const { programmed, digest, faults } = heartbeat;
     feeds.feed(heartbeat.host)?.heartbeat({ revision: programmed, digest }, faults);
-    const wanted = known.features === undefined ? { wantsFeatures: true as const } : {};
-    const reply = { revision, registerAgain: false, ...wanted };
+    // An older registry drops the features from a record that it writes, and keeps outdated ones in a record that it does not write.
+    const reply = {
+      revision,
+      registerAgain: known.features?.join() !== heartbeat.features?.join(),
+    };
     if (!this.#mayGrantLease(heartbeat)) return reply;
     roster.granted(heartbeat.host, time.monotonicMs());
     return { ...reply, leaseMs: this.#options.leaseMs };

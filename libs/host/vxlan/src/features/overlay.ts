@@ -52,9 +52,14 @@ function devices({ netns, network }: InNetwork, settings: OverlaySettings): Kern
       mac: gatewayMac(id),
       isUp: true,
     },
-    { ...link, purpose: 'vxlan', type: 'vxlan', name: vxlanName, ...tunnel },
+    { ...link, purpose: 'vxlan', type: 'vxlan', name: vxlanName, ...tunnel, ...gsoOf(settings) },
     { ...portOf(netns, vxlanName), purpose: 'vxlan', suppressesNeighbors: true },
   ];
+}
+
+/** Not for the bridge: its limit counts only for packets that it sends itself. */
+function gsoOf({ gsoMaxBytes }: OverlaySettings): { gsoMaxBytes?: number } {
+  return gsoMaxBytes === undefined ? {} : { gsoMaxBytes };
 }
 
 function gateways(
@@ -96,12 +101,14 @@ function localEndpoint(
   return [
     {
       ...{ kind: 'link', ...own, purpose: 'veth', type: 'veth', name: device, mtu, peer },
+      ...gsoOf(settings),
       ...(isOfProcess && { isOptional: true }),
     },
     {
       ...{ kind: 'interface', ...own, device, sandbox: sandbox?.netns ?? null },
       ...{ mac, mtu, isUp: true, addresses: endpoint.addresses.map(withPrefixLength) },
       routes: routesOf(place, endpoint, settings),
+      ...gsoOf(settings),
       ...(hasEngine && { isOptional: true }),
     },
     { ...portOf(own.netns, device), ...own },

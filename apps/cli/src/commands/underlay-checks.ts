@@ -1,4 +1,4 @@
-// The checks of `skein doctor` that compare the MTU of each network with the underlay of its hosts.
+// The checks of `skein doctor` about the underlay of hosts: whether it limits the MTU of a network, and whether it could use BIG TCP.
 
 import type { HostView, NetworkView } from '@skein/contracts';
 import { overlayMtuOf } from '@skein/share';
@@ -20,10 +20,9 @@ export function mtuFindings(networks: readonly Network[], hosts: readonly Host[]
 function mtuFinding({ name, mtu }: Network, hosts: readonly Host[]): Finding | undefined {
   const sizes = hosts.map(overlayMtuOf);
   const [least, most] = [Math.min(...sizes), Math.max(...sizes)];
-  const tight = hosts.filter((host) => overlayMtuOf(host) < (mtu ?? most)).map((host) => host.name);
+  const tight = hosts.filter((host) => overlayMtuOf(host) < (mtu ?? most));
   if (tight.length === 0) return undefined;
-  const more = tight.length > maxNamedHosts ? ` and ${tight.length - maxNamedHosts} more` : '';
-  const underlay = `the underlay of ${tight.slice(0, maxNamedHosts).join(', ')}${more}`;
+  const underlay = `the underlay of ${listed(tight)}`;
   const check = `network ${name}`;
   if (mtu === undefined) {
     const detail = `has an MTU of ${least} because of ${underlay}; other hosts support ${most}`;
@@ -35,4 +34,22 @@ function mtuFinding({ name, mtu }: Network, hosts: readonly Host[]): Finding | u
   const remedy = `raise the MTU there, or create the network without --mtu or with --mtu ${least}`;
   const detail = `has an MTU of ${mtu}, but ${underlay} supports only ${least}, so ${effect}: ${remedy}`;
   return { check, state: isLost ? 'broken' : 'warning', detail };
+}
+
+/** Hosts without BIG TCP work well, so this is only advice. */
+export function bigTcpFindings(hosts: readonly Pick<HostView, 'name' | 'features'>[]): Finding[] {
+  const untuned = hosts.filter(
+    ({ features = [] }) => features.includes('big-tcp-capable') && !features.includes('big-tcp'),
+  );
+  if (untuned.length === 0) return [];
+  const detail =
+    `possible but off on ${listed(untuned)}: with SKEIN_TUNE_UNDERLAY=true the agent tunes the network card, ` +
+    'and TCP between such hosts is about 1.5 times as fast where the processor limits it';
+  return [{ check: 'BIG TCP', state: 'ok', detail }];
+}
+
+function listed(hosts: readonly Pick<HostView, 'name'>[]): string {
+  const names = hosts.slice(0, maxNamedHosts).map(({ name }) => name);
+  const more = hosts.length - names.length;
+  return `${names.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
 }

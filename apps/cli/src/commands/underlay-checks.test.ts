@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { mtuFindings } from './mtu-checks';
+import { bigTcpFindings, mtuFindings } from './underlay-checks';
 
 function findingsOf(mtu: number | undefined, underlays: number[]): string[] {
   const hosts = underlays.map((underlayMtu, at) => ({
@@ -30,4 +30,15 @@ it.each([
 it('names five of 10,000 hosts', () => {
   const underlays = [9_000, ...Array<number>(10_000).fill(1_500)];
   expect(findingsOf(undefined, underlays).join()).toContain('h1, h2, h3, h4, h5 and 9995 more;');
+});
+
+it('advises BIG TCP only for hosts that can use it and do not', () => {
+  const others = [
+    { name: 'tuned', features: ['big-tcp', 'big-tcp-capable'] },
+    { name: 'unable', features: ['ipv6'] },
+  ];
+  expect(bigTcpFindings(others)).toEqual([]);
+  expect(bigTcpFindings([...others, { name: 'h1', features: ['big-tcp-capable'] }])).toMatchObject([
+    { state: 'ok', detail: expect.stringContaining('off on h1: with SKEIN_TUNE_UNDERLAY=true') },
+  ]);
 });

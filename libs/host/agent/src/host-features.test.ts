@@ -1,0 +1,53 @@
+import { describe, expect, it } from '@jest/globals';
+import type { Change } from '@skein/kernel';
+import { silentLogger } from '@skein/messaging';
+import { settings } from '../../vxlan/test/shares';
+import { gsoMaxBytesOf, hostFeatures, underlayTuning, type HostFacts } from './host-features';
+import { tryKernel } from './kernel-abilities';
+
+const all = { canFence: true, takesBigTcp: true, hasIpv6: true };
+const device = (gsoMaxBytes: number, tsoMaxBytes: number) => ({ gsoMaxBytes, tsoMaxBytes });
+const [usual, capable, tuned] = [
+  device(65_536, 65_536),
+  device(65_536, 524_280),
+  device(524_280, 524_280),
+];
+const both = ['big-tcp', 'big-tcp-capable'];
+
+it.each<[string, Partial<HostFacts>, number | undefined, number | null, string[]]>([
+  ['a usual card', { devices: [usual] }, 65_536, null, []],
+  ['a capable card', { devices: [capable] }, 65_536, 196_608, ['big-tcp-capable']],
+  ['a tuned card', { devices: [tuned] }, 196_608, null, both],
+  ['a card with a lower limit', { devices: [device(131_072, 131_072)] }, 131_072, null, both],
+  ['a tuned bond of untuned cards', { devices: [capable, tuned] }, 65_536, 196_608, both.slice(1)],
+  ['a bond with one usual card', { devices: [usual, capable, capable] }, 65_536, null, []],
+  ['an unknown card', { devices: [] }, 65_536, null, []],
+  ['an older kernel', { devices: [tuned], takesBigTcp: false }, undefined, null, []],
+])('BIG TCP with %s', (_, given, own, tuning, features) => {
+  const facts = { ...all, devices: [], ...given };
+  expect([gsoMaxBytesOf(facts), underlayTuning(facts)]).toEqual([own, tuning]);
+  expect(hostFeatures(facts)).toEqual([...features, 'fencing', 'ipv6', 'multicast']);
+});
+
+it('leaves out the features that the kernel lacks', () => {
+  const facts = { canFence: false, takesBigTcp: false, hasIpv6: false, devices: [] };
+  expect(hostFeatures(facts)).toEqual(['multicast']);
+});
+
+describe('the trials of a kernel', () => {
+  it.each([
+    ['nothing', { canFence: true, takesBigTcp: true }, 'remove'],
+    ['meta time >=', { canFence: false, takesBigTcp: true }, 'remove'],
+    ['gsoMaxBytes', { canFence: true, takesBigTcp: false }, 'remove'],
+    ['"namespace"', { canFence: true, takesBigTcp: false }, 'put'],
+  ])('that refuses %s', async (refused, abilities, lastAction) => {
+    const applied: Change[] = [];
+    const apply = async (changes: readonly Change[]) => {
+      applied.push(...changes);
+      const fault = { at: 0, code: 'program_failed', message: 'Invalid argument' } as const;
+      return JSON.stringify(changes).includes(refused) ? [fault] : [];
+    };
+    expect(await tryKernel({ apply }, settings, silentLogger)).toEqual(abilities);
+    expect(applied.at(-1)).toMatchObject({ action: lastAction, object: { kind: 'namespace' } });
+  });
+});

@@ -1,0 +1,37 @@
+// Finds out what a kernel can do by trying it. Its version does not tell: distributions leave out modules and port features back.
+
+import type { Change, Kernel } from '@skein/kernel';
+import type { Logger } from '@skein/messaging';
+import { trialsOf, type OverlaySettings } from '@skein/vxlan';
+
+export interface KernelAbilities {
+  readonly canFence: boolean;
+  /** Its VXLAN devices take packets above 64 KiB. */
+  readonly takesBigTcp: boolean;
+}
+
+export async function tryKernel(
+  kernel: Pick<Kernel, 'apply'>,
+  settings: OverlaySettings,
+  logger: Logger,
+): Promise<KernelAbilities> {
+  const { namespace, fencing, bigTcp } = trialsOf(settings);
+  const passes = async (trial: string, steps: readonly Change[][]): Promise<boolean> => {
+    for (const changes of steps) {
+      const [fault] = await kernel.apply(changes);
+      if (fault === undefined) continue;
+      logger.info({ trial, fault: fault.message }, 'the kernel has refused a trial');
+      return false;
+    }
+    return true;
+  };
+  const own = { object: namespace, reason: 'a trial' };
+  // Then no network can be programmed either. Its faults have the real reason, which a missing feature would hide.
+  if (!(await passes('namespace', [[{ ...own, action: 'put', replaces: true }]]))) {
+    return { canFence: true, takesBigTcp: false };
+  }
+  const canFence = await passes('fencing', fencing);
+  const takesBigTcp = await passes('BIG TCP', bigTcp);
+  await kernel.apply([{ ...own, action: 'remove' }]);
+  return { canFence, takesBigTcp };
+}
