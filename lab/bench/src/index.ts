@@ -22,7 +22,6 @@ export {
   dataplaneGroups,
   type DataplaneOptions,
   type DataplaneReport,
-  tcpPairs,
 } from './dataplane/bench-dataplane';
 export {
   benchDocker,

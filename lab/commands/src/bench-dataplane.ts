@@ -2,7 +2,7 @@
 // cost of each step.
 
 import { resolve } from 'node:path';
-import { benchDataplane, dataplaneGroups, type DataplaneReport, tcpPairs } from '@skein/bench';
+import { benchDataplane, dataplaneGroups, type DataplaneReport } from '@skein/bench';
 import { stderr } from '@skein/machine';
 import { Output } from '@skein/cli-output';
 import { machineLine, number, spread, type BenchOptions } from './bench';
@@ -15,9 +15,10 @@ export async function benchDataplaneCommand(options: BenchOptions): Promise<void
   const report = await benchDataplane({
     home,
     path,
-    rounds: options.rounds ?? (quick ? 1 : 10),
+    rounds: options.rounds ?? (quick ? 1 : vs === 'swarm' ? 3 : 10),
     seconds: options.duration ?? 1,
-    only: options.only ?? dataplaneGroups,
+    // The steps are not compared with a peer.
+    only: options.only ?? dataplaneGroups.filter((name) => vs === undefined || name !== 'steps'),
     withSwarm: vs === 'swarm',
     progress: (text) => stderr.line(text),
     ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
@@ -53,7 +54,7 @@ function textOf(report: DataplaneReport, out: Output): string {
   return `${machineLine(machine)}\n\n${parts}\n\n${footOf(report)}`;
 }
 
-function footOf({ peer, rounds, seconds, processors }: DataplaneReport): string {
+function footOf({ peer, rounds, seconds, processors, withoutBigTcp }: DataplaneReport): string {
   const lines = [
     `medians (least–most) of ${rounds} rounds of ${seconds} s each, which test the paths in random order; processor time ` +
       'is the sum of both ends, including the kernel, per gigabit or per packet',
@@ -62,8 +63,9 @@ function footOf({ peer, rounds, seconds, processors }: DataplaneReport): string 
       : `client on processor ${processors[0]}, server on processor ${processors[1]}`,
   ];
   if (peer !== null) {
-    const pairs = `${rounds} pairs, ${tcpPairs * rounds} of TCP, measured directly after each other`;
+    const pairs = 'pairs that were measured directly after each other, over the same underlay';
     lines.splice(1, 0, `ratio ±its standard error: geometric mean over ${pairs}`);
   }
+  if (withoutBigTcp !== null) lines.push(`BIG TCP was not measured: ${withoutBigTcp}`);
   return lines.join('\n');
 }

@@ -122,6 +122,12 @@ async function measure(
       const { rows } = await benchDataplane({ ...common, ...plan });
       return { rows: rows.map((row) => comparedWith('bare veth', row, null)) };
     }
+    case 'swarm': {
+      const only = goals.swarm.map(([figure]) => figure);
+      const plan = { rounds: quick ? 1 : 3, seconds: 1, only, withSwarm: true };
+      const { rows, withoutBigTcp } = await benchDataplane({ ...common, ...plan });
+      return { rows, reason: withoutBigTcp ?? undefined };
+    }
     case 'footprint':
       return benchFootprint({ ...common, quick });
   }

@@ -2,7 +2,15 @@
 
 import { goalText, isMet, type FigureRow, type Goal, type Measure } from '../figure';
 
-export const goalGroups = ['store', 'failover', 'docker', 'runtimes', 'tcp', 'footprint'] as const;
+export const goalGroups = [
+  'store',
+  'failover',
+  'docker',
+  'runtimes',
+  'tcp',
+  'swarm',
+  'footprint',
+] as const;
 export type GoalGroup = (typeof goalGroups)[number];
 
 /** `figure` and `measure` select a row of the group's benchmark. */
@@ -53,6 +61,12 @@ export const goals: Readonly<Record<GoalGroup, readonly GoalEntry[]>> = {
     ['Podman', 'start', 'start of a Podman container', 'ms', 'Podman bridge', ratioAtMost(1.1)],
   ],
   tcp: [['tcp-1', 'throughput', 'TCP between hosts', 'Gbit/s', 'bare veth', ratioAtLeast(0.9)]],
+  swarm: [
+    ['tcp-1', 'throughput', 'TCP between containers', 'Gbit/s', 'Swarm', ratioAtLeast(1)],
+    ['tcp-big', 'throughput', 'the same with BIG TCP', 'Gbit/s', 'Swarm', ratioAtLeast(1.4)],
+    ['udp', 'packets that arrived', 'packets of 64 bytes', 'per second', 'Swarm', ratioAtLeast(1)],
+    ['requests', 'p50', 'request of 64 bytes, median', 'µs', 'Swarm', ratioAtMost(1)],
+  ],
   footprint: [
     ['idle', 'CPU', 'idle cluster, share of one core', '%', null, valueAtMost(5)],
     ['idle', 'PSS', 'idle cluster, memory (PSS)', 'MiB', null, valueAtMost(400)],

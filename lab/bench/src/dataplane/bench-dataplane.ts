@@ -4,7 +4,7 @@
 import { findProgram } from '@skein/local-cluster';
 import { SkeinError } from '@skein/contracts';
 import { seededRandom } from '@skein/swim';
-import type { Measure, Sample } from '../figure';
+import type { Sample } from '../figure';
 import { limitRows, spreadIn, type LimitRow } from '../limit-rows';
 import { describeMachine, type Machine } from '../machine';
 import { ofPairs } from '../ratio';
@@ -12,9 +12,11 @@ import type { Spread } from '../spread';
 import { BenchStack, interruptible } from '../stack/bench-stack';
 import { EngineStack } from '../docker/engine-stack';
 import { Places } from '../docker/places';
+import { tuneUnderlay } from './big-tcp';
+import { cpu, figures, type Figure } from './figures';
 import { ownProcessors } from './processors';
 import { steps } from './steps';
-import { answered, latencySample, roundTrips, transfer, type Load, type Way } from './transfer';
+import { answered, transfer, type Way } from './transfer';
 import { inAnyOrder, turnsOf } from './turns';
 import { buildDockerWays, buildSkeinWays, type NamedWay } from './ways';
 
@@ -52,75 +54,13 @@ export interface DataplaneReport {
   readonly processors: readonly [number, number] | null;
   readonly rows: readonly LimitRow[];
   readonly steps: readonly StepRow[];
+  /** Why the figures with BIG TCP are missing; null if they are not. */
+  readonly withoutBigTcp: string | null;
   readonly missed: number;
-}
-
-interface Figure {
-  readonly figure: string;
-  readonly title: string;
-  /** How many times a round measures both Skein and its peer. The limits are measured once. */
-  readonly pairs?: number;
-  readonly measures: readonly Measure[];
-  readonly run: (places: Places, way: Way, seconds: number) => Promise<Sample>;
 }
 
 /** Fixed, so that each run measures in the same order. */
 const orderSeed = 1;
-const asSwarm = { of: 'ratio', atLeast: 1 } as const;
-/** Several, since the throughput of single transfers varies by more than the difference between the overlays. */
-export const tcpPairs = 6;
-const cpu: Measure = { name: 'processor time', unit: 'ms per Gbit' };
-const times: readonly Measure[] = [
-  { name: 'p50', unit: 'µs' },
-  { name: 'p99', unit: 'µs' },
-];
-const by = (load: Load) => (places: Places, way: Way, seconds: number) =>
-  transfer(places, way, load, seconds);
-
-const figures: readonly Figure[] = [
-  {
-    figure: 'tcp-1',
-    title: 'TCP, 1 stream',
-    pairs: tcpPairs,
-    measures: [{ name: 'throughput', unit: 'Gbit/s', goal: asSwarm }, cpu],
-    run: by('tcp-1'),
-  },
-  {
-    figure: 'tcp-8',
-    title: 'TCP, 8 streams',
-    pairs: tcpPairs,
-    measures: [{ name: 'throughput', unit: 'Gbit/s', goal: asSwarm }, cpu],
-    run: by('tcp-8'),
-  },
-  {
-    figure: 'udp',
-    title: 'UDP, 64 bytes each',
-    measures: [
-      { name: 'packets that arrived', unit: 'per second' },
-      { name: 'lost', unit: '%' },
-      { name: cpu.name, unit: 'µs' },
-    ],
-    run: by('udp'),
-  },
-  {
-    figure: 'latency',
-    title: 'round trip, nothing else',
-    measures: times,
-    run: async (places, way, seconds) => latencySample(await roundTrips(places, way, seconds)),
-  },
-  {
-    figure: 'latency-loaded',
-    title: 'round trip beside 1 TCP stream',
-    measures: times,
-    run: async (places, way, seconds) => {
-      const [round] = await Promise.all([
-        roundTrips(places, way, seconds),
-        transfer(places, way, 'tcp-1', seconds),
-      ]);
-      return latencySample(round);
-    },
-  },
-];
 
 export const dataplaneGroups = [...figures.map(({ figure }) => figure), 'steps'];
 
@@ -142,7 +82,10 @@ export async function benchDataplane(options: DataplaneOptions): Promise<Datapla
       if (engines !== null) ways.push(...(await buildDockerWays(engines, progress)));
       await places.script(steps.flatMap(({ build }) => build));
       for (const { way } of [...ways, ...steps]) await answered(places, way);
-      return await new DataplaneBench(places, ways, options, signal).run(machine);
+      const bench = new DataplaneBench(places, ways, options, signal);
+      const own = ways.filter(({ name }) => name.startsWith('skein'));
+      const ends = own.flatMap(({ way }) => [way.client, way.server]);
+      return await bench.run(machine, () => tuneUnderlay(stack, places, ends));
     } finally {
       await stack.stop();
     }
@@ -167,11 +110,18 @@ class DataplaneBench {
     private readonly signal: AbortSignal,
   ) {}
 
-  async run(machine: Machine): Promise<DataplaneReport> {
+  /** `tune` prepares the underlay for BIG TCP, or returns why it can't. */
+  async run(machine: Machine, tune: () => Promise<string | null>): Promise<DataplaneReport> {
     const { rounds, seconds, withSwarm } = this.options;
+    const big = this.#wanted().filter(({ needsBigTcp }) => needsBigTcp);
+    const plain = this.#wanted().filter(({ needsBigTcp }) => !needsBigTcp);
     for (let round = 1; round <= rounds; round += 1) {
-      for (const figure of this.#wanted()) await this.#oneFigure(figure, round);
+      for (const figure of plain) await this.#oneFigure(figure, round);
       if (this.options.only.includes('steps')) await this.#allSteps(round);
+    }
+    const withoutBigTcp = big.length === 0 ? null : await tune();
+    for (let round = 1; round <= rounds && withoutBigTcp === null; round += 1) {
+      for (const figure of big) await this.#oneFigure(figure, round);
     }
     const rows = this.#wanted().flatMap((figure) => this.#rowsOf(figure));
     return {
@@ -183,6 +133,7 @@ class DataplaneBench {
       processors: ownProcessors(),
       rows,
       steps: this.options.only.includes('steps') ? this.#stepRows() : [],
+      withoutBigTcp,
       missed: rows.filter(({ met }) => met === false).length,
     };
   }
@@ -192,9 +143,9 @@ class DataplaneBench {
   }
 
   async #oneFigure(figure: Figure, round: number): Promise<void> {
-    for (const { name, way } of this.#turns(figure)) {
+    for (const { name, way } of this.#turns(figure, round)) {
       this.signal.throwIfAborted();
-      const sample = await figure.run(this.places, way, this.options.seconds);
+      const sample = await figure.run(way, { ...this.options, places: this.places });
       this.#keep(figure.figure, name, sample);
       const said = figure.measures.map(
         (measure) =>
@@ -204,13 +155,15 @@ class DataplaneBench {
     }
   }
 
-  #turns({ pairs = 1 }: Figure): NamedWay[] {
+  /** Beside a peer, the limits are only for orientation and are measured once. */
+  #turns({ pairs = 1 }: Figure, round: number): NamedWay[] {
+    const { withSwarm } = this.options;
     const all = [...this.ways, { name: 'bare veth', way: bareWay() }];
     const isCompared = ({ name }: NamedWay) => name === 'skein' || name === 'swarm';
     return turnsOf(this.#random, {
       compared: all.filter(isCompared),
-      pairs: this.options.withSwarm ? pairs : 1,
-      others: all.filter((way) => !isCompared(way)),
+      pairs: withSwarm ? pairs : 1,
+      others: withSwarm && round > 1 ? [] : all.filter((way) => !isCompared(way)),
     });
   }
 

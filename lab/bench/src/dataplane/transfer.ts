@@ -1,7 +1,8 @@
-// Runs a transfer with iperf3 between two places and measures its processor time, and measures round-trip times with ping.
+// Runs a transfer with iperf3 between two places and measures its processor time, and measures the times of requests and of pings.
 
 import { createInterface } from 'node:readline';
 import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import type { Sample } from '../figure';
 import type { Place, Places } from '../docker/places';
@@ -90,7 +91,7 @@ export async function transfer(
 function listening(output: NodeJS.ReadableStream | null): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(
-      () => reject(new SkeinError('unavailable', 'iperf3 did not listen')),
+      () => reject(new SkeinError('unavailable', 'the server did not listen')),
       listenLimitMs,
     );
     createInterface({ input: output as NodeJS.ReadableStream }).on('line', (line) => {
@@ -140,6 +141,30 @@ export async function answered(places: Places, { client, address }: Way): Promis
     if (performance.now() > deadline) {
       throw new SkeinError('unavailable', `${address} did not answer in ${answerLimitMs} ms`);
     }
+  }
+}
+
+/** Times in milliseconds of requests on one TCP connection between two Node programs, one request at a time. */
+export async function requests(
+  places: Places,
+  { client, server, address }: Way,
+  { home, seconds }: { readonly home: string; readonly seconds: number },
+): Promise<number[]> {
+  const program = [
+    process.execPath,
+    join(home, 'lab/bench/src/dataplane/request-program.mjs'),
+    port,
+  ];
+  const on = (processor: number | undefined): string[] =>
+    processor === undefined ? program : ['taskset', '-c', String(processor), ...program];
+  const [here, there] = ownProcessors() ?? [];
+  const serving = places.start(server, on(there));
+  try {
+    await listening(serving.stdout);
+    const argv = [...on(here), address, String(seconds)];
+    return JSON.parse(await places.run(client, argv, seconds * 1_000 + 30_000)) as number[];
+  } finally {
+    serving.kill();
   }
 }
 

@@ -1,0 +1,40 @@
+// Tunes the underlay of a local cluster for BIG TCP, as an operator tunes network cards. All connections use this underlay, Swarm's too.
+// Only the underlay is changed: each overlay decides about its own devices.
+
+import { setTimeout as delay } from 'node:timers/promises';
+import { SkeinError, type HostView } from '@skein/contracts';
+import { netnsOfHost, underlayPort } from '@skein/local-cluster';
+import { setGsoMaxBytes } from '@skein/netlink';
+import { bigTcpBytes } from '@skein/vxlan';
+import type { Place, Places } from '../docker/places';
+import type { BenchStack } from '../stack/bench-stack';
+
+const followLimitMs = 60_000;
+
+/** Returns when Skein's interfaces in `ends` take large packets. Returns the reason if this machine has no BIG TCP, otherwise null. */
+export async function tuneUnderlay(
+  stack: BenchStack,
+  places: Places,
+  ends: readonly Place[],
+): Promise<string | null> {
+  const { hosts } = (await stack.ask('GET', '/v1/hosts')) as { hosts: HostView[] };
+  if (!hosts.every(({ features }) => features?.includes('big-tcp-capable'))) {
+    return "this kernel's VXLAN devices take no packets above 64 KiB";
+  }
+  const world = `/proc/${stack.cluster.record.supervisor.pid}`;
+  const ids = hosts.map(({ id }) => id);
+  await setGsoMaxBytes(ids.map(underlayPort), bigTcpBytes, `${world}/ns/net`);
+  for (const id of ids) {
+    await setGsoMaxBytes(['eth0'], bigTcpBytes, `${world}/root/run/netns/${netnsOfHost(id)}`);
+  }
+  const deadline = performance.now() + followLimitMs;
+  for (const end of ends) {
+    while (!(await places.run(end, ['ip', '-d', 'link'])).includes(`gso_max_size ${bigTcpBytes}`)) {
+      if (performance.now() > deadline) {
+        throw new SkeinError('unavailable', 'the agents have not turned on BIG TCP in time');
+      }
+      await delay(250);
+    }
+  }
+  return null;
+}
