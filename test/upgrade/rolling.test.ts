@@ -4,7 +4,9 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import type { HostView } from '@skein/contracts';
 import { ControlClient, createLayout } from '@skein/local-cluster';
 import { RunningBuild } from '../compatibility/running-build';
 import { describeWherePossible } from '../support/where-possible';
@@ -103,5 +105,27 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     expectUnharmed(report);
     const { body } = await cluster.rest('GET', '/v1/networks/steady/endpoints/my-db');
     expect(body).toMatchObject({ host: 'h2', state: 'live' });
+  }, 300_000);
+
+  it('corrects the features of hosts, also if agents change under an older registry', async () => {
+    const become = async (state: 'assumed' | 'reported'): Promise<void> => {
+      for (let attempts = 300; ; attempts -= 1) {
+        const { hosts = [] } = (await cluster.rest('GET', '/v1/hosts')).body as {
+          hosts?: HostView[];
+        };
+        const states = hosts.map((host) => (host.areFeaturesAssumed ? 'assumed' : 'reported'));
+        const isSo = states.length === 3 && states.every((each) => each === state);
+        if (isSo || attempts === 0) return expect(states).toEqual([state, state, state]);
+        await delay(200);
+      }
+    };
+    await runbook.agents(root);
+    await runbook.managers(root);
+    for (const name of ['ipam', 'registry', 'gateway'] as const) await runbook.service(name, root);
+    await become('reported');
+    await runbook.service('registry', old);
+    await runbook.agents(old);
+    await runbook.service('registry', root);
+    await become('assumed');
   }, 300_000);
 });

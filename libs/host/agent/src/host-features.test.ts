@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals';
 import type { Change } from '@skein/kernel';
 import { silentLogger } from '@skein/messaging';
-import { settings } from '../../vxlan/test/shares';
 import { gsoMaxBytesOf, hostFeatures, underlayTuning, type HostFacts } from './host-features';
 import { tryKernel } from './kernel-abilities';
 
+const settings = { self: 'h1', vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' };
 const all = { canFence: true, takesBigTcp: true, hasIpv6: true };
 const device = (gsoMaxBytes: number, tsoMaxBytes: number) => ({ gsoMaxBytes, tsoMaxBytes });
 const [usual, capable, tuned] = [

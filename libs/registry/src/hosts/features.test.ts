@@ -2,9 +2,9 @@
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, type NetworkRecord } from '@skein/contracts';
-import { networkRecord, settled } from '../testing/records';
-import { refusalOf } from '../testing/refusal';
-import { World } from '../testing/world';
+import { networkRecord, settled } from '../../test/records';
+import { refusalOf } from '../../test/refusal';
+import { World } from '../../test/world';
 import { putHost, recordOf } from './host-record';
 
 let world: World;
