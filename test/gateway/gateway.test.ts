@@ -1,6 +1,7 @@
 // The gateway's HTTP interface: a real process with a real NATS server and simulated services.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { excludeContract, SkeinError } from '@skein/contracts';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { startGateway, type GatewayProcess, type RequestOptions } from './gateway-process';
 import { startStandIns, type StandIns } from './stand-in-services';
@@ -185,6 +186,28 @@ describe('gateway', () => {
     const other = await create('another', key);
     expect(other.body).toMatchObject({ status: 422, code: 'idempotency_key_reused' });
   });
+
+  it('resumes a request with an unknown outcome under the id of its first attempt', async () => {
+    const attempts: string[] = [];
+    services.messenger.serve(excludeContract, ({ cidr }, { requestId }) => {
+      if (attempts.push(requestId) === 1) throw new SkeinError('internal', 'ipam has failed');
+      return {
+        exclusion: { cidr, reason: 'office', created: { request: requestId, at: 1_000 } },
+        revision: 20,
+      };
+    });
+    await services.messenger.flush();
+    const send = (id: string) =>
+      gateway.fetch('/v1/exclusions', {
+        method: 'POST',
+        body: { cidr: '10.9.0.0/16', reason: 'office' },
+        headers: { 'idempotency-key': 'resumed', 'x-request-id': id },
+      });
+    expect((await send('first')).status).toBe(500);
+    expect((await send('second')).status).toBe(201);
+    expect((await send('third')).headers.get('idempotency-replayed')).toBe('true');
+    expect(attempts).toEqual(['first', 'first']);
+  }, 30_000);
 
   it('executes two concurrent requests with the same key once', async () => {
     const key = { 'idempotency-key': 'k-2' };
