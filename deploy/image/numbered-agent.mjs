@@ -1,5 +1,5 @@
 // A host's agent in a container that Compose has numbered: host agent-2 is the second container of the service `agent`, and stays
-// it when the container is made anew. The container is the host: its network is the underlay.
+// it when the container is created again. The container is the host: its network is the underlay.
 import { randomUUID } from 'node:crypto';
 import { promises as dns } from 'node:dns';
 import { hostname, networkInterfaces } from 'node:os';

@@ -1,4 +1,4 @@
-// What tools/test.mjs makes of what Jest found out: counted on small suites of its own, as CI and people see it.
+// How tools/test.mjs runs, repeats and counts tests, checked on small test suites.
 
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { execFile } from 'node:child_process';
@@ -31,7 +31,7 @@ export default {
   ],
 };`;
 
-/** Fails, and notes that it ran; from the second time on it passes. */
+/** Fails on its first run only, and records each run. */
 const once = (name: string) => `
 const { appendFileSync, readFileSync } = require('node:fs');
 it('${name}', () => {
@@ -39,7 +39,7 @@ it('${name}', () => {
   if (readFileSync(__filename + '.ran', 'utf8') === 'x') throw new Error('too late');
 });`;
 const never = `it('never holds', () => { throw new Error('no'); });`;
-/** One is left out on purpose: what the runner counts as skipped is looked at. */
+/** Has a skipped test, which the runner must count. */
 const always = `it('holds', () => undefined); it.skip('is left out', () => undefined);`;
 
 /** Passes once the file of that name beside it runs as well. */
@@ -63,7 +63,7 @@ it('is alone', async () => {
 interface Ran {
   readonly code: number;
   readonly lines: readonly string[];
-  /** How often the file was run that counts. */
+  /** How often the file that records its runs was run. */
   times(file: string): number;
 }
 
@@ -141,7 +141,7 @@ describe('tools/test.mjs', () => {
 
   it.each([
     ['more than three files failed', 4, ['--retry']],
-    ['nobody asked for it', 1, []],
+    ['--retry is not given', 1, []],
   ])(
     'runs nothing again when %s',
     async (_, count, args) => {

@@ -84,7 +84,7 @@ describe('the Raft state of the page', () => {
     expect(raft.elections.map(({ term }) => term)).toEqual([5, 4]);
   });
 
-  it('starts anew when the cluster has moved to another store', () => {
+  it('starts again when the cluster has moved to another store', () => {
     const etcd = { clusterId: 'e1', store: 'etcd', bytes: 4_096 } as const;
     const moved = after(cluster(1, status(7, 'm1')), cluster(2, status(2, 'm3', etcd)));
     expect(moved).toMatchObject({ ...etcd, leaderId: 'm3', term: 2, elections: [{ term: 2 }] });

@@ -117,7 +117,7 @@ export function afterObservation(raft: Raft, observation: RaftObservation): Raft
 }
 
 function afterCluster(before: Raft, status: ClusterStatus, at: number): Raft {
-  // The cluster has moved to another store, whose terms start anew.
+  // The cluster has moved to another store, whose terms start again.
   const isOther = before.clusterId !== undefined && before.clusterId !== status.clusterId;
   const raft = isOther ? emptyRaft : before;
   // The answer is older than the latest election.

@@ -64,7 +64,7 @@ export async function createdNetwork(
   if (network.internal || network.ipv6_enabled || network.subnets?.length) {
     refuseDifferent(network, await find(skeinNetworkOf(network)));
   }
-  // Podman would otherwise choose addresses itself, on each host anew.
+  // Podman would otherwise choose addresses itself, separately on each host.
   return { ...network, ipam_options: { driver: 'none' } };
 }
 

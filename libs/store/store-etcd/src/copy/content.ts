@@ -1,5 +1,5 @@
 // What a copy moves between the managers' store and an etcd: keys, values and leases, but nothing that belongs to a running process. That
-// process takes it anew in the new store, with a higher fencing token.
+// process takes it again in the new store, with a higher fencing token.
 
 import { isOwnLeaseName, keys, maxKeyBytes, maxValueBytes, SkeinError } from '@skein/contracts';
 import { Store, type KeyValue, type StoreSettings } from '@skein/store';

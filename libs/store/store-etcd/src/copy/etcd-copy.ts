@@ -33,7 +33,7 @@ const batchesAtOnce = 8;
 const pageBytes = 8 * 1_024 * 1_024;
 const timeoutMs = 10_000;
 /** Requests are repeated for so long, since they may be done twice. */
-const patienceMs = 30_000;
+const retryForMs = 30_000;
 /** As when a backup is restored: also above revisions that only a lost manager had. */
 const revisionsSkipped = 1_000_000;
 
@@ -303,7 +303,7 @@ function batchesOf(operations: readonly RequestOp[]): RequestOp[][] {
 }
 
 function repeated<Reply>(send: () => Promise<Reply>): Promise<Reply> {
-  const until = performance.now() + patienceMs;
+  const until = performance.now() + retryForMs;
   return withRetry(send, {
     mayRepeat: ({ code }) => code === 'unavailable' || code === 'overloaded',
     pause: (ms) => delay(ms),
