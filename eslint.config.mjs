@@ -121,7 +121,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ['{apps,libs}/**/src/**/*.ts'],
+    files: ['{apps,libs}/**/src/**/*.ts', 'lab/commands/src/**/*.ts'],
     ignores: ['**/*.test.ts', 'apps/dashboard/**'],
     plugins: { skein: inputOutput },
     rules: { 'skein/one-reader': 'error', 'skein/one-writer': 'error' },
