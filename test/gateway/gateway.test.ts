@@ -42,6 +42,8 @@ describe('gateway', () => {
     const body = { host: 'h1', name: 'a' };
     const made = await gateway.fetch('/v1/networks/web/endpoints', { method: 'POST', body });
     expect(made.status).toBe(201);
+    expect(made.headers.get('location')).toBe('/v1/networks/n1/endpoints/e0');
+    expect(made.headers.get('etag')).toBe(`"${made.body.revision}"`);
     expect(made.body).toMatchObject({
       id: 'e0',
       network: 'web',

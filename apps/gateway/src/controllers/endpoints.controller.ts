@@ -26,6 +26,7 @@ import { RequestBatcher } from '@skein/messaging';
 import { METER } from '@skein/service-boot';
 import type { Meter } from '@skein/telemetry';
 import * as z from 'zod';
+import { etag } from '../http/etags';
 import { Idempotency } from '../http/idempotency';
 import { measureAttach } from '../http/metrics';
 import { renameField } from '../http/rename-field';
@@ -142,8 +143,6 @@ export class EndpointsController {
     returns: 'The endpoint.',
     reply: attachedSchema,
     example: { ...endpointExample, behind: [] },
-    location: ({ networkId, id }) => `/v1/networks/${networkId}/endpoints/${id}`,
-    hasEtag: true,
     errors: [...attachErrors, 'endpoint_gone'],
     commitsKey: true,
   })
@@ -162,6 +161,9 @@ export class EndpointsController {
     const endpoint = reply.endpoints[0];
     if (endpoint === undefined) throw new Error('the registry answered without the endpoint');
     if (reply.isReplayed === true) context.markReplayed();
+    // The options `location` and `hasEtag` add an interceptor, which would cost a quarter of the gateway's time for an attach.
+    const location = `/v1/networks/${endpoint.networkId}/endpoints/${endpoint.id}`;
+    void context.reply.headers({ location, etag: etag(endpoint.revision) });
     const { behind, hostFaults } = reply;
     const faults = reply.faults.filter((fault) => fault.endpointId === endpoint.id);
     return { ...endpoint, behind, hostFaults, ...(faults.length === 0 ? {} : { faults }) };
