@@ -104,8 +104,8 @@ describeWherePossible(await lackingNamespaces(), 'agents on the real kernel', ()
       rows: [
         // Three endpoints, and the probes of both hosts.
         ...['fdb', 'fdb', 'fdb', 'fdb', 'fdb'],
-        // Bridge, VXLAN device, the ports of two endpoints, and that of the probe.
-        ...['link', 'link', 'link', 'link', 'link'],
+        // Bridge, VXLAN device, the ports of two endpoints, and both ends of the probe.
+        ...['link', 'link', 'link', 'link', 'link', 'link'],
         // The endpoint and the probe on the other host.
         ...['neighbor', 'neighbor'],
       ],

@@ -3,7 +3,7 @@
 import type { z } from 'zod';
 import type { rowSchema } from '@skein/contracts';
 import type { KernelObject, Link } from '@skein/kernel';
-import { probeDevice, rowText } from '@skein/vxlan';
+import { probeDevice, probePort, rowText } from '@skein/vxlan';
 
 export type StatusRow = z.output<typeof rowSchema>;
 
@@ -17,9 +17,12 @@ export function statusRows(networkId: string, found: readonly KernelObject[]): S
   const up = new Set(
     found.flatMap((each) => (each.kind === 'port' && each.isUp ? each.device : [])),
   );
+  const isProbeUp = (each: KernelObject): boolean =>
+    each.kind === 'interface' && each.device === probePort && each.isUp;
+  if (found.some(isProbeUp)) up.add(probeDevice);
   const flooded = found.flatMap((each) => (each.kind === 'flood' ? each.destination : []));
   for (const link of found) {
-    if (link.kind === 'link' && isShown(link)) add('link', link.name, linkText(link, up));
+    if (link.kind === 'link' && link.type !== 'other') add('link', link.name, linkText(link, up));
   }
   if (flooded.length > 0) add('fdb', everybody, rowText(null, flooded));
   for (const row of found) {
@@ -29,9 +32,6 @@ export function statusRows(networkId: string, found: readonly KernelObject[]): S
   for (const row of found) if (row.kind === 'neighbor') add('neighbor', row.address, row.mac);
   return rows;
 }
-
-/** The probe is shown by its port. */
-const isShown = ({ type, name }: Link): boolean => type !== 'other' && name !== probeDevice;
 
 function linkText(link: Link, upPorts: ReadonlySet<string>): string {
   const mtu = `mtu ${link.mtu}`;

@@ -1,6 +1,5 @@
 // Network settings below /proc/sys. They are those of the namespace of the thread that opens the file.
 
-// eslint-disable-next-line skein/one-reader -- The kernel writes these files, and the worker thread loads as little as it can.
 import { accessSync, constants, readFileSync, writeFileSync } from 'node:fs';
 
 /** Undefined if the kernel lacks the setting, or does not let this process change it. */
