@@ -39,7 +39,7 @@ export const goals: Readonly<Record<GoalGroup, readonly GoalEntry[]>> = {
     ['failover', 'median', 'leader killed to next write', 'ms', 'etcd', valueAtMost(300)],
     ['leader-loss', 'time', 'leader killed to next attach', 'ms', null, valueAtMost(300)],
   ],
-  docker: [['warm', 'connect', 'docker network connect', 'ms', 'Docker bridge', ratioAtMost(1.1)]],
+  docker: [['warm', 'connect', 'docker network connect', 'ms', 'Docker bridge', ratioAtMost(1.05)]],
   runtimes: [
     ['Docker', 'start', 'start of a Docker container', 'ms', 'Docker bridge', ratioAtMost(1.1)],
     [
@@ -48,7 +48,7 @@ export const goals: Readonly<Record<GoalGroup, readonly GoalEntry[]>> = {
       'start of a Docker container',
       'ms',
       'user-defined bridge',
-      ratioAtMost(1.1),
+      ratioAtMost(1),
     ],
     [
       'containerd',
@@ -56,9 +56,9 @@ export const goals: Readonly<Record<GoalGroup, readonly GoalEntry[]>> = {
       'start of a containerd container',
       'ms',
       'CNI bridge',
-      ratioAtMost(1.1),
+      ratioAtMost(1.05),
     ],
-    ['Podman', 'start', 'start of a Podman container', 'ms', 'Podman bridge', ratioAtMost(1.1)],
+    ['Podman', 'start', 'start of a Podman container', 'ms', 'Podman bridge', ratioAtMost(1.05)],
   ],
   tcp: [['tcp-1', 'throughput', 'TCP between hosts', 'Gbit/s', 'bare veth', ratioAtLeast(0.9)]],
   swarm: [
