@@ -272,6 +272,6 @@ function interactive(args: readonly string[], text: string): Promise<string> {
   const child = spawn('etcdctl', [...options(0), ...args], { env });
   let output = '';
   child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  child.stdin.end(text);
+  child.stdin.on('error', () => undefined).end(text);
   return new Promise((resolve) => child.once('close', () => resolve(output.trim())));
 }

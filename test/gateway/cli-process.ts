@@ -50,7 +50,7 @@ export class CliProcess {
   run(args: readonly string[], options: RunOptions = {}): Promise<Run> {
     if (options.stdin === undefined) return this.#host.run(args, options.env);
     const started = this.start(args, options);
-    started.child.stdin.end(options.stdin);
+    started.child.stdin.on('error', () => undefined).end(options.stdin);
     return started.ended;
   }
 

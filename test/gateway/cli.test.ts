@@ -59,7 +59,7 @@ function skein(args: string, extra: { env?: Record<string, string>; stdin?: stri
     child.stderr.on('data', (part: Buffer) => (stderr += part.toString()));
     child.once('error', reject);
     child.once('close', (code) => resolve({ code, stdout, stderr }));
-    child.stdin.end(extra.stdin ?? '');
+    child.stdin.on('error', () => undefined).end(extra.stdin ?? '');
   });
 }
 

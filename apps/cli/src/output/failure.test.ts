@@ -1,7 +1,10 @@
-import { stripVTControlCharacters as plain } from 'node:util';
+import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, it } from '@jest/globals';
 import { SkeinError } from '@skein/errors';
+import { forTerminal } from '@skein/machine';
 import { failureText } from './failure';
+
+const plain = (text: string): string => stripVTControlCharacters(forTerminal(text));
 
 describe('failureText', () => {
   it('contains the message, the field and a hint', () => {

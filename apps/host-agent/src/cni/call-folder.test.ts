@@ -62,7 +62,8 @@ function run(command: string, config = '{}', signal?: AbortSignal) {
     program.stdout.setEncoding('utf8').on('data', (chunk: string) => (output += chunk));
     program.on('error', () => undefined);
     program.on('close', (status) => resolve({ status, output }));
-    program.stdin.end(config);
+    // The script may end without reading it.
+    program.stdin.on('error', () => undefined).end(config);
   });
 }
 
