@@ -15,6 +15,8 @@ const jest = createRequire(import.meta.url).resolve('jest/bin/jest');
 const work = mkdtempSync(join(tmpdir(), 'skein-test-'));
 const given = process.argv.slice(2).filter((word) => word !== '--retry');
 const retries = process.argv.includes('--retry') || process.env.CI === 'true';
+/** Jest reports the tests that `-t` leaves out as skipped, although this machine could run them. */
+const isSelectedByName = given.some((word) => /^(-t|--testNamePattern)(=|$)/.test(word));
 const maxRetriedFiles = 3;
 /**
  * System tests below test/ that can run in parallel with one other. They use their own namespaces, folders and ports, do not inspect the
@@ -166,7 +168,8 @@ try {
   const files = [...fast, ...system];
   const tests = files.flatMap((file) => file.tests);
   const skipped = tests.filter(({ status }) => status === 'pending' || status === 'todo');
-  for (const { fullName } of skipped) console.log(`not run here: ${fullName}`);
+  if (!isSelectedByName)
+    for (const { fullName } of skipped) console.log(`not run here: ${fullName}`);
   for (const { path, failures } of files)
     if (path === null) for (const text of failures.keys()) console.log(text);
   for (const [test, text] of flaky) console.log(`flaky: ${test}\n${indented(text)}`);

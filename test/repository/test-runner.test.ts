@@ -140,6 +140,19 @@ describe('tools/test.mjs', () => {
   );
 
   it.each([
+    ['lists skipped tests', [], ['not run here: is left out']],
+    ['does not list skipped tests when -t selects by name', ['-t', 'holds'], []],
+  ])(
+    '%s',
+    async (_, args, listed) => {
+      const { lines } = await run({ 'libs/a': always }, ...args);
+      expect(lines.filter((line) => line.startsWith('not run here'))).toEqual(listed);
+      expect(lines.at(-1)).toBe('1 passed, 0 failed, 1 skipped');
+    },
+    limitMs,
+  );
+
+  it.each([
     ['more than three files failed', 4, ['--retry']],
     ['--retry is not given', 1, []],
   ])(
