@@ -1,5 +1,4 @@
 // docs/access.md shows who may do what as routes, contracts and permissions say it.
-// `SKEIN_WRITE_DOCS=1 node tools/jest.mjs test/repository/access-table.test.ts` rewrites the tables.
 
 import { expect, it } from '@jest/globals';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -7,7 +6,7 @@ import { documentedTables } from '../support/access-table';
 
 const path = new URL('../../docs/access.md', import.meta.url).pathname;
 
-it.each(Object.entries(documentedTables))('%s', (heading, table) => {
+it.each(Object.entries(documentedTables))('docs/access.md is current: %s', (heading, table) => {
   const text = readFileSync(path, 'utf8');
   const [before = '', section = ''] = text.split(`## ${heading}\n`);
   const documented = /^\|.*\|$(\n^\|.*\|$)*/m.exec(section)?.[0] ?? '';
@@ -15,5 +14,6 @@ it.each(Object.entries(documentedTables))('%s', (heading, table) => {
     writeFileSync(path, `${before}## ${heading}\n${section.replace(documented, () => table)}`);
     return;
   }
+  // To rewrite docs/access.md: SKEIN_WRITE_DOCS=1 npm run test:fast -- access-table
   expect(documented).toBe(table);
 });

@@ -33,6 +33,9 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'CONTRIBUTING.md': {
     './skein setup': 'not tried: tests run in a clone that was set up',
     'npm run test:fast': 'not tried: it would run itself',
+    'npx prettier': '.ci/run',
+    'npx nx show projects': '.ci/run',
+    'npm run check:types': '.ci/run',
     './skein up --single': 'test/stack/single.test.ts',
     './skein token create': 'test/docs/documents.test.ts',
     './skein down': 'test/docs/journeys.test.ts',
@@ -61,6 +64,11 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein store copy --from managers --to etcd://': 'test/stack/operators.test.ts',
     'skein store copy': 'test/stack/recovery.test.ts',
     etcdctl: 'test/support/etcd-administration.ts',
+  },
+  'docs/getting-started.md': {
+    'url=': "not tried: it reads the reader's own client.json",
+    'token=': "not tried: it reads the reader's own client.json",
+    curl: 'not tried: it needs the two lines before it',
   },
   'docs/install.md': {
     './skein setup': 'not tried: tests run in a clone that was set up',

@@ -28,7 +28,8 @@ describe('route table', () => {
     expect(new Set(named.map(({ name }) => name)).size).toBe(routes.length);
   });
 
-  it('has exactly the released paths', () => {
+  // Add a new route to this list. Never remove a released one.
+  it('has exactly the listed paths', () => {
     expect(named.map(({ name }) => name).toSorted()).toEqual([
       'DELETE /v1/cluster/alarms',
       'DELETE /v1/cluster/members/{member}',
