@@ -17,12 +17,11 @@ export function statusRows(networkId: string, found: readonly KernelObject[]): S
   const up = new Set(
     found.flatMap((each) => (each.kind === 'port' && each.isUp ? each.device : [])),
   );
-  const isProbeUp = (each: KernelObject): boolean =>
-    each.kind === 'interface' && each.device === probePort && each.isUp;
-  if (found.some(isProbeUp)) up.add(probeDevice);
   const flooded = found.flatMap((each) => (each.kind === 'flood' ? each.destination : []));
   for (const link of found) {
     if (link.kind === 'link' && link.type !== 'other') add('link', link.name, linkText(link, up));
+    if (link.kind === 'interface' && link.device === probePort)
+      add('link', probeDevice, vethText(link.mtu, link.isUp));
   }
   if (flooded.length > 0) add('fdb', everybody, rowText(null, flooded));
   for (const row of found) {
@@ -38,5 +37,7 @@ function linkText(link: Link, upPorts: ReadonlySet<string>): string {
   if (link.type === 'bridge') return `${link.mac} ${mtu}`;
   if (link.type === 'vxlan')
     return `vni ${link.vni} local ${link.local} port ${link.udpPort} ${mtu}`;
-  return `${mtu} ${upPorts.has(link.name) ? 'up' : 'down'}`;
+  return vethText(link.mtu, upPorts.has(link.name));
 }
+
+const vethText = (mtu: number, isUp: boolean): string => `mtu ${mtu} ${isUp ? 'up' : 'down'}`;
