@@ -51,9 +51,14 @@ const fields =
   `ifname flags mtu master linkinfo info_kind info_data id port local info_slave_data learning flood neigh_suppress addr_info
   prefixlen dst dev lladdr mac state`.split(/\s+/);
 
+/** `ip netns exec` also mounts /sys again, which takes most of the time on a busy machine. */
+function enter(namespace: string): string {
+  return `nsenter --net=/run/netns/${namespace}`;
+}
+
 function shownIn(namespace: string): string[] {
   const script = `ip -j -d -batch - <<< $'addr show scope global\\nlink\\nroute show table all type unicast\\nneigh show nud permanent'`;
-  const items = sh(`ip netns exec ${namespace} ${script}; bridge -n ${namespace} -j fdb`)
+  const items = sh(`${enter(namespace)} ${script}; ${enter(namespace)} bridge -j fdb`)
     .trim()
     .split('\n')
     .flatMap((line) => JSON.parse(line) as Item[])
@@ -89,7 +94,7 @@ function rulesIn(prefix: string): string[] {
 
 function shown(): string[] {
   if (!existsSync(`/run/netns/${netns}`)) return [];
-  const inside = `ip netns exec ${netns}`;
+  const inside = enter(netns);
   const sysctls = sh(`${inside} sh -c 'grep -s . /proc/sys/net/bridge/bridge-nf-call-* || true'`);
   return [
     ...[netns, 'c5', 'c6'].flatMap(shownIn),

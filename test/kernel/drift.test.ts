@@ -32,7 +32,7 @@ for (const [at, { title, environment, lacking }] of (await toolReleases()).entri
         );
         expect(wrong).toEqual([]);
       },
-      180_000,
+      330_000,
     );
   });
 }

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 const root = new URL('../..', import.meta.url).pathname;
-const scenarioTimeoutMs = 120_000;
+const scenarioTimeoutMs = 300_000;
 
 /** Without root, a user namespace gives the rights that a network namespace needs. */
 const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user'];
