@@ -25,7 +25,7 @@ import { installResolver } from './resolver-program';
 const run = promisify(execFile);
 
 function sh(script: string): string {
-  return execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
+  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
 }
 
 async function until(what: string, isSo: () => boolean): Promise<number> {

@@ -60,7 +60,7 @@ const udpSender = `my($to,$port,$source,$segment,$hex)=@ARGV;my $six=$to=~/:/;my
   send(S,pack('H*',$hex),0,place($port,$to))`;
 
 function sh(script: string): void {
-  execFileSync('/bin/bash', ['-ec', script]);
+  execFileSync('/bin/bash', ['--norc', '-ec', script]);
 }
 
 /** Containers have a neighbor entry for it, so that no packet waits for one. */

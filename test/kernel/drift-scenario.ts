@@ -22,7 +22,7 @@ export interface Round {
 }
 
 const sh = (script: string): string =>
-  execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' });
+  execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' });
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip link add eth0 type bridge; ip link set eth0 up; ip addr add 192.0.2.1/24 dev eth0

@@ -8,7 +8,7 @@ import { AnnouncingKernel } from '../../apps/host-agent/src/announcements/announ
 import { ReconciledHost } from './reconciled-host';
 
 function sh(script: string): string {
-  return execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
+  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
 }
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up

@@ -8,7 +8,7 @@ import { HostProcess } from './host-process';
 const count = 200;
 
 function sh(script: string): string {
-  return execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
+  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
 }
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up

@@ -7,7 +7,7 @@ import { commandOf, keyOf, type Chain, type Change, type KernelObject } from '@s
 import { hostRoutes, interfacesOf, NetlinkKernel, underlayLinkOf } from '@skein/netlink';
 
 const sh = (script: string): string =>
-  execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
+  execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip link add eth0 mtu 1400 type bridge; ip link set eth0 up; ip addr add 192.0.2.1/24 dev eth0

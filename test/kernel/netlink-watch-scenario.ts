@@ -6,7 +6,7 @@ import { hostNetns } from '@skein/kernel';
 import { NetlinkWatch } from '../../apps/host-agent/src/netlink-watch';
 import { cases } from './netlink-watch-cases';
 
-const sh = (script: string): void => void execFileSync('/bin/bash', ['-ec', script]);
+const sh = (script: string): void => void execFileSync('/bin/bash', ['--norc', '-ec', script]);
 
 // Without IPv6, the kernel adds no addresses and routes of its own.
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns

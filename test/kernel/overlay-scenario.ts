@@ -6,7 +6,7 @@ import { vethName, type OverlayShare } from '@skein/vxlan';
 import { HostProcess } from './host-process';
 
 function sh(script: string): string {
-  return execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
+  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
 }
 
 const containers = ['a', 'b', 'c', 'd'];

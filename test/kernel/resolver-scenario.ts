@@ -19,7 +19,7 @@ import { NameFeed } from '../../apps/host-agent/src/names/name-feed';
 import { installResolver, resolverProgram } from './resolver-program';
 
 function sh(script: string): string {
-  return execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
+  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
 }
 
 async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {

@@ -6,7 +6,7 @@ import { readlinkSync } from 'node:fs';
 import { bindSockets, closeSockets } from '../../apps/host-agent/src/names/bind-sockets';
 
 function sh(script: string): string {
-  return execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
+  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
 }
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up; ip netns add other

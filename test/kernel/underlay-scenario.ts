@@ -8,7 +8,7 @@ import { NetlinkKernel, underlayLinkOf } from '@skein/netlink';
 import { Underlay } from '../../apps/host-agent/src/underlay';
 
 const sh = (script: string): string =>
-  execFileSync('/bin/bash', ['-ec', script], { encoding: 'utf8' }).trim();
+  execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
 
 sh(`mount -t tmpfs tmpfs /run; ip link set lo up; ip addr add 192.0.2.9/32 dev lo
   ip link add card mtu 9000 type veth peer name cable; ip link add joined type bridge

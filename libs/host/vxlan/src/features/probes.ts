@@ -20,11 +20,20 @@ export const probes: Feature = (part, { self, hasProbes }) => {
     return remoteRows(part.netns, other.mac, [other.address], part.host.vtep);
   }
   if (part.type !== 'network') return [];
-  const { netns, network: { mtu } } = part;
+  const {
+    netns,
+    network: { mtu },
+  } = part;
   const { mac, address: bare } = probeOf(self);
   const own = { netns, purpose: 'probe' };
   const peer = { netns, name: probeDevice, mac };
-  const end = { mac, mtu, isUp: true, addresses: [`${bare}/64`], routes: [{ prefix: probePrefix }] };
+  const end = {
+    mac,
+    mtu,
+    isUp: true,
+    addresses: [`${bare}/64`],
+    routes: [{ prefix: probePrefix }],
+  };
   return [
     { kind: 'link', ...own, type: 'veth', name: probePort, mtu, peer },
     { kind: 'interface', ...own, device: probePort, sandbox: netns, ...end },
