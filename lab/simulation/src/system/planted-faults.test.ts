@@ -25,7 +25,7 @@ describe('planted faults of the whole system', () => {
   // These seeds show the faults, until the simulation changes. If the test is slow, look for new ones with `simulate system --plant`.
   it.each([
     ['ipam-not-fenced', 7],
-    ['registry-not-fenced', 18],
+    ['registry-not-fenced', 23],
   ] as const)(
     'finds %s',
     async (planted, firstSeed) => expect(await findsWithin(planted, firstSeed)).toBe('P2'),
