@@ -5,7 +5,6 @@ import inputOutput from './tools/lint/input-output.mjs';
 // A core gets time, randomness and all other input as arguments.
 const cores = [
   'basics',
-  'errors',
   'ip',
   'raft',
   'store',

@@ -132,6 +132,8 @@ export class ChangeRun {
         return putPort(namespace, object);
       case 'interface':
         return putInterface(namespace, object, open);
+      default:
+        throw new Error(`A ${object.kind} is not put alone`);
     }
   }
 

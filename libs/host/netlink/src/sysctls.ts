@@ -1,6 +1,7 @@
 // Network settings below /proc/sys. They are those of the namespace of the thread that opens the file.
 
-import { accessSync, constants, readFileSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, writeFileSync } from 'node:fs';
+import { readOwnFile } from '@skein/machine';
 
 /** Undefined if the kernel lacks the setting, or does not let this process change it. */
 function pathOf(name: string): string | undefined {
@@ -15,7 +16,7 @@ function pathOf(name: string): string | undefined {
 
 export function readSysctl(name: string): string | undefined {
   const path = pathOf(name);
-  return path && readFileSync(path, 'utf8').trim();
+  return path && readOwnFile(path).trim();
 }
 
 export function writeSysctl(name: string, value: string): void {
