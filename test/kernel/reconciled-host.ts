@@ -7,6 +7,7 @@ import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
 import type { OverlaySettings, OverlayShare } from '@skein/vxlan';
+import { namespacesPerCheck } from '../../libs/host/agent/src/drift-schedule';
 
 export interface Outcome {
   /** Such as "put link br0". */
@@ -25,9 +26,6 @@ const noNames: Names = {
   ...{ withdrawEndpoints: ignore, announceEndpoints: ignore },
   ...{ open: async () => undefined, openAll: async () => undefined },
 };
-
-/** A check reads at most this many namespaces. */
-const namespacesPerCheck = 16;
 
 export class ReconciledHost {
   readonly reconciler: Reconciler;

@@ -4,7 +4,7 @@ export { commandOf } from './command-of';
 export { nftScript } from './nft-script';
 export { Failures } from './failures';
 export type * from './kernel';
-export { keyOf, namespaceKey, needsOf } from './keys';
+export { keyOf, needsOf } from './keys';
 export type { Ownership } from './namespace-state';
 export * from './objects';
 export { KernelState } from './kernel-state';

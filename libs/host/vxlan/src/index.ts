@@ -6,8 +6,8 @@ export { guardedNetworks, guardRenewal, type GuardedNetwork } from './features/f
 export { receivedIn, strangersIn } from './features/member-filter';
 export { probeDevice, probeOf, probePort, probePrefix, type Probe } from './features/probes';
 export { spoofedIn } from './features/source-filter';
-export { bridgeName, gatewayMac, sourceName, vethName, vxlanName } from './names';
+export { bridgeName, sourceName, vethName, vxlanName } from './names';
 export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
-export type { HostedNetwork, OverlayEndpoint, OverlaySettings, OverlayShare } from './share';
+export type { OverlayEndpoint, OverlaySettings, OverlayShare } from './share';
 export { bigTcpBytes, trialsOf } from './trials';
