@@ -2,7 +2,7 @@
 // their hosts. The registry sends it and the agent programs it. libs/messages/share derives and compares shares.
 
 import * as z from 'zod';
-import { sharedOptionsShape } from '@skein/share';
+import { serviceOptionsSchema, sharedOptionsShape, sharedPortSchema } from '@skein/share';
 import {
   addressSchema,
   cidrSchema,
@@ -29,6 +29,8 @@ export const shareNetworkSchema = z.object({
   internal: z.boolean(),
   subnets: z.array(subnetRecordSchema),
   ...sharedOptionsShape,
+  /** The hosts that accept a published port of this network. */
+  entryHosts: z.array(idSchema).optional(),
 });
 export type ShareNetwork = z.output<typeof shareNetworkSchema>;
 
@@ -61,6 +63,8 @@ export const shareEndpointSchema = z.object({
   sandbox: sandboxSchema.optional(),
   /** Only for the endpoint's own host. */
   engine: engineSchema.optional(),
+  /** Only for the endpoint's own host: the families in which the container's default route uses it. */
+  defaultRoutes: z.array(z.enum(['ipv4', 'ipv6'])).optional(),
 });
 export type ShareEndpoint = z.output<typeof shareEndpointSchema>;
 
@@ -103,10 +107,33 @@ const plainName = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
 const plainMac = /^[0-9a-f]{2}(?::[0-9a-f]{2}){5}$/;
 const plainCidr = /^[0-9a-f.:/]{3,49}$/;
 
+/** A service that has addresses or published ports. */
+export const shareServiceSchema = z.object({
+  /** `networkId/name`. */
+  id: z.string(),
+  networkId: idSchema,
+  name: endpointNameSchema,
+  addresses: z.array(addressSchema),
+  options: serviceOptionsSchema.optional(),
+  /** Only those that this host accepts. */
+  ports: z.array(sharedPortSchema).optional(),
+  backends: z.array(
+    z.object({
+      endpointId: idSchema,
+      host: idSchema,
+      mac: macSchema,
+      addresses: z.array(addressSchema),
+      state: z.enum(['serving', 'draining', 'gone']),
+    }),
+  ),
+});
+export type ShareService = z.output<typeof shareServiceSchema>;
+
 export const shareSchema = z.object({
   hosts: z.array(shareHostSchema),
   networks: z.array(shareNetworkSchema),
   endpoints: z.array(z.custom<ShareEndpoint>(isShareEndpoint, 'expected an endpoint')),
+  services: z.array(shareServiceSchema).optional(),
 });
 export type Share = z.output<typeof shareSchema>;
 
@@ -117,6 +144,7 @@ export const shareDeltaSchema = z.object({
     hosts: z.array(idSchema),
     networks: z.array(idSchema),
     endpoints: z.array(idSchema),
+    services: z.array(z.string()).optional(),
   }),
 });
 export type ShareDelta = z.output<typeof shareDeltaSchema>;

@@ -2,6 +2,10 @@
 // core needs neither contracts nor store.
 
 import type { HostOptions } from './host-options';
+import type { SharedPort } from './published-port';
+import type { ServiceOptions } from './service-options';
+
+export type AddressFamily = 'ipv4' | 'ipv6';
 
 export interface SubnetFact {
   cidr: string;
@@ -52,6 +56,10 @@ export interface EndpointFact {
   readonly mac: string;
   readonly sandbox?: SandboxFact | undefined;
   readonly engine?: 'docker' | undefined;
+  /** The families in which the container's default route uses this endpoint. */
+  readonly defaultRoutes?: AddressFamily[] | undefined;
+  /** The results of the health checks of its services, by their names. */
+  readonly checks?: Readonly<Record<string, 'passing' | 'failing'>> | undefined;
 }
 
 export interface GivenNames {
@@ -73,6 +81,8 @@ export interface SharedNetwork extends HostOptions {
   mtu: number;
   internal: boolean;
   subnets: SubnetFact[];
+  /** The hosts that accept a published port of this network, sorted. Absent: none. */
+  entryHosts?: string[] | undefined;
 }
 
 export interface SharedEndpoint {
@@ -90,17 +100,52 @@ export interface SharedEndpoint {
   unready?: UnreadyFact | undefined;
   sandbox?: SandboxFact | undefined;
   engine?: 'docker' | undefined;
+  defaultRoutes?: AddressFamily[] | undefined;
+}
+
+/** `draining`: it gets no new connections, and open ones stay. `gone`: its connections are reset. */
+export type BackendState = 'serving' | 'draining' | 'gone';
+
+export interface SharedBackend {
+  endpointId: string;
+  host: string;
+  mac: string;
+  /** Without prefix lengths. */
+  addresses: string[];
+  state: BackendState;
+}
+
+/** A service that has addresses or published ports. */
+export interface SharedService {
+  /** `networkId/name`. */
+  id: string;
+  networkId: string;
+  name: string;
+  /** Without prefix lengths. Empty in a network without service addresses. */
+  addresses: string[];
+  options?: ServiceOptions | undefined;
+  /** Only those that this host accepts. */
+  ports?: SharedPort[] | undefined;
+  /** Sorted by `endpointId`. */
+  backends: SharedBackend[];
 }
 
 export interface Share {
   hosts: SharedHost[];
   networks: SharedNetwork[];
   endpoints: SharedEndpoint[];
+  /** Absent: none. */
+  services?: SharedService[] | undefined;
 }
 
 export interface ShareDelta {
   put: Share;
-  removed: { hosts: string[]; networks: string[]; endpoints: string[] };
+  removed: {
+    hosts: string[];
+    networks: string[];
+    endpoints: string[];
+    services?: string[] | undefined;
+  };
 }
 
 export function emptyShare(): Share {

@@ -12,6 +12,8 @@ export {
   sharedNamesOf,
   usedAddressesOf,
 } from './items';
+export * from './published-port';
+export * from './service-options';
 export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
 export { KeptShare } from './kept-share';
 export { isUntouched, mergeTouched, nothingTouched, type Touched } from './touched';

@@ -51,7 +51,7 @@ export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork 
 /** `hostId`: the host whose share contains the item. */
 export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEndpoint {
   const { id, networkId, host, name, service, mac } = endpoint;
-  const { sandbox, engine, shared, unready } = endpoint;
+  const { sandbox, engine, shared, unready, defaultRoutes } = endpoint;
   const addresses = usedAddressesOf(endpoint);
   const aliases = shared ? [...endpoint.aliases, ...sharedNamesOf(endpoint)] : endpoint.aliases;
   const given: SharedEndpoint = { id, networkId, host, name, aliases, addresses, mac };
@@ -60,6 +60,7 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   if (unready !== undefined) markUnready(item, unready);
   if (sandbox !== undefined && host === hostId) item.sandbox = sandbox;
   if (engine !== undefined && host === hostId) item.engine = engine;
+  if (defaultRoutes !== undefined && host === hostId) item.defaultRoutes = defaultRoutes;
   return item;
 }
 

@@ -7,7 +7,7 @@ export function diff(before: Share, after: Share): ShareDelta {
     const known = new Set(old.map((item) => canonicalJson(item)));
     return items.filter((item) => !known.has(canonicalJson(item)));
   };
-  const removed = (kind: keyof Share): string[] => {
+  const removed = (kind: 'hosts' | 'networks' | 'endpoints'): string[] => {
     const kept = new Set(after[kind].map(({ id }) => id));
     return before[kind].map(({ id }) => id).filter((id) => !kept.has(id));
   };

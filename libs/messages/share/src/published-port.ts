@@ -1,0 +1,24 @@
+// A port of the hosts that leads to a service.
+
+import * as z from 'zod';
+import { portSchema } from './service-options';
+
+/** What a host that accepts the port needs to know. */
+export const sharedPortSchema = z.object({
+  protocol: z.enum(['tcp', 'udp']),
+  /** The host's address, in canonical form. `0.0.0.0` and `::`: all of that family. Absent: all of both families. */
+  address: z.string().min(2).max(45).optional(),
+  port: portSchema,
+  targetPort: portSchema,
+  /** The length of a range that starts at `port` and at `targetPort`. Absent: one port. */
+  count: z.int().min(2).max(65_535).optional(),
+});
+export type SharedPort = z.output<typeof sharedPortSchema>;
+
+export const publishedPortSchema = sharedPortSchema.extend({
+  /** Only hosts with all of these labels accept it. Absent: all hosts. */
+  hosts: z.record(z.string().min(1).max(128), z.string().max(1_024)).optional(),
+  /** A label of a backend asked for it. */
+  fromLabel: z.literal(true).optional(),
+});
+export type PublishedPort = z.output<typeof publishedPortSchema>;
