@@ -20,7 +20,10 @@ import {
 } from './names';
 import { endpointViewSchema } from './registry';
 import {
+  checkFaultsSchema,
+  checksSchema,
   containerSchema,
+  defaultRoutesSchema,
   engineSchema,
   networkRecordSchema,
   sandboxSchema,
@@ -112,7 +115,7 @@ export const describeOwnContract = defineContract({
   service,
   verb: 'describe-own',
   description:
-    'Updates names, labels, container, sandbox and readiness of an endpoint of the requesting host. Absent fields stay unchanged. Names that other endpoints hold are shared with them, and returned.',
+    'Updates names, labels, container, sandbox, readiness, default routes and health checks of an endpoint of the requesting host. Absent fields stay unchanged. Names that other endpoints hold are shared with them, and returned.',
   request: z.strictObject({
     host: idSchema,
     network: referenceSchema,
@@ -125,6 +128,10 @@ export const describeOwnContract = defineContract({
     sandbox: sandboxSchema.optional(),
     readiness: readinessSchema.optional(),
     isIpv6Disabled: z.literal(true).optional(),
+    defaultRoutes: defaultRoutesSchema.optional(),
+    /** Replace all earlier results. */
+    checks: checksSchema.optional(),
+    checkFaults: checkFaultsSchema.optional(),
   }),
   speaker,
   reply: z.object({

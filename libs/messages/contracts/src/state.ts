@@ -265,6 +265,13 @@ export type ContainerReference = z.output<typeof containerSchema>;
  */
 export const unreadySchema = z.enum(['starting', 'unhealthy', 'paused', 'stopping', 'stopped']);
 
+/** The families in which the default route of a sandbox uses the endpoint. */
+export const defaultRoutesSchema = z.array(z.enum(['ipv4', 'ipv6'])).max(2);
+/** The results of the health checks that an endpoint's host runs, by service. */
+export const checksSchema = z.record(endpointNameSchema, z.enum(['passing', 'failing']));
+/** Why each failing check has begun to fail, by service. */
+export const checkFaultsSchema = z.record(endpointNameSchema, z.string().max(128));
+
 export const endpointRecordSchema = z.object({
   id: idSchema,
   networkId: idSchema,
@@ -285,6 +292,11 @@ export const endpointRecordSchema = z.object({
   addresses: z.array(cidrSchema).min(1),
   /** Its container has disabled IPv6. It keeps its IPv6 addresses, but no host resolves or programs them. */
   isIpv6Disabled: z.literal(true).optional(),
+  /** Absent: none, or not reported. Hosts report it only in networks that get connections from outside. */
+  defaultRoutes: defaultRoutesSchema.optional(),
+  /** A service is absent until its check has a result. */
+  checks: checksSchema.optional(),
+  checkFaults: checkFaultsSchema.optional(),
   mac: macSchema,
   sandbox: sandboxSchema.optional(),
   /** This engine moves the interface into the sandbox. The sandbox is reported afterwards. */

@@ -16,7 +16,7 @@ export interface TakenName {
 }
 
 export function describedRecord(
-  { shared, unready, ...record }: EndpointRecord,
+  { shared, unready, defaultRoutes, checks, checkFaults, ...record }: EndpointRecord,
   description: Description,
   holderOf: (name: string) => string | undefined,
 ): { readonly next: EndpointRecord; readonly taken: TakenName[] } {
@@ -48,8 +48,19 @@ export function describedRecord(
     ...(sandbox === undefined ? {} : { sandbox }),
     ...(isIpv6Disabled === undefined ? {} : { isIpv6Disabled }),
     ...(readiness === 'ready' ? {} : { unready: readiness }),
+    ...withoutEmpty({
+      defaultRoutes: description.defaultRoutes?.toSorted() ?? defaultRoutes,
+      checks: description.checks ?? checks,
+      checkFaults: description.checkFaults ?? checkFaults,
+    }),
   };
   return { next, taken };
+}
+
+/** So that a report of nothing causes no write. */
+function withoutEmpty<T extends Record<string, object | undefined>>(fields: T): Partial<T> {
+  const kept = Object.entries(fields).filter(([, value]) => Object.keys(value ?? {}).length > 0);
+  return Object.fromEntries(kept) as Partial<T>;
 }
 
 /** A renamed container must not keep its former name. */

@@ -134,6 +134,21 @@ describe('describe', () => {
     );
   });
 
+  it('keeps default routes and checks until they are replaced, and stores no empty ones', async () => {
+    await attach('h1', 'd1');
+    const { revision } = world.store;
+    await describe_('d1', { defaultRoutes: [], checks: {}, checkFaults: {} });
+    expect(world.store.revision).toBe(revision);
+    await describe_('d1', { defaultRoutes: ['ipv6', 'ipv4'], checks: { web: 'failing' } });
+    await describe_('d1', { name: 'one' });
+    expect(world.view.state.endpoint('d1')).toMatchObject({
+      defaultRoutes: ['ipv4', 'ipv6'],
+      checks: { web: 'failing' },
+    });
+    await describe_('d1', { defaultRoutes: [] });
+    expect(world.view.state.endpoint('d1')).not.toHaveProperty('defaultRoutes');
+  });
+
   it('replaces the names, and writes nothing without changes', async () => {
     await attach('h1', 'd1');
     await describe_('d1', { name: 'one', service: 'shop', sandbox: { netns: '/run/x' } });
