@@ -2,13 +2,14 @@
 // parts that were added or removed.
 
 import { KernelState } from '@skein/kernel';
-import { canonical } from './address-text';
+import { canonical, isIpv6 } from './address-text';
 import { features } from './features';
 import { hasPort } from './share';
 import type {
   HostedNetwork,
   OverlayEndpoint,
   OverlayHost,
+  OverlayService,
   OverlaySettings,
   OverlayShare,
   SharePart,
@@ -20,8 +21,14 @@ export interface EndpointChange {
   readonly after: OverlayEndpoint | undefined;
 }
 
+/** A service before and after a change. Absent where it did not exist. */
+export interface ServiceChange {
+  readonly before: OverlayService | undefined;
+  readonly after: OverlayService | undefined;
+}
+
 interface KnownNetwork extends HostedNetwork {
-  /** The number of endpoints of each other host. */
+  /** For each other host, the number of reasons that make it a member. */
   readonly members: Map<string, number>;
   readonly local: Set<string>;
 }
@@ -33,9 +40,10 @@ export class DesiredState {
   #settings: OverlaySettings;
   #hosts: ReadonlyMap<string, OverlayHost> = new Map();
   #vnis: readonly number[] = [];
-  /** Both by id. */
+  /** All by id. */
   readonly #networks = new Map<string, KnownNetwork>();
   readonly #endpoints = new Map<string, OverlayEndpoint>();
+  readonly #services = new Map<string, OverlayService>();
 
   constructor(settings: OverlaySettings) {
     this.#settings = { ...settings, vtep: canonical(settings.vtep) };
@@ -45,33 +53,44 @@ export class DesiredState {
     return [...this.#networks.values()];
   }
 
-  /** Networks and endpoints that are the same objects as in the last share are not derived again. */
+  /** Networks, endpoints and services that are the same objects as in the last share are not derived again. */
   setShare(share: OverlayShare): void {
     const hosts = new Map(share.hosts.map(({ id, vtep }) => [id, { id, vtep: canonical(vtep) }]));
+    const hasMoved = (host: string) => hosts.get(host)?.vtep !== this.#hosts.get(host)?.vtep;
     const networks = new Set(share.networks);
     const endpoints = new Set(share.endpoints);
-    const stale = [...this.#networks.values()].filter(({ network }) => !networks.has(network));
+    const services = new Set(share.services);
+    const stale = [...this.#networks.values()].filter(
+      ({ network }) => !networks.has(network) || network.entryHosts?.some(hasMoved) === true,
+    );
     const staleIds = new Set(stale.map(({ network }) => network.id));
+    for (const service of this.#services.values()) {
+      const isStale = staleIds.has(service.networkId) || !services.has(service);
+      if (isStale || publishedBackends(service).some(({ host }) => hasMoved(host)))
+        this.#removeService(service.id);
+    }
     for (const endpoint of this.#endpoints.values()) {
-      const { networkId, host } = endpoint;
-      const hasMoved = hosts.get(host)?.vtep !== this.#hosts.get(host)?.vtep;
-      if (hasMoved || staleIds.has(networkId) || !endpoints.has(endpoint))
+      if (hasMoved(endpoint.host) || staleIds.has(endpoint.networkId) || !endpoints.has(endpoint))
         this.#remove(endpoint.id);
     }
-    for (const { network, netns } of stale) {
-      this.#derive('drop', { type: 'network', network, netns });
-      this.#networks.delete(network.id);
+    for (const known of stale) {
+      this.#deriveNetwork('drop', known);
+      this.#networks.delete(known.network.id);
     }
     this.#hosts = hosts;
     this.#setVnis(share.networks.map(({ vni }) => vni).sort((one, other) => one - other));
     for (const network of share.networks) {
       if (this.#networks.has(network.id)) continue;
       const netns = `${this.#settings.netnsPrefix}${network.vni}`;
-      this.#networks.set(network.id, { network, netns, members: new Map(), local: new Set() });
-      this.#derive('want', { type: 'network', network, netns });
+      const known: KnownNetwork = { network, netns, members: new Map(), local: new Set() };
+      this.#networks.set(network.id, known);
+      this.#deriveNetwork('want', known);
     }
     for (const endpoint of share.endpoints) {
       if (!this.#endpoints.has(endpoint.id)) this.#add(endpoint);
+    }
+    for (const service of services) {
+      if (!this.#services.has(service.id)) this.#addService(service);
     }
   }
 
@@ -81,10 +100,11 @@ export class DesiredState {
     const hosts = [...this.#hosts.values()];
     const networks = this.networks.map(({ network }) => network);
     const endpoints = [...this.#endpoints.values()];
+    const services = [...this.#services.values()];
     // Objects must be dropped with the settings from which they were derived.
     this.setShare({ hosts: [], networks: [], endpoints: [] });
     this.#settings = { ...this.#settings, gsoMaxBytes };
-    this.setShare({ hosts, networks, endpoints });
+    this.setShare({ hosts, networks, endpoints, services });
     return true;
   }
 
@@ -92,6 +112,12 @@ export class DesiredState {
   changeEndpoints(changes: readonly EndpointChange[]): void {
     for (const { before } of changes) if (before !== undefined) this.#remove(before.id);
     for (const { after } of changes) if (after !== undefined) this.#add(after);
+  }
+
+  /** For a share whose hosts and networks are the same as before. */
+  changeServices(changes: readonly ServiceChange[]): void {
+    for (const { before } of changes) if (before !== undefined) this.#removeService(before.id);
+    for (const { after } of changes) if (after !== undefined) this.#addService(after);
   }
 
   #setVnis(vnis: readonly number[]): void {
@@ -114,10 +140,39 @@ export class DesiredState {
     this.#deriveEndpoint('drop', endpoint);
   }
 
+  #addService(service: OverlayService): void {
+    if (!this.#networks.has(service.networkId)) return;
+    this.#services.set(service.id, service);
+    this.#deriveService('want', service);
+  }
+
+  #removeService(id: string): void {
+    const service = this.#services.get(id);
+    if (service === undefined) return;
+    this.#services.delete(id);
+    this.#deriveService('drop', service);
+  }
+
+  #deriveNetwork(verb: Verb, known: KnownNetwork): void {
+    const { network, netns } = known;
+    this.#derive(verb, { type: 'network', network, netns });
+    for (const id of network.entryHosts ?? []) {
+      const host = id === this.#settings.self ? undefined : this.#hosts.get(id);
+      if (host !== undefined) this.#deriveMember(verb, known, host);
+    }
+  }
+
+  #deriveService(verb: Verb, service: OverlayService): void {
+    const { network, netns } = this.#networks.get(service.networkId) as KnownNetwork;
+    this.#derive(verb, { type: 'service', network, netns, service });
+    for (const backend of publishedBackends(service)) {
+      if (backend.host !== this.#settings.self) this.#deriveEndpoint(verb, backend);
+    }
+  }
+
   #deriveEndpoint(verb: Verb, endpoint: OverlayEndpoint): void {
-    const { network, netns, members, local } = this.#networks.get(
-      endpoint.networkId,
-    ) as KnownNetwork;
+    const known = this.#networks.get(endpoint.networkId) as KnownNetwork;
+    const { network, netns, local } = known;
     if (endpoint.host === this.#settings.self) {
       if (!hasPort(endpoint)) return;
       if (verb === 'want') local.add(endpoint.id);
@@ -127,12 +182,16 @@ export class DesiredState {
     // A share contains every host of its endpoints. Without a host there is no VTEP, so the endpoint gets no row.
     const host = this.#hosts.get(endpoint.host);
     if (host === undefined) return;
+    this.#deriveMember(verb, known, host);
+    this.#derive(verb, { type: 'remote', network, netns, endpoint, vtep: host.vtep });
+  }
+
+  #deriveMember(verb: Verb, { network, netns, members }: KnownNetwork, host: OverlayHost): void {
     const before = members.get(host.id) ?? 0;
     const after = before + (verb === 'want' ? 1 : -1);
     if (after === 0) members.delete(host.id);
     else members.set(host.id, after);
     if (before === 0 || after === 0) this.#derive(verb, { type: 'member', network, netns, host });
-    this.#derive(verb, { type: 'remote', network, netns, endpoint, vtep: host.vtep });
   }
 
   /** Features are pure, so a part that is removed gives the objects that it gave when it was added. */
@@ -141,4 +200,13 @@ export class DesiredState {
       for (const object of feature(part, this.#settings)) this.kernel[verb](object);
     }
   }
+}
+
+/** A host that only publishes a service gets no endpoints (P5), so the rows for its backends come from the service. */
+function publishedBackends({ networkId, ports = [], backends }: OverlayService): OverlayEndpoint[] {
+  if (ports.length === 0) return [];
+  return backends.map(({ endpointId, host, mac, addresses }) => ({
+    ...{ id: endpointId, networkId, host, mac },
+    addresses: addresses.map((bare) => `${bare}/${isIpv6(bare) ? 128 : 32}`),
+  }));
 }

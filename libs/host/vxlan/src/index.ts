@@ -1,7 +1,7 @@
 // What a host's kernel should hold for its share: the features in features/, as pure functions that return the objects of libs/host/kernel.
 
 export { bareAddress } from './address-text';
-export { DesiredState, type EndpointChange } from './desired-state';
+export { DesiredState, type EndpointChange, type ServiceChange } from './desired-state';
 export { guardedNetworks, guardRenewal, type GuardedNetwork } from './features/fencing';
 export { receivedIn, strangersIn } from './features/member-filter';
 export { probeDevice, probeOf, probePort, probePrefix, type Probe } from './features/probes';
@@ -9,5 +9,5 @@ export { spoofedIn } from './features/source-filter';
 export { bridgeName, sourceName, vethName, vxlanName } from './names';
 export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
-export type { OverlayEndpoint, OverlaySettings, OverlayShare } from './share';
+export type { OverlayEndpoint, OverlayService, OverlaySettings, OverlayShare } from './share';
 export { bigTcpBytes, trialsOf } from './trials';

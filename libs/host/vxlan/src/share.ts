@@ -8,6 +8,7 @@ export interface OverlayShare {
   readonly hosts: readonly OverlayHost[];
   readonly networks: readonly OverlayNetwork[];
   readonly endpoints: readonly OverlayEndpoint[];
+  readonly services?: readonly OverlayService[] | undefined;
 }
 
 export interface OverlayHost {
@@ -20,6 +21,8 @@ export interface OverlayNetwork extends Readonly<HostOptions> {
   readonly vni: number;
   readonly mtu: number;
   readonly subnets: readonly { readonly cidr: string; readonly gateway: string }[];
+  /** Ids of the hosts that publish a port of this network, which may include this one. */
+  readonly entryHosts?: readonly string[] | undefined;
 }
 
 export interface OverlayEndpoint {
@@ -32,6 +35,41 @@ export interface OverlayEndpoint {
   readonly sandbox?:
     { readonly netns: string; readonly interface?: string | undefined } | undefined;
   readonly engine?: 'docker' | undefined;
+}
+
+export interface OverlayService {
+  readonly id: string;
+  readonly networkId: string;
+  readonly name: string;
+  /** Without prefix length, at most one for each family. */
+  readonly addresses: readonly string[];
+  readonly options?:
+    | { readonly affinity?: 'client' | undefined; readonly prefersLocal?: boolean | undefined }
+    | undefined;
+  /** Only those that this host accepts. */
+  readonly ports?: readonly OverlayPort[] | undefined;
+  /** Sorted by the ids of their endpoints. */
+  readonly backends: readonly OverlayBackend[];
+}
+
+export interface OverlayPort {
+  readonly protocol: 'tcp' | 'udp';
+  /** Absent: every address of the host. */
+  readonly address?: string | undefined;
+  readonly port: number;
+  readonly targetPort: number;
+  /** The length of a range. Default: 1. */
+  readonly count?: number | undefined;
+}
+
+export interface OverlayBackend {
+  readonly endpointId: string;
+  readonly host: string;
+  readonly mac: string;
+  /** Without prefix length. */
+  readonly addresses: readonly string[];
+  /** `draining`: it keeps its TCP connections and gets no new ones. `gone`: its connections are reset. */
+  readonly state: 'serving' | 'draining' | 'gone';
 }
 
 /** Settings of one host. */
@@ -65,7 +103,7 @@ export type SharePart =
   /** This host, while it has networks. */
   | { readonly type: 'host'; readonly vnis: readonly number[] }
   | (InNetwork & { readonly type: 'network' })
-  /** Another host with endpoints in the network. */
+  /** Another host that has endpoints in the network, or publishes one of its ports. */
   | (InNetwork & { readonly type: 'member'; readonly host: OverlayHost })
   /** An endpoint of this host that has a sandbox, or an engine that connects it to one. */
   | (InNetwork & { readonly type: 'local'; readonly endpoint: OverlayEndpoint })
@@ -73,7 +111,8 @@ export type SharePart =
       readonly type: 'remote';
       readonly endpoint: OverlayEndpoint;
       readonly vtep: string;
-    });
+    })
+  | (InNetwork & { readonly type: 'service'; readonly service: OverlayService });
 
 /** Pure. Several parts may return the same object; it then exists while one of them does. */
 export type Feature = (part: SharePart, settings: OverlaySettings) => KernelObject[];

@@ -10,6 +10,7 @@ import type { Feature, InNetwork, OverlayEndpoint, OverlaySettings } from '../sh
 export const overlay: Feature = (part, settings) => {
   switch (part.type) {
     case 'host':
+    case 'service':
       return [];
     case 'network':
       return [...devices(part, settings), ...gateways(part, settings)];
