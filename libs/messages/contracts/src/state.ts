@@ -3,7 +3,7 @@
 
 import { withGivenNames } from '@skein/share';
 import * as z from 'zod';
-import { hostOptionsSchema } from '@skein/share';
+import { hostOptionsSchema, serviceOptionsSchema } from '@skein/share';
 import {
   addressSchema,
   cidrSchema,
@@ -39,7 +39,7 @@ export const keys = {
   endpointName: (networkId: string, name: string) =>
     `${stateRoot}endpoint-name/${networkId}/${name}`,
   endpointNames: (networkId: string) => `${stateRoot}endpoint-name/${networkId}/`,
-  /** A declared service. Its backends are the endpoints that name it. */
+  /** A service that is declared or has addresses. Its backends are the endpoints that name it. */
   service: (networkId: string, name: string) => `${stateRoot}service/${networkId}/${name}`,
   services: (networkId: string) => `${stateRoot}service/${networkId}/`,
   /** Ids without an endpoint that may still hold addresses. */
@@ -317,6 +317,13 @@ export const serviceRecordSchema = z.object({
   networkId: idSchema,
   name: endpointNameSchema,
   labels: labelsSchema.default({}),
+  options: serviceOptionsSchema.optional(),
+  /** One for each family, in a network with service addresses. */
+  addresses: z.array(addressSchema).optional(),
+  /** Nobody has declared it. The record exists only for its addresses. */
+  isImplied: z.literal(true).optional(),
+  /** Since when an implied service has no backend. */
+  idleSince: timeSchema.optional(),
   created: causeSchema,
 });
 export type ServiceRecord = z.output<typeof serviceRecordSchema>;
@@ -334,6 +341,8 @@ export const addressRecordSchema = z.object({
   endpointId: idSchema.optional(),
   /** The name for which it is reserved. */
   reservedAs: z.string().optional(),
+  /** The service that holds it, or held it before it was released. Its kind is `reserved`, which earlier releases know and keep. */
+  service: endpointNameSchema.optional(),
   host: idSchema.optional(),
   bootId: z.string().optional(),
   /** Fencing token of the actor that wrote it. */

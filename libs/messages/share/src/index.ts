@@ -13,6 +13,7 @@ export {
   usedAddressesOf,
 } from './items';
 export * from './published-port';
+export * from './service-check';
 export * from './service-options';
 export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
 export { KeptShare } from './kept-share';
