@@ -19,6 +19,7 @@ import {
   type NetworkView,
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
+import { withOptions } from '@skein/share';
 import { StandInCluster } from './stand-in-cluster';
 import { StandInStore } from './stand-in-store';
 
@@ -77,7 +78,13 @@ export async function startStandIns(natsUrl: string): Promise<StandIns> {
     const { allowOverlap: _overlap, ...rest } = others;
     const id = `n${networks.size + 1}`;
     const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }];
-    const network = { ...rest, id, vni, subnets, created: { request: requestId, at: 1_000 } };
+    const network = {
+      ...withOptions(rest, spec),
+      id,
+      vni,
+      subnets,
+      created: { request: requestId, at: 1_000 },
+    };
     happen('network.created', id);
     networks.set(id, { ...network, revision, endpoints: 0, hosts: [] });
     return { network, revision };

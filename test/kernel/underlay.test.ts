@@ -1,10 +1,11 @@
 import { beforeAll, expect, it } from '@jest/globals';
+import { featureNeeds } from '@skein/contracts';
 import { lackingBigTcp } from '../support/big-tcp';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingNamespaces, runScenario } from './run-scenario';
 
 const lacking = (await lackingNamespaces()) ?? lackingBigTcp();
-const usual = ['fencing', 'ipv6', 'multicast'];
+const usual = featureNeeds.map(({ feature }) => feature).sort();
 
 describeWherePossible(lacking, 'an agent’s underlay on a kernel with BIG TCP', () => {
   let observed: Record<string, unknown>;

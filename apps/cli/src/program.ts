@@ -10,6 +10,7 @@ import { registerDockerCommands } from './docker-commands';
 import { registerBenchCommands } from './bench-commands';
 import { registerJoinCommands } from './join-commands';
 import { loadLab } from './load-lab';
+import { withNetworkOptions } from './network-options';
 import { registerProofCommands } from './proof-commands';
 import { registerOperatorCommands } from './operator-commands';
 import { registerTokenCommands } from './token-commands';
@@ -57,8 +58,7 @@ export async function makeProgram(wanted?: string): Promise<SkeinCommand> {
 function networks(program: SkeinCommand): void {
   const network = program.command('network').description('manage networks and their subnets');
   const load = () => import('./commands/network');
-  network
-    .command('create <name>')
+  withNetworkOptions(network.command('create <name>'))
     .description('create a network; without --subnet, one is allocated from the default pools')
     .option('--subnet <cidr>', 'IPv4 or IPv6 subnet in CIDR format; can be repeated', repeat)
     .option('--range <cidr>', 'allocate addresses from this part of the first subnet only')
@@ -74,8 +74,6 @@ function networks(program: SkeinCommand): void {
     .option('--vni <n>', 'VXLAN network identifier (VNI)', count)
     .option('--mtu <bytes>', "MTU of the network's interfaces", count)
     .option('--internal', 'restrict external access to the network')
-    .option('--multicast', 'forward broadcast and multicast between hosts')
-    .option('--on-host-loss <policy>', 'addresses of a host that is down: keep or fence')
     .option('--label <name=value>', 'set a label; can be repeated', label)
     .examples(
       'skein network create web',

@@ -2,9 +2,11 @@
 
 import type { NetworkView } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
+import type { HostOptions } from '@skein/share';
+import { optionLines } from '../network-options';
 import { demandConsent, type Session } from '../session';
 
-export interface CreateOptions {
+export interface CreateOptions extends HostOptions {
   readonly subnet?: string[];
   readonly range?: string;
   readonly gateway?: string;
@@ -15,8 +17,6 @@ export interface CreateOptions {
   readonly vni?: number;
   readonly mtu?: number;
   readonly internal?: boolean;
-  readonly multicast?: boolean;
-  readonly onHostLoss?: NetworkView['onHostLoss'];
   readonly label?: Record<string, string>;
 }
 
@@ -148,8 +148,7 @@ function describe(network: NetworkView): string {
     ['gateways', network.subnets.map((subnet) => subnet.gateway).join(', ')],
     ['mtu', mtuText(network)],
     ['internal', network.internal],
-    ['multicast', network.multicast === true ? 'between hosts' : 'within a host only'],
-    ['on host loss', network.onHostLoss],
+    ...optionLines(network),
     ['endpoints', network.endpoints],
     ['hosts', network.hosts.join(', ')],
     ['created', `${time(network.created.at)} by ${network.created.request}`],

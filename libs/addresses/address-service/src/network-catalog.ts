@@ -39,6 +39,7 @@ import {
   type Versioned,
 } from '@skein/ipam';
 import type { RequestContext } from '@skein/messaging';
+import { withOptions } from '@skein/share';
 import {
   parseValue,
   readAll,
@@ -48,6 +49,7 @@ import {
 } from '@skein/store-client';
 import { causeOf, replyOrThrow } from './address-router';
 import { demandHostFeatures } from './host-features';
+import { demandCompatible } from './network-options';
 import { findSharedContainers } from './shared-containers';
 
 /** Attempts to commit a change that conflicts with other changes. */
@@ -96,8 +98,8 @@ export class NetworkCatalog {
   }
 
   async create(spec: NetworkSpec, context: RequestContext): Promise<NetworkReply> {
-    // `rest` has the options that only hosts need. They are stored unchanged.
     const { name, subnets, vni, families, allowOverlap, mtu, ...rest } = spec;
+    demandCompatible(spec);
     demandWithin('recordLabelBytes', jsonBytes(spec.labels), {
       field: 'labels',
       message: 'The labels are too large',
@@ -124,7 +126,7 @@ export class NetworkCatalog {
           pools: this.pools,
           cause,
           complete: (part) => ({
-            ...rest,
+            ...withOptions(rest, spec),
             ...part,
             subnets: part.subnets as NetworkRecord['subnets'],
             created: cause,

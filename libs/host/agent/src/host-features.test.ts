@@ -26,12 +26,17 @@ it.each<[string, Partial<HostFacts>, number | undefined, number | null, string[]
 ])('BIG TCP with %s', (_, given, own, tuning, features) => {
   const facts = { ...all, devices: [], ...given };
   expect([gsoMaxBytesOf(facts), underlayTuning(facts)]).toEqual([own, tuning]);
-  expect(hostFeatures(facts)).toEqual([...features, 'fencing', 'ipv6', 'multicast']);
+  expect(hostFeatures(facts).filter((name) => name.startsWith('big-tcp'))).toEqual(features);
 });
 
 it('leaves out the features that the kernel lacks', () => {
   const facts = { canFence: false, takesBigTcp: false, hasIpv6: false, devices: [] };
-  expect(hostFeatures(facts)).toEqual(['multicast']);
+  const has = hostFeatures(facts);
+  expect(has).toContain('multicast');
+  expect(hostFeatures({ ...all, devices: [] }).filter((name) => !has.includes(name))).toEqual([
+    'fencing',
+    'ipv6',
+  ]);
 });
 
 describe('the trials of a kernel', () => {

@@ -3,7 +3,7 @@
 // BIG TCP passes packets above 64 KiB through the kernel. A device that does not take one cuts it to the MTU in software. Nothing is lost,
 // but that is much slower than 64 KiB with the card's help. So Skein's devices never take more than the underlay's do now.
 
-import type { Feature } from '@skein/contracts';
+import { featureNeeds, type Feature } from '@skein/contracts';
 import { bigTcpBytes } from '@skein/vxlan';
 import type { KernelAbilities } from './kernel-abilities';
 
@@ -42,12 +42,12 @@ export function gsoMaxBytesOf(facts: HostFacts): number | undefined {
 
 /** In alphabetical order. A feature that needs nothing from the kernel is listed from the release on that implements it. */
 export function hostFeatures(facts: HostFacts): Feature[] {
-  const has: Record<Feature, boolean> = {
+  const has: Partial<Record<Feature, boolean>> = {
     'big-tcp': limitOf(facts, 'gsoMaxBytes') !== null,
     'big-tcp-capable': limitOf(facts, 'tsoMaxBytes') !== null,
     fencing: facts.canFence,
     ipv6: facts.hasIpv6,
-    multicast: true,
   };
-  return (Object.keys(has) as Feature[]).filter((feature) => has[feature]);
+  const known = [...(Object.keys(has) as Feature[]), ...featureNeeds.map(({ feature }) => feature)];
+  return [...new Set(known)].filter((feature) => has[feature] ?? true).sort();
 }

@@ -37,10 +37,45 @@ export const featureNeeds = [
     isNeededBy: ({ multicast }) => multicast,
     remedy: 'upgrade the agent',
   },
+  {
+    feature: 'services',
+    option: '--services vip',
+    isNeededBy: ({ services }) => services === 'vip',
+    remedy: 'upgrade the agent',
+  },
+  {
+    feature: 'outbound',
+    option: '--outbound',
+    isNeededBy: ({ outbound }) => outbound === true,
+    remedy: 'upgrade the agent',
+  },
+  {
+    feature: 'host-access',
+    option: '--host-access',
+    isNeededBy: ({ hostAccess }) => hostAccess === true,
+    remedy: 'upgrade the agent',
+  },
+  {
+    feature: 'ports',
+    option: 'published ports',
+    // Services need it, not their network.
+    isNeededBy: () => false,
+    remedy: 'upgrade the agent',
+  },
+  {
+    feature: 'routing',
+    option: 'further addresses and routes',
+    isNeededBy: ({ allowsAddressLabels }) => allowsAddressLabels === true,
+    remedy: 'upgrade the agent',
+  },
 ] as const satisfies readonly FeatureNeed[];
 
 /** The features that this release knows. No option needs BIG TCP: it only makes a host faster. */
 export type Feature = (typeof featureNeeds)[number]['feature'] | 'big-tcp' | 'big-tcp-capable';
+
+export function needOf(feature: (typeof featureNeeds)[number]['feature']): FeatureNeed {
+  return featureNeeds.find((need) => need.feature === feature) as FeatureNeed;
+}
 
 /** Agents of the releases that report no features implement these. Never add to this list. */
 const assumedFeatures: readonly Feature[] = ['fencing', 'ipv6', 'multicast'];

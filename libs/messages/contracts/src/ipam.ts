@@ -1,7 +1,7 @@
 // Requests to `ipam`: create and delete networks and subnets, allocate and release addresses.
 
 import * as z from 'zod';
-import { hostOptionsSchema } from '@skein/share';
+import { sharedOptionsShape } from '@skein/share';
 import { defineContract } from './contract';
 import { eachOf } from './each-contract';
 import {
@@ -52,7 +52,7 @@ export const networkSpecSchema = z.strictObject({
   attachable: z.boolean().default(true),
   internal: z.boolean().default(false),
   encrypted: z.boolean().default(false),
-  ...hostOptionsSchema.shape,
+  ...sharedOptionsShape,
   mtu: z.int().min(576).max(65_485).optional(),
   vni: z.int().min(1).max(0xffffff).optional(),
   labels: labelsSchema.default({}),

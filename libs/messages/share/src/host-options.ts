@@ -1,4 +1,5 @@
-// The options of a network that hosts put into effect. The request, the stored record and the share all take them from this one list.
+// The options of a network that hosts put into effect. Requests, the stored record, the cluster's defaults and the share all take them from
+// this one list. An option is off if it is absent, false, or the first value of its enum.
 // Make a new one optional, since older records lack it, and give it a row in `featureNeeds`, since older agents drop it.
 
 import * as z from 'zod';
@@ -8,25 +9,50 @@ export const hostOptionsSchema = z.object({
   multicast: z.boolean().default(false),
   /** `fence`: a host silences its endpoints when its lease expires. */
   onHostLoss: z.enum(['keep', 'fence']).default('keep'),
+  /** What the name of a service resolves to: its backends, or a virtual address. */
+  services: z.enum(['dns', 'vip']).optional(),
+  /** Containers reach the outside through their host. */
+  outbound: z.boolean().optional(),
+  /** Programs on the network's hosts reach its containers. */
+  hostAccess: z.boolean().optional(),
+  /** A container may ask for further source addresses with a label. */
+  allowsAddressLabels: z.boolean().optional(),
 });
 
 type Shape = typeof hostOptionsSchema.shape;
 export type HostOptions = z.input<typeof hostOptionsSchema>;
 
-/** The same without defaults: a share has only the options that differ from theirs. */
+const hostOptionNames = Object.keys(hostOptionsSchema.shape) as (keyof HostOptions)[];
+
+/** The same without defaults, for requests and shares. */
 export const sharedOptionsShape = Object.fromEntries(
-  Object.entries(hostOptionsSchema.shape).map(([name, schema]) => [
-    name,
-    schema.unwrap().optional(),
-  ]),
+  hostOptionNames.map((name) => [name, hostOptionsSchema.shape[name].unwrap().optional()]),
 ) as unknown as { [Name in keyof Shape]: z.ZodOptional<ReturnType<Shape[Name]['unwrap']>> };
 
-const defaults: HostOptions = hostOptionsSchema.parse({});
+function offValueOf(name: keyof HostOptions): unknown {
+  const schema = hostOptionsSchema.shape[name].unwrap();
+  return schema instanceof z.ZodEnum ? schema.options[0] : false;
+}
 
+/** Every option, turned off. */
+const optionsOff = Object.fromEntries(hostOptionNames.map((name) => [name, offValueOf(name)])) as {
+  [Name in keyof HostOptions]-?: NonNullable<HostOptions[Name]>;
+};
+
+/** The options that are on. */
 export function sharedOptionsOf(network: HostOptions): HostOptions {
-  const names = Object.keys(hostOptionsSchema.shape) as (keyof HostOptions)[];
-  const given = names.filter(
-    (name) => network[name] !== undefined && network[name] !== defaults[name],
+  const given = hostOptionNames.filter(
+    (name) => network[name] !== undefined && network[name] !== optionsOff[name],
   );
   return Object.fromEntries(given.map((name) => [name, network[name]]));
+}
+
+/** A record with these options in place of its own. It has those that are on, and those that every release stores. */
+export function withOptions<Whole extends object>(
+  record: Whole,
+  options: HostOptions,
+): Omit<Whole, keyof HostOptions> & z.output<typeof hostOptionsSchema> {
+  const rest = Object.entries(record).filter(([name]) => !(name in optionsOff));
+  const stored = hostOptionsSchema.parse(sharedOptionsOf(options));
+  return { ...(Object.fromEntries(rest) as Whole), ...stored };
 }

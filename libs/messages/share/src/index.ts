@@ -3,7 +3,12 @@
 
 export * from './facts';
 export { labelOf, withGivenNames, withLabels } from './given-names';
-export { hostOptionsSchema, sharedOptionsShape, type HostOptions } from './host-options';
+export {
+  hostOptionsSchema,
+  sharedOptionsShape,
+  withOptions,
+  type HostOptions,
+} from './host-options';
 export {
   defaultOverlayMtu,
   networkMtu,

@@ -1,0 +1,63 @@
+// The options of a network that hosts put into effect: their flags, and their lines in the output.
+
+import type { HostOptions } from '@skein/share';
+import { InvalidArgumentError } from 'commander';
+import type { SkeinCommand } from './skein-command';
+
+interface NetworkOption {
+  /** The option's name, in the spelling of a flag. */
+  readonly flag: string;
+  readonly help: string;
+  /** The first is the default. Absent: the option is on or off. */
+  readonly values?: readonly [string, ...string[]];
+  /** How it is shown when it is off, and when it is on. Default: no and yes. */
+  readonly shown?: readonly [string, string];
+}
+
+const networkOptions: Record<keyof HostOptions, NetworkOption> = {
+  multicast: {
+    flag: 'multicast',
+    help: 'forward broadcast and multicast between hosts',
+    shown: ['within a host only', 'between hosts'],
+  },
+  onHostLoss: {
+    flag: 'on-host-loss',
+    help: 'keep the addresses of a host that is down, or fence it and free them',
+    values: ['keep', 'fence'],
+  },
+  services: {
+    flag: 'services',
+    help: 'resolve the name of a service to its backends, or to a virtual address',
+    values: ['dns', 'vip'],
+  },
+  outbound: { flag: 'outbound', help: 'let containers reach the outside through their host' },
+  hostAccess: { flag: 'host-access', help: 'let programs on its hosts reach its containers' },
+  allowsAddressLabels: {
+    flag: 'allows-address-labels',
+    help: 'let containers ask for further addresses with the label skein.allow-address',
+  },
+};
+
+function oneOf(values: readonly string[]): (text: string) => string {
+  return (text) => {
+    const value = text.trim().toLowerCase();
+    if (values.includes(value)) return value;
+    throw new InvalidArgumentError(`Expected ${values.join(' or ')}.`);
+  };
+}
+
+export function withNetworkOptions(command: SkeinCommand): SkeinCommand {
+  for (const { flag, help, values } of Object.values(networkOptions)) {
+    if (values === undefined) {
+      command.option(`--${flag}`, help).option(`--no-${flag}`, `turn --${flag} off`);
+    } else command.option(`--${flag} <${values.join('|')}>`, help, oneOf(values));
+  }
+  return command;
+}
+
+export function optionLines(options: HostOptions): [string, string | boolean][] {
+  return Object.entries(networkOptions).map(([name, { flag, values, shown }]) => {
+    const value = options[name as keyof HostOptions] ?? values?.[0] ?? false;
+    return [flag.replaceAll('-', ' '), shown?.[Number(value)] ?? value];
+  });
+}
