@@ -41,7 +41,13 @@ export function installCni(options: CniOptions): void {
     {
       type: 'skein',
       network,
-      capabilities: { ips: true, mac: true, aliases: true, portMappings: true },
+      capabilities: {
+        ips: true,
+        mac: true,
+        aliases: true,
+        portMappings: true,
+        'io.kubernetes.cri.pod-annotations': true,
+      },
     },
   ];
   const files = [

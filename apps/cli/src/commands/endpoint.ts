@@ -3,6 +3,7 @@
 import type { EndpointSpec, EndpointView } from '@skein/contracts';
 import type { AttachedEndpoint } from '@skein/gateway-client';
 import { colors, fields, time } from '@skein/cli-output';
+import { faultsOfLabels } from '@skein/share';
 import { demandConsent, type Session } from '../session';
 
 export interface AttachOptions {
@@ -121,6 +122,10 @@ function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
     ['created', `${time(endpoint.created.at)} by ${endpoint.created.request}`],
     ['revision', endpoint.revision],
     ['programmed', endpoint.behind && programmedText(endpoint.behind)],
+    ...faultsOfLabels(endpoint.labels).map((fault): [string, string] => [
+      'fault',
+      colors.red(fault),
+    ]),
     ...(endpoint.faults ?? []).map(({ message, code }): [string, string] => [
       'fault',
       colors.red(`${message} (${code})`),

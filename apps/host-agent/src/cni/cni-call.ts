@@ -62,7 +62,13 @@ const configSchema = z.looseObject({
   interface: z.string().regex(interfaceName, 'not a valid name of an interface').optional(),
   args: z
     .object({
-      cni: z.object({ ips: z.array(z.string()).nullish(), mac: z.string().optional() }).nullish(),
+      cni: z
+        .object({
+          ips: z.array(z.string()).nullish(),
+          mac: z.string().optional(),
+          labels: z.array(z.object({ key: z.string(), value: z.string().default('') })).nullish(),
+        })
+        .nullish(),
     })
     .nullish(),
   runtimeConfig: z
@@ -70,6 +76,7 @@ const configSchema = z.looseObject({
       ips: z.array(z.string()).optional(),
       mac: z.string().optional(),
       portMappings: z.array(z.union([portSchema, capitalPortSchema])).nullish(),
+      'io.kubernetes.cri.pod-annotations': z.record(z.string(), z.string()).nullish(),
       // Podman passes a list for each network.
       aliases: z.union([z.array(z.string()), z.record(z.string(), z.array(z.string()))]).optional(),
     })
@@ -137,7 +144,7 @@ export function readCall(text: string): CniCall {
   );
   const { aliases = [] } = runtimeConfig;
   const valid = config['cni.dev/valid-attachments'] ?? config['cni.dev/attachments'];
-  const { ips, mac } = config.args?.cni ?? {};
+  const { ips, mac, labels } = config.args?.cni ?? {};
   // The order of CNI's conventions.
   const fixed =
     [runtimeConfig.ips, ips, given.get('IP')?.split(',')].find((list) => list?.length) ?? [];
@@ -157,6 +164,10 @@ export function readCall(text: string): CniCall {
     addresses: fixed.filter((each) => each !== '').map((each) => each.replace(/\/\d+$/, '')),
     mac: runtimeConfig.mac ?? mac ?? given.get('MAC'),
     ports: runtimeConfig.portMappings ?? [],
+    labels: {
+      ...Object.fromEntries((labels ?? []).map(({ key, value }) => [key, value])),
+      ...runtimeConfig['io.kubernetes.cri.pod-annotations'],
+    },
     isForPlugin: config.type !== undefined,
     previous,
     valid: valid?.map((each) => ({ ...each, ifname: config.interface ?? each.ifname })),

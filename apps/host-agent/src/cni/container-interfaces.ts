@@ -13,6 +13,7 @@ import { address, cidr, contains } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
 import type { Time } from '@skein/basics';
+import { skeinLabels } from '../runtimes/container-labels';
 import {
   noLimit,
   type AttachRequest,
@@ -42,6 +43,8 @@ export interface InterfaceSpec extends InterfaceKey {
   readonly addresses: readonly string[];
   readonly mac: string | undefined;
   readonly ports: readonly PublishedPort[];
+  /** Podman passes none: `PodmanReporter` sends them. */
+  readonly labels?: Readonly<Record<string, string>>;
 }
 
 export interface AttachedInterface {
@@ -169,7 +172,7 @@ export class ContainerInterfaces {
       waitMs: programWaitMs,
       container: { runtime, id: containerId },
       sandbox: { netns, interface: ifname },
-      labels: portLabels(spec.ports),
+      labels: { ...skeinLabels(spec.labels ?? {}), ...portLabels(spec.ports) },
       ...(addresses.length === 0 ? {} : { addresses: [...addresses] }),
       ...(mac === undefined ? {} : { mac: mac.toLowerCase() }),
     };

@@ -31,7 +31,7 @@ const newNetworkSchema = networkSchema.extend({
 });
 type NewNetwork = z.output<typeof newNetworkSchema>;
 
-const portsSchema = z.object({
+export const portsSchema = z.object({
   host_port: z.int(),
   container_port: z.int(),
   /** One or several, with commas. */
@@ -146,7 +146,7 @@ export function readContainer(text: string, netns: string, isNew: boolean): Inte
   };
 }
 
-function portsOf(ports: z.output<typeof portsSchema>): PublishedPort[] {
+export function portsOf(ports: z.output<typeof portsSchema>): PublishedPort[] {
   return ports.protocol.split(',').flatMap((protocol) =>
     Array.from({ length: ports.range }, (_, at) => ({
       hostPort: ports.host_port + at,

@@ -22,6 +22,7 @@ const container = (Id: string, more: object = {}): object => ({
 async function reported(
   names: readonly string[],
   containers: readonly object[],
+  rounds = 1,
 ): Promise<object[]> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-podman-'));
   const socket = join(folder, 'podman.sock');
@@ -41,7 +42,8 @@ async function reported(
   });
   const sent: object[] = [];
   const request = async (_: unknown, body: object): Promise<number> => sent.push(body);
-  await reporter.reportAll({ messenger: { request } as unknown as Messenger });
+  for (let round = 0; round < rounds; round += 1)
+    await reporter.reportAll({ messenger: { request } as unknown as Messenger });
   await reporter.stop();
   api.close();
   rmSync(folder, { recursive: true });
@@ -73,5 +75,18 @@ it('reports a pod by its name, with the health of its running containers', async
   ];
   expect(await reported(['infra'], containers)).toMatchObject([
     { name: 'shop', readiness: 'unhealthy' },
+  ]);
+});
+
+it('sends the labels for Skein once, with the ports, and those of all containers of a pod', async () => {
+  const Ports = [{ host_port: 8080, container_port: 80, protocol: 'tcp', range: 1 }];
+  const pod = { Pod: 'p1', PodName: 'infra' };
+  const containers = [
+    container('plain', { Labels: { tier: 'front' } }),
+    container('infra', { ...pod, IsInfra: true, Ports }),
+    container('server', { ...pod, Labels: { 'skein.service.check': 'tcp:80' } }),
+  ];
+  expect(await reported(['plain', 'infra'], containers, 2)).toMatchObject([
+    { labels: { 'skein.service.check': 'tcp:80', 'skein.ports': '8080:80/tcp' } },
   ]);
 });

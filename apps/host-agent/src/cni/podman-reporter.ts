@@ -1,4 +1,4 @@
-// Reports what Podman does not tell its network plugin: whether a container can serve, its Compose service, and a new name. Reads the list
+// Reports what Podman does not tell its network plugin: whether a container can serve, its Compose service, its labels, and a new name. Reads the list
 // of containers from Podman's API again and again, because Podman has no event for the start of a stop.
 
 import { existsSync } from 'node:fs';
@@ -10,11 +10,14 @@ import { Client } from 'undici';
 import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
 import type { HostAgentConfig } from '../host-agent.config';
+import { skeinLabels } from '../runtimes/container-labels';
 import { containerReadiness } from '../runtimes/container-readiness';
 import { describeEndpoint, isCommitted } from '../runtimes/describe-endpoint';
 import type { HostEndpoints } from '../runtimes/host-endpoints';
+import { portLabels } from '../runtimes/published-ports';
 import type { ClusterSide, RuntimePlugin } from '../runtimes/runtime-plugin';
 import { idStart, interfaceDigest, interfaceDigestIn } from './container-interfaces';
+import { portsOf, portsSchema } from './netavark-call';
 
 export interface PodmanReporterOptions {
   readonly hostId: string;
@@ -31,6 +34,7 @@ const containerSchema = z.object({
   /** The result of its health check. */
   Status: z.string().default(''),
   Labels: z.record(z.string(), z.string()).nullish(),
+  Ports: z.array(portsSchema).nullish(),
   /** It holds the namespaces of its pod. */
   IsInfra: z.boolean().default(false),
   Pod: z.string().default(''),
@@ -49,6 +53,8 @@ export class PodmanReporter implements RuntimePlugin {
   readonly #client: Client;
   #cancel: (() => void) | undefined;
   #listed = 0;
+  /** The labels that were sent, by endpoint. The share has none. */
+  #sentLabels = new Map<string, string>();
   /** The last error, to log it only once. */
   #fault: string | undefined;
 
@@ -66,6 +72,10 @@ export class PodmanReporter implements RuntimePlugin {
     });
   }
 
+  sendAgain(): void {
+    this.#sentLabels.clear();
+  }
+
   async stop(): Promise<void> {
     this.#cancel?.();
     await this.#client.destroy();
@@ -76,6 +86,8 @@ export class PodmanReporter implements RuntimePlugin {
     const { hostId: host, socket, endpoints } = this.#options;
     if (!existsSync(socket)) return;
     const own = await endpoints.list(idStart);
+    const ids = new Set(own.map(({ id }) => id));
+    this.#sentLabels = new Map([...this.#sentLabels].filter(([id]) => ids.has(id)));
     if (own.length === 0) return;
     const containers = await this.#containers().catch((thrown: unknown) => this.#log(thrown));
     for (const [endpoint, container] of withContainers(own, containers ?? [])) {
@@ -90,15 +102,24 @@ export class PodmanReporter implements RuntimePlugin {
         aliases: [],
         labels: labels ?? {},
       });
+      const members = isInfra
+        ? (containers ?? []).filter(({ Pod }) => Pod === container.Pod)
+        : [container];
       const description = {
         ...{ host, network: endpoint.networkId, endpointId: endpoint.id },
         ...{ name: names.name, service: names.service },
-        readiness: readinessOf(container, containers ?? []),
+        labels: labelsOf(container, members),
+        readiness: readinessOf(container, members),
       };
-      if (isCommitted(description, endpoint)) continue;
-      await describeEndpoint(messenger, description).catch((thrown: unknown) => {
+      const text = JSON.stringify(description.labels ?? {});
+      const hasLabels = (this.#sentLabels.get(endpoint.id) ?? '{}') === text;
+      if (hasLabels && isCommitted(description, endpoint)) continue;
+      try {
+        await describeEndpoint(messenger, description);
+        this.#sentLabels.set(endpoint.id, text);
+      } catch (thrown) {
         if (SkeinError.from(thrown).code !== 'endpoint_not_found') this.#log(thrown);
-      });
+      }
     }
   }
 
@@ -135,12 +156,20 @@ function withContainers(
   });
 }
 
+/** Undefined if the container has no label for Skein, so that it causes no write. A pod has those of all its containers. */
+function labelsOf({ Ports: ports }: Container, members: readonly Container[]) {
+  const own = skeinLabels(
+    Object.fromEntries(members.flatMap(({ Labels }) => Object.entries(Labels ?? {}))),
+  );
+  if (Object.keys(own).length === 0) return undefined;
+  return { ...own, ...portLabels((ports ?? []).flatMap(portsOf)) };
+}
+
 /** A pod can serve if all its running containers can. */
-function readinessOf(container: Container, all: readonly Container[]): Readiness {
+function readinessOf(container: Container, members: readonly Container[]): Readiness {
   if (!aliveStates.has(container.State)) {
     return ['exited', 'stopped'].includes(container.State) ? 'stopped' : 'starting';
   }
-  const members = container.IsInfra ? all.filter(({ Pod }) => Pod === container.Pod) : [container];
   const states = members
     .filter(({ State }) => aliveStates.has(State))
     .map(({ State: state, Status: health, Labels: labels }) =>

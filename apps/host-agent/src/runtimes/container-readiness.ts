@@ -1,6 +1,7 @@
 // Whether a container can serve, from the state that Docker or Podman reports. Pure.
 
 import type { Readiness } from '@skein/contracts';
+import { skeinLabels } from './container-labels';
 
 export interface ContainerState {
   readonly isPaused: boolean;
@@ -17,6 +18,6 @@ export function containerReadiness(state: ContainerState): Readiness {
   const { isPaused, isStopping, health, labels } = state;
   if (isStopping) return 'stopping';
   if (isPaused) return 'paused';
-  if (labels[healthLabel] === 'ignore') return 'ready';
+  if (skeinLabels(labels)[healthLabel]?.toLowerCase() === 'ignore') return 'ready';
   return health === 'starting' || health === 'unhealthy' ? health : 'ready';
 }

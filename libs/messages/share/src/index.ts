@@ -19,6 +19,7 @@ export {
 } from './items';
 export * from './published-port';
 export * from './service-check';
+export * from './service-labels';
 export * from './service-options';
 export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
 export { KeptShare } from './kept-share';

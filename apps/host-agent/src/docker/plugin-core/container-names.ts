@@ -1,6 +1,7 @@
 // Derives the names and labels of an endpoint from its container: all names that the engine's own resolver knows. Pure.
 
 import { newEndpointNameSchema } from '@skein/contracts';
+import { endpointLabels } from '../../runtimes/container-labels';
 
 /** A container's attachment to one network object. */
 export interface ContainerAttachment {
@@ -20,7 +21,6 @@ export interface EndpointNames {
 /** Labels with the name of a container's service, set by Compose and by Swarm. */
 const serviceLabels = ['com.docker.compose.service', 'com.docker.swarm.service.name'];
 const maxAliases = 16;
-const maxLabels = 32;
 
 /** `refused` lists names that cannot be resolved, with the reason. */
 export function endpointNames(attachment: ContainerAttachment): {
@@ -47,7 +47,7 @@ export function endpointNames(attachment: ContainerAttachment): {
     ...(name === undefined ? {} : { name }),
     aliases: [...new Set(aliases)].slice(0, maxAliases),
     ...(service === undefined ? {} : { service }),
-    labels: fittingLabels(labels),
+    labels: endpointLabels(labels),
   };
   return { names, refused: [...new Set(refused)] };
 }
@@ -57,11 +57,4 @@ function nameInStack(labels: Readonly<Record<string, string>>): string[] {
   const { 'com.docker.stack.namespace': stack, 'com.docker.swarm.service.name': service } = labels;
   if (stack === undefined || service?.startsWith(`${stack}_`) !== true) return [];
   return [service.slice(stack.length + 1)];
-}
-
-function fittingLabels(labels: Readonly<Record<string, string>>): Record<string, string> {
-  const fitting = Object.entries(labels).filter(
-    ([key, value]) => key !== '' && key.length <= 128 && value.length <= 1_024,
-  );
-  return Object.fromEntries(fitting.slice(0, maxLabels));
 }

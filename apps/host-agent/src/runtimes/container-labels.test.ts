@@ -1,0 +1,18 @@
+import { expect, it } from '@jest/globals';
+import { labelsSchema } from '@skein/contracts';
+import { faultsOfLabels, optionsOfLabels } from '@skein/share';
+import { endpointLabels } from './container-labels';
+
+it('keeps the labels of Skein, as people type them, after 1,000 others', () => {
+  const others = Object.fromEntries(Array.from({ length: 1_000 }, (_, at) => [`a${at}`, 'x']));
+  const labels = endpointLabels({ ...others, ' Skein.Service.Prefer_Local': '"true"' });
+  expect(Object.keys(labels)).toHaveLength(33);
+  expect(optionsOfLabels(labels)).toEqual({ prefersLocal: true });
+});
+
+it('keeps a label of Skein that is too long as a fault', () => {
+  const labels = endpointLabels({ 'skein.service.check': `http:80/${'x'.repeat(2_000)}` });
+  expect(faultsOfLabels(labelsSchema.parse(labels))).toEqual([
+    expect.stringContaining('longer than 1024 characters'),
+  ]);
+});
