@@ -17,10 +17,10 @@ import {
   type Cidr,
   type Family,
 } from '@skein/ip';
+import { findAddress, holdAddress, type Chosen } from './free-address';
 import { type NetworkView } from './network-view';
 import { accept, refuse, type AddressRecord, type Cause, type Outcome } from './records';
 import { networkRole } from './subnet-plan';
-import { type SubnetPool } from './subnet-pool';
 import { exhaustion } from './usage';
 
 export interface AllocationRequest {
@@ -92,11 +92,6 @@ interface Position {
   readonly index: number;
 }
 
-interface Chosen {
-  readonly address: Address;
-  readonly pool: SubnetPool;
-}
-
 function allocateOne(
   view: NetworkView,
   request: AllocationRequest,
@@ -111,13 +106,7 @@ function allocateOne(
   const given: Chosen[] = [];
   const take = (one: Chosen): void => {
     const { address } = one;
-    const sortable = sortableAddress(address);
-    const record = heldRecord(view, request, { address, context });
-    const { endpointId, cause: freed, previous: earlier } = view.entry(sortable)?.record ?? {};
-    if (earlier !== undefined) view.keepDetach(earlier, context.cause);
-    const previous =
-      endpointId === undefined ? {} : { previous: { endpointId, command: freed?.command } };
-    view.write(sortable, { ...record, ...previous }, { address });
+    holdAddress(view, address, heldRecord(view, request, { address, context }));
     given.push(one);
   };
   for (const [at, address] of wanted.reply.entries()) {
@@ -248,30 +237,14 @@ function isHeldFor(
   return record?.host === host && (bootId === undefined || record.bootId === bootId);
 }
 
-/**
- * Chooses an address of a family: the next free one (next-fit) in the first subnet that has any, else one that has rested long enough, else
- * the one that has rested longest.
- */
 function chooseAddress(
   view: NetworkView,
   { family, range }: { readonly family: Family; readonly range: Cidr | undefined },
   { context, index }: Position,
 ): Outcome<Chosen> {
-  const { now, monotonicMs } = context;
-  const pools = view.pools.filter((one) => one.cidr.family === family);
-  for (const pool of pools) {
-    const address = pool.findFree((one) => view.isRecorded(one), range);
-    if (address !== null) return accept({ pool, address });
-  }
-  let best: (Chosen & { restedAt: number }) | null = null;
-  for (const [sortable, restedAt] of view.resting()) {
-    const address = addressFromSortable(sortable);
-    const own = pools.find((one) => one.isDynamic(address, range));
-    if (own === undefined) continue;
-    if (best === null || restedAt < best.restedAt) best = { address, pool: own, restedAt };
-    if (best.restedAt <= monotonicMs) break;
-  }
-  if (best !== null) return accept(best);
+  const { now } = context;
+  const found = findAddress(view, { family, range }, context);
+  if (found !== null) return accept(found);
   const place = range === undefined ? '' : ` in ${cidrText(range)}`;
   const message = `${view.network.name} has no free ${familyNames[family]} address${place}`;
   return refuse('pool_exhausted', message, {
@@ -296,6 +269,11 @@ function staticAddress(
   const sortable = sortableAddress(address);
   const entry = view.entry(sortable);
   dependencies.address(sortable);
+  if (entry?.record.state === 'held' && entry.record.service !== undefined) {
+    const { service, cause } = entry.record;
+    const facts = { address: text, service, since: cause.at, request: cause.request };
+    return refuse('address_taken', `${text} is held by service '${service}'`, { field, facts });
+  }
   const reservedAs = networkRole(pool.cidr, address) ?? entry?.record.reservedAs;
   if (reservedAs !== undefined) {
     const facts = { address: text, reservedAs };

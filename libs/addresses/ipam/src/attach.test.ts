@@ -276,7 +276,7 @@ describe('together with services of release 0.1', () => {
     expect(endpoint('a')).toMatchObject({ ...labels, given });
     expect(view().endpoints.get('a')).toMatchObject({
       names: ['my_db.1', '__', 'db'],
-      service: 'pay_api',
+      services: ['pay_api'],
     });
   });
 

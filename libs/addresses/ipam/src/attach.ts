@@ -9,6 +9,7 @@ import {
 import { namesOf } from './endpoint-index';
 import { type NetworkView } from './network-view';
 import { accept, refuse, type Command, type EndpointDraft, type Outcome } from './records';
+import { gainedNames, joinServices, type ServiceContext } from './service-addresses';
 
 export interface EndpointRequest extends AllocationRequest {
   /** The endpoint's record without addresses and MAC. */
@@ -35,7 +36,7 @@ export interface UpdateCommand extends Command {
 export function attach(
   view: NetworkView,
   { endpoints }: AttachCommand,
-  context: AllocationContext,
+  context: ServiceContext,
 ): Outcome<{ kind: 'attach'; allocations: Allocation[] }> {
   for (const [index, wish] of endpoints.entries()) {
     const refusal = checkEndpoint(view, wish, { context, index });
@@ -44,6 +45,7 @@ export function attach(
   const allocated = allocateAll(view, endpoints, context);
   if (!allocated.ok) return allocated;
   const { reply: allocations } = allocated;
+  const gained: string[] = [];
   for (const [index, { record }] of endpoints.entries()) {
     const { id } = record;
     if (view.endpoints.has(id)) continue;
@@ -51,15 +53,17 @@ export function attach(
     if (named !== null) return named;
     const { endpointId: _, ...given } = allocations[index] ?? { endpointId: id };
     view.endpoints.write(id, { ...record, ...given });
+    gained.push(...gainedNames(view.endpoints.get(id)));
     if (view.endpoints.detachment(id) !== undefined) view.endpoints.writeDetachment(id, null);
   }
-  return accept({ kind: 'attach', allocations });
+  const joined = joinServices(view, gained, context);
+  return joined.ok ? accept({ kind: 'attach', allocations }) : joined;
 }
 
 export function update(
   view: NetworkView,
   { record, ifRevision }: UpdateCommand,
-  context: AllocationContext,
+  context: ServiceContext,
 ): Outcome<{ kind: 'update' }> {
   const { id } = record;
   context.dependencies.key('endpoint', id);
@@ -74,7 +78,8 @@ export function update(
   const names = namesOf(record);
   for (const name of known.names) if (!names.includes(name)) view.endpoints.writeName(name, null);
   view.endpoints.write(id, record);
-  return accept({ kind: 'update' });
+  const joined = joinServices(view, gainedNames(view.endpoints.get(id), known), context);
+  return joined.ok ? accept({ kind: 'update' }) : joined;
 }
 
 export function notFound(reference: string): Outcome<never> {

@@ -1,6 +1,7 @@
 // Endpoints, names, services and detachments of a network in the memory of its active actor, with their revisions. Contains only the fields
 // that decisions need, since a network may have 50,000 endpoints.
 
+import { sharedNamesOf } from '@skein/share';
 import {
   namedRecordOf,
   type DetachmentRecord,
@@ -13,17 +14,13 @@ export interface KnownEndpoint {
   readonly host: string;
   /** The name first, then the aliases. */
   readonly names: readonly string[];
-  readonly service: string | undefined;
+  /** Its service, and the names that it shares with their holders. */
+  readonly services: readonly string[];
 }
 
 interface KnownDetachment {
   readonly state: DetachmentRecord['state'];
   /** Id of the command that detached the endpoint. */
-  readonly command: string | undefined;
-}
-
-interface KnownService {
-  /** Id of the command that declared the service. */
   readonly command: string | undefined;
 }
 
@@ -42,12 +39,16 @@ export interface WrittenChange {
 
 export class EndpointIndex {
   readonly #tables = {
-    endpoint: new Table<KnownEndpoint>(),
+    endpoint: new Table<KnownEndpoint>((before, after) => {
+      this.#countMember(before, -1);
+      this.#countMember(after, 1);
+    }),
     /** The id of the endpoint that has the name. */
     name: new Table<string>(),
-    service: new Table<KnownService>(),
+    service: new Table<ServiceRecord>(),
     detachment: new Table<KnownDetachment>(),
   };
+  readonly #members = new Map<string, number>();
   /** Endpoints whose released addresses rest or were given to others early, with the command that detached each. */
   readonly #resting = new Map<string, string | undefined>();
   /** Endpoints by the command that detached them. Built when it is first needed. */
@@ -73,16 +74,32 @@ export class EndpointIndex {
     return this.#tables.name.get(name);
   }
 
-  service(name: string): KnownService | undefined {
+  service(name: string): ServiceRecord | undefined {
     return this.#tables.service.get(name);
   }
 
+  /** Number of service records. */
+  get services(): number {
+    return this.#tables.service.size;
+  }
+
+  /** The services that have a record or a member. May name one twice. */
+  *serviceNames(): IterableIterator<string> {
+    for (const [name] of this.#tables.service.values()) yield name;
+    yield* this.#members.keys();
+  }
+
+  /** Number of endpoints that have this service, or share this name with its holder. */
+  membersOf(service: string): number {
+    return this.#members.get(service) ?? 0;
+  }
+
+  /** Its members, and the endpoint that holds its name. That endpoint's own name takes precedence over a service with other backends. */
   backendsOf(service: string): number {
-    let count = 0;
-    for (const [, { value }] of this.#tables.endpoint.values()) {
-      if (value.service === service) count += 1;
-    }
-    return count;
+    const members = this.membersOf(service);
+    const holder = this.get(this.named(service) ?? '');
+    if (holder === undefined || holder.services.includes(service)) return members;
+    return members === 0 || holder.names[0] !== service ? members + 1 : members;
   }
 
   detachment(id: string): KnownDetachment | undefined {
@@ -125,7 +142,7 @@ export class EndpointIndex {
   }
 
   writeService(name: string, record: ServiceRecord | null): void {
-    this.#change('service', name, record, record === null ? undefined : knownService(record));
+    this.#change('service', name, record, record ?? undefined);
   }
 
   writeDetachment(id: string, record: DetachmentRecord | null): void {
@@ -151,7 +168,7 @@ export class EndpointIndex {
     revision: number,
   ): void {
     this.#byCommand = undefined;
-    const tables: Partial<Record<string, Table<unknown>>> = this.#tables;
+    const tables: Partial<Record<string, Pick<Table<unknown>, 'settle'>>> = this.#tables;
     for (const { kind, id } of changes) tables[kind]?.settle(id, revision);
   }
 
@@ -173,9 +190,17 @@ export class EndpointIndex {
       case 'name':
         return names.set(id, kv && namedRecordOf<{ endpointId: string }>(kv).endpointId, revision);
       case 'service':
-        return service.set(id, kv && knownService(namedRecordOf(kv)), revision);
+        return service.set(id, kv && namedRecordOf<ServiceRecord>(kv), revision);
       case 'detachment':
         return detachment.set(id, kv && knownDetachment(namedRecordOf(kv)), revision);
+    }
+  }
+
+  #countMember(endpoint: KnownEndpoint | undefined, by: 1 | -1): void {
+    for (const name of endpoint?.services ?? noNames) {
+      const count = this.membersOf(name) + by;
+      if (count === 0) this.#members.delete(name);
+      else this.#members.set(name, count);
     }
   }
 
@@ -192,21 +217,25 @@ export function namesOf({ name, aliases }: Pick<EndpointDraft, 'name' | 'aliases
   return [...new Set([name, ...aliases])];
 }
 
-function knownEndpoint({ host, name, aliases, service }: EndpointDraft): KnownEndpoint {
-  return { host, names: namesOf({ name, aliases }), service };
+const noNames: readonly string[] = [];
+
+function knownEndpoint({ host, name, aliases, service, shared }: EndpointDraft): KnownEndpoint {
+  const joined = [...(service === undefined ? [] : [service]), ...sharedNamesOf({ shared })];
+  const services = joined.length === 0 ? noNames : [...new Set(joined)];
+  return { host, names: namesOf({ name, aliases }), services };
 }
 
 function knownDetachment({ state, cause }: DetachmentRecord): KnownDetachment {
   return { state, command: cause.command };
 }
 
-function knownService({ created }: ServiceRecord): KnownService {
-  return { command: created.command };
-}
-
 /** Values by id, with the revision of the key's last write. The revision is 0 for a value that is not committed. */
 class Table<Value> {
   readonly #entries = new Map<string, { value: Value; modRevision: number }>();
+
+  constructor(
+    private readonly onSet?: (before: Value | undefined, after: Value | undefined) => void,
+  ) {}
 
   get size(): number {
     return this.#entries.size;
@@ -226,6 +255,7 @@ class Table<Value> {
   }
 
   set(id: string, value: Value | undefined, modRevision: number): void {
+    this.onSet?.(this.get(id), value);
     if (value === undefined) this.#entries.delete(id);
     else this.#entries.set(id, { value, modRevision });
   }

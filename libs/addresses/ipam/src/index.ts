@@ -26,6 +26,7 @@ export {
   type AllocatorInput,
   type SubmittedCommand,
 } from './network-allocator';
+export { checkRoomForServices } from './service-upkeep';
 export { countUsage } from './usage';
 export { planExclusion, planInclusion } from './exclusions';
 export { type HostRoute, type NetworkDirectory } from './directory';

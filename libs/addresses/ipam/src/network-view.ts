@@ -51,6 +51,7 @@ export class NetworkView {
   private readonly macs = new Map<string, { record: MacRecord; modRevision: number }>();
   /** Addresses of each endpoint in sortable form, lowest first. */
   private readonly heldBy = new Map<string, readonly string[]>();
+  private readonly heldForService = new Map<string, readonly string[]>();
   private readonly macOf = new Map<string, string>();
   /** Resting addresses, longest rested first, with the monotonic time at which the rest ends. */
   private readonly restedAt = new Map<string, number>();
@@ -100,6 +101,15 @@ export class NetworkView {
   /** Addresses of an endpoint in sortable form: IPv4 first, lowest first. */
   heldByEndpoint(endpointId: string): readonly string[] {
     return this.heldBy.get(endpointId) ?? nothing;
+  }
+
+  heldByService(name: string): readonly string[] {
+    return this.heldForService.get(name) ?? nothing;
+  }
+
+  /** The services that have a record, a member or an address. */
+  serviceNames(): Set<string> {
+    return new Set([...this.endpoints.serviceNames(), ...this.heldForService.keys()]);
   }
 
   /** Endpoints that hold addresses, but are neither attached nor detached. Older releases left them. */
@@ -225,28 +235,24 @@ export class NetworkView {
     if (before === undefined && entry !== undefined) pool?.count(address, 1);
     if (before !== undefined && entry === undefined) pool?.count(address, -1);
     if (entry === undefined) return;
-    const { state, endpointId, previous, cause } = entry.record;
+    const { state, endpointId, service, previous, cause } = entry.record;
     if (previous !== undefined) this.endpoints.setResting(previous.endpointId, previous);
     if (state === 'resting') {
       this.restedAt.set(sortable, restedAt);
       if (endpointId !== undefined) this.endpoints.setResting(endpointId, cause);
     } else if (endpointId !== undefined) {
-      const held = this.heldBy.get(endpointId);
-      this.heldBy.set(endpointId, held === undefined ? [sortable] : [...held, sortable].sort());
+      addHeld(this.heldBy, endpointId, sortable);
       pool?.advancePast(address);
-    }
+    } else if (service !== undefined) addHeld(this.heldForService, service, sortable);
   }
 
-  private forget(sortable: string, { endpointId, previous, state }: AddressRecord): void {
+  private forget(sortable: string, { endpointId, service, previous, state }: AddressRecord): void {
     this.restedAt.delete(sortable);
     if (previous !== undefined) this.endpoints.setResting(previous.endpointId, null);
     if (state === 'resting' && endpointId !== undefined)
       this.endpoints.setResting(endpointId, null);
-    const held = endpointId === undefined ? undefined : this.heldBy.get(endpointId);
-    if (endpointId === undefined || held === undefined) return;
-    const left = held.filter((one) => one !== sortable);
-    if (left.length === 0) this.heldBy.delete(endpointId);
-    else this.heldBy.set(endpointId, left);
+    if (endpointId !== undefined) removeHeld(this.heldBy, endpointId, sortable);
+    if (service !== undefined) removeHeld(this.heldForService, service, sortable);
   }
 
   private placeMac(mac: string, entry: MacEntry | undefined): void {
@@ -261,6 +267,17 @@ export class NetworkView {
 }
 
 const nothing: readonly string[] = [];
+
+function addHeld(by: Map<string, readonly string[]>, holder: string, sortable: string): void {
+  const held = by.get(holder);
+  by.set(holder, held === undefined ? [sortable] : [...held, sortable].sort());
+}
+
+function removeHeld(by: Map<string, readonly string[]>, holder: string, sortable: string): void {
+  const left = by.get(holder)?.filter((one) => one !== sortable) ?? nothing;
+  if (left.length === 0) by.delete(holder);
+  else by.set(holder, left);
+}
 
 interface WriteOptions {
   /** End of the rest, as in the constructor. */

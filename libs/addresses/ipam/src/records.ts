@@ -1,7 +1,7 @@
 // Types of address management: stored records, commands and errors. They repeat types of the contracts, because a pure core has no
 // dependency on the schema library. The driver provides the keys.
 
-import { withGivenNames, withLabels } from '@skein/share';
+import { withGivenNames, withLabels, type EndpointFact } from '@skein/share';
 import type { Compare, KeyValue, Operation, Refusal as StoreRefusal } from '@skein/store';
 
 export type { Compare, KeyValue, Operation };
@@ -70,6 +70,7 @@ export type RefusalCode =
   | 'service_in_use'
   | 'service_not_found'
   | 'pool_exhausted'
+  | 'limit_reached'
   | 'fenced'
   | 'overloaded'
   | 'deadline_exceeded'
@@ -117,6 +118,8 @@ export interface Condition {
 export interface Command {
   readonly cause: Cause;
   readonly conditions?: readonly Condition[] | undefined;
+  /** The store was restored: services get no new addresses until the hosts have reported theirs. */
+  readonly defersServices?: true | undefined;
 }
 
 export interface SubnetRecord {
@@ -136,6 +139,7 @@ export interface NetworkRecord {
   readonly allowOverlap?: boolean | undefined;
   /** Default: the largest MTU that the hosts support. */
   readonly mtu?: number | undefined;
+  readonly services?: 'dns' | 'vip' | undefined;
 }
 
 export interface SubnetTable {
@@ -157,6 +161,7 @@ export interface AddressRecord {
   readonly kind: 'endpoint' | 'gateway' | 'reserved';
   readonly endpointId?: string;
   readonly reservedAs?: string;
+  readonly service?: string;
   readonly host?: string;
   readonly bootId?: string;
   readonly fencing?: number;
@@ -177,12 +182,16 @@ export interface EndpointDraft {
   readonly name: string;
   readonly aliases: readonly string[];
   readonly service?: string | undefined;
+  readonly shared?: EndpointFact['shared'];
   readonly [field: string]: unknown;
 }
 
 export interface ServiceRecord {
   readonly networkId: string;
   readonly name: string;
+  readonly addresses?: readonly string[] | undefined;
+  readonly isImplied?: true | undefined;
+  readonly idleSince?: number | undefined;
   readonly created: Cause;
   readonly [field: string]: unknown;
 }

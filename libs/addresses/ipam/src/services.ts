@@ -1,12 +1,15 @@
-// Declares services, and withdraws them when no endpoint is attached under their name.
+// Declares and changes services, and withdraws them when they have no backends.
 
-import { type Dependencies } from './allocate';
 import { type NetworkView } from './network-view';
 import { accept, refuse, type Command, type Outcome, type ServiceRecord } from './records';
+import { refuseShortage, settleService, type ServiceContext } from './service-addresses';
 
+/** An implied service becomes a declared one, and keeps its addresses. */
 export interface DeclareServiceCommand extends Command {
   readonly kind: 'declareService';
   readonly record: ServiceRecord;
+  /** Replaces the record that has this revision, even if it is declared. 0: there is none. */
+  readonly ifRevision?: number | undefined;
 }
 
 export interface WithdrawServiceCommand extends Command {
@@ -17,42 +20,54 @@ export interface WithdrawServiceCommand extends Command {
 
 export function declareService(
   view: NetworkView,
-  { record, cause }: DeclareServiceCommand,
-  dependencies: Dependencies,
+  { record, ifRevision, cause }: DeclareServiceCommand,
+  context: ServiceContext,
 ): Outcome<{ kind: 'declareService' }> {
   const { name } = record;
   const known = view.endpoints.service(name);
-  if (known === undefined) {
-    view.endpoints.writeService(name, record);
-    return accept({ kind: 'declareService' });
+  context.dependencies.key('service', name);
+  if (hasChanged(view, name, ifRevision)) return changed(name);
+  if (ifRevision === undefined && known !== undefined && known.isImplied !== true) {
+    const isRepeated = cause.command !== undefined && known.created.command === cause.command;
+    if (isRepeated) return accept({ kind: 'declareService' });
+    const message = `Service '${name}' already exists on network ${view.network.name}`;
+    return refuse('service_exists', message, { field: 'name', facts: factsOf(view, name) });
   }
-  dependencies.key('service', name);
-  const isRepeated = cause.command !== undefined && known.command === cause.command;
-  if (isRepeated) return accept({ kind: 'declareService' });
-  const message = `Service '${name}' already exists on network ${view.network.name}`;
-  return refuse('service_exists', message, { field: 'name', facts: factsOf(view, name) });
+  const shortage = settleService(view, name, context, { ...record, addresses: known?.addresses });
+  // A service that lacked an address before can still be changed.
+  if (shortage === undefined || known !== undefined) return accept({ kind: 'declareService' });
+  return refuseShortage(view, name, shortage, context.now);
 }
 
 export function withdrawService(
   view: NetworkView,
   { name, ifRevision }: WithdrawServiceCommand,
-  dependencies: Dependencies,
+  context: ServiceContext,
 ): Outcome<{ kind: 'withdrawService' }> {
-  dependencies.key('service', name);
-  if (view.endpoints.service(name) === undefined) {
+  context.dependencies.key('service', name);
+  const { endpoints } = view;
+  const known = endpoints.service(name);
+  if (known === undefined) {
     const message = `Service '${name}' not found on network ${view.network.name}`;
     return refuse('service_not_found', message, { field: 'service', facts: factsOf(view, name) });
   }
-  if (ifRevision !== undefined && view.endpoints.revisionOf('service', name) !== ifRevision) {
-    return refuse('precondition_failed', `Service '${name}' has changed`, { field: 'ifRevision' });
-  }
-  const backends = view.endpoints.backendsOf(name);
+  if (hasChanged(view, name, ifRevision)) return changed(name);
+  const backends =
+    known.addresses === undefined ? endpoints.membersOf(name) : endpoints.backendsOf(name);
   if (backends > 0) {
     const message = `Service '${name}' has ${backends} backend(s)`;
     return refuse('service_in_use', message, { field: 'service', facts: { backends } });
   }
-  view.endpoints.writeService(name, null);
+  settleService(view, name, context, null);
   return accept({ kind: 'withdrawService' });
+}
+
+function hasChanged(view: NetworkView, name: string, ifRevision: number | undefined): boolean {
+  return ifRevision !== undefined && view.endpoints.revisionOf('service', name) !== ifRevision;
+}
+
+function changed(name: string): Outcome<never> {
+  return refuse('precondition_failed', `Service '${name}' has changed`, { field: 'ifRevision' });
 }
 
 function factsOf({ network }: NetworkView, service: string) {

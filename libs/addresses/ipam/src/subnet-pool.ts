@@ -23,6 +23,9 @@ interface Span {
   next: bigint;
 }
 
+/** The end of an IPv6 subnet is reserved for anycast (RFC 2526), and hard to read. So `::ffff` counts as its end. */
+const shortIpv6Offsets = 0xffffn;
+
 export class SubnetPool {
   readonly cidr: Cidr;
   private readonly dynamic: Span;
@@ -30,6 +33,8 @@ export class SubnetPool {
   private named: Map<string, Span> | undefined;
   /** Number of dynamic addresses with a record. */
   private occupied = 0;
+  /** Offset at which the next search from the end starts. */
+  private nextFromEnd: bigint | undefined;
 
   constructor(record: SubnetRecord) {
     this.cidr = cidr(record.cidr);
@@ -73,6 +78,24 @@ export class SubnetPool {
       offset = after(span, offset);
     }
     return null;
+  }
+
+  /**
+   * Like `findFree`, but downwards from the end. People choose static addresses from the start, and a service must not take the one that
+   * its next container asks for.
+   */
+  findLastFree(isOccupied: (address: Address) => boolean): Address | null {
+    if (!this.hasFree) return null;
+    const { first, last } = this.dynamic;
+    const short = first | shortIpv6Offsets;
+    const end = this.cidr.family === 6 && short < last ? short : last;
+    for (let checked = first; checked <= end; checked += 1n) {
+      const offset = this.nextFromEnd ?? end;
+      this.nextFromEnd = offset === first ? end : offset - 1n;
+      const address = addressAt(this.cidr, offset);
+      if (!isOccupied(address)) return address;
+    }
+    return this.findFree(isOccupied);
   }
 
   /** The next search starts after this address. */

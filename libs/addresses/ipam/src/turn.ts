@@ -31,6 +31,13 @@ import {
 import { releaseAll, sweepRested, type ReleaseCommand } from './release';
 import { repair, type RepairCommand } from './repair';
 import {
+  restoreServices,
+  settleServices,
+  type RestoreServicesCommand,
+  type SettleServicesCommand,
+  type UpkeepReply,
+} from './service-upkeep';
+import {
   declareService,
   withdrawService,
   type DeclareServiceCommand,
@@ -50,6 +57,8 @@ export type NetworkCommand =
   | UpdateCommand
   | DeclareServiceCommand
   | WithdrawServiceCommand
+  | SettleServicesCommand
+  | RestoreServicesCommand
   | AllocateCommand
   | ReleaseCommand
   | RepairCommand;
@@ -57,6 +66,7 @@ export type NetworkCommand =
 export type CommandReply =
   | { readonly kind: 'attach' | 'allocate'; readonly allocations: Allocation[] }
   | DetachReply
+  | UpkeepReply
   | { readonly kind: 'release'; readonly released: number }
   | { readonly kind: 'update' | 'declareService' | 'withdrawService' | 'repair' };
 
@@ -228,12 +238,14 @@ export class Turn {
     ];
   }
 
-  private decide(command: NetworkCommand, dependencies: Dependencies): Outcome<CommandReply> {
+  private decide(command: NetworkCommand, dependencies: TurnDependencies): Outcome<CommandReply> {
     const { now, monotonicMs, fencing, restMs } = this.context;
     const { view } = this;
     const { cause } = command;
     const rest = { until: now + restMs, restedAt: monotonicMs + restMs };
-    const context = { cause, now, monotonicMs, fencing, dependencies, ...rest };
+    const defersServices = command.defersServices === true;
+    const context = { cause, now, monotonicMs, fencing, dependencies, defersServices, ...rest };
+    const room = (): number => Math.min(turnLimit, this.limit) - this.size(dependencies.size + 1);
     switch (command.kind) {
       case 'attach':
         return attach(view, command, context);
@@ -242,9 +254,13 @@ export class Turn {
       case 'update':
         return update(view, command, context);
       case 'declareService':
-        return declareService(view, command, dependencies);
+        return declareService(view, command, context);
       case 'withdrawService':
-        return withdrawService(view, command, dependencies);
+        return withdrawService(view, command, context);
+      case 'settleServices':
+        return settleServices(view, command, { ...context, room: room() });
+      case 'restoreServices':
+        return restoreServices(view, command, { ...context, room: room() });
       case 'allocate': {
         const outcome = allocateAll(view, command.requests, context);
         return outcome.ok ? accept({ kind: 'allocate', allocations: outcome.reply }) : outcome;

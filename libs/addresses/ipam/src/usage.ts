@@ -31,7 +31,7 @@ export function countUsage(
     const count = counts.find(({ pool }) => pool.contains(address(record.address)));
     if (count === undefined) continue;
     if (record.state === 'resting') count.resting += Number((record.until ?? 0) > now);
-    else if (record.kind === 'endpoint') count.used += 1;
+    else if (record.kind === 'endpoint' || record.service !== undefined) count.used += 1;
     else count.reserved += 1;
   }
   return counts.map(({ pool, ...rest }, index) => ({

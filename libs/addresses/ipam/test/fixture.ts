@@ -11,6 +11,7 @@ import { type NetworkContent } from '../src/network-view';
 import {
   type AddressRecord,
   type Keyspace,
+  type KeyValue,
   type NetworkRecord,
   type SubnetTable,
   type Transaction,
@@ -62,10 +63,11 @@ export class FixtureStore {
     this.apply({ type: 'put', key, value: JSON.stringify(value) });
   }
 
-  all(prefix: string) {
-    const outcome = this.store.range({ key: prefix, prefix: true });
+  all(prefix: string, from = prefix): readonly KeyValue[] {
+    const outcome = this.store.range({ key: from, rangeEnd: `${prefix}\x7f` });
     if (!outcome.ok) throw new Error(outcome.refusal.message);
-    return outcome.reply.kvs;
+    const { kvs, more } = outcome.reply;
+    return more ? [...kvs, ...this.all(prefix, `${kvs.at(-1)?.key}\0`)] : kvs;
   }
 
   get(key: string) {

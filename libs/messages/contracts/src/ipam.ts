@@ -180,6 +180,8 @@ const maxConditions = 4 * maxBatch;
 const common = {
   cause: causeSchema,
   conditions: z.array(conditionSchema).max(maxConditions).optional(),
+  /** The store was restored: services get no new addresses until the hosts have reported theirs. */
+  defersServices: z.literal(true).optional(),
 };
 const endpointDraftSchema = endpointRecordSchema.omit({ addresses: true, mac: true });
 const endpointIdsSchema = z.array(idSchema).min(1).max(maxBatch);
@@ -232,7 +234,28 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
     ifRevision: revisionSchema,
     ...common,
   }),
-  z.strictObject({ kind: z.literal('declareService'), record: serviceRecordSchema, ...common }),
+  z.strictObject({
+    kind: z.literal('declareService'),
+    record: serviceRecordSchema,
+    /** Replaces the record that has this revision. 0: there is none. */
+    ifRevision: revisionSchema.optional(),
+    ...common,
+  }),
+  z.strictObject({
+    kind: z.literal('settleServices'),
+    /** Default: all. */
+    names: z.array(endpointNameSchema).max(maxBatch).optional(),
+    /** Deletes implied services that have had no backend since this time or longer. */
+    idleBefore: z.number().optional(),
+    ...common,
+  }),
+  z.strictObject({
+    kind: z.literal('restoreServices'),
+    services: z
+      .array(z.strictObject({ name: endpointNameSchema, addresses: z.array(addressSchema).max(2) }))
+      .max(maxBatch),
+    ...common,
+  }),
   z.strictObject({
     kind: z.literal('withdrawService'),
     name: endpointNameSchema,
@@ -263,6 +286,8 @@ export const commandContract = defineContract({
     /** They were already detached by an earlier execution of the same command. */
     isRepeated: z.literal(true).optional(),
     released: z.int().optional(),
+    /** Not all services fitted into the transaction. The same command does the rest. */
+    hasMore: z.literal(true).optional(),
     revision: revisionSchema,
   }),
   idempotent: true,

@@ -2,6 +2,9 @@
 
 import * as z from 'zod';
 
+/** In a network with service addresses. */
+export const serviceLimits = { servicesOfNetwork: 10_000, backendsOfService: 1_000 } as const;
+
 export const portSchema = z.int().min(1).max(65_535);
 
 /** A health check that the backend's own host runs. */

@@ -1,0 +1,178 @@
+// The records and addresses of services. In a network with `services: 'vip'`, each service has a record and an address of each family.
+// Invariant (P1): a service's record names only addresses that are held for it, and one transaction writes both.
+
+import {
+  address,
+  addressFromSortable,
+  formatAddress,
+  sortableAddress,
+  type Address,
+  type Family,
+} from '@skein/ip';
+import { canonicalJson, serviceLimits } from '@skein/share';
+import { familyNames } from './allocate';
+import { type DetachContext } from './detach';
+import { type KnownEndpoint } from './endpoint-index';
+import { findAddress, holdAddress } from './free-address';
+import { type NetworkView } from './network-view';
+import { accept, refuse, type AddressRecord, type Outcome, type ServiceRecord } from './records';
+import { networkRole } from './subnet-plan';
+import { exhaustion } from './usage';
+
+export interface ServiceContext extends DetachContext {
+  /** After a restore, any free address may be in use, so a service gets none but those that its record names. */
+  readonly defersServices: boolean;
+}
+
+/** What a service could not get: an address of a family, or a record. */
+export type Shortage = Family | 'limit';
+
+/**
+ * Brings a service's record and addresses into line with its network and its backends. `wanted` replaces the stored record, and null
+ * deletes it. Writes each key at most once, and nothing if all is right. Keeps what it could get if there is a shortage.
+ */
+export function settleService(
+  view: NetworkView,
+  name: string,
+  context: ServiceContext,
+  wanted: ServiceRecord | null | undefined = view.endpoints.service(name),
+): Shortage | undefined {
+  const { endpoints, network } = view;
+  const stored = endpoints.service(name);
+  const isVip = network.services === 'vip';
+  const isImplied = wanted === undefined && isVip && endpoints.membersOf(name) > 0;
+  const record = isImplied ? impliedService(view, name, context) : wanted;
+  if (record == null || (record.isImplied === true && !isVip)) {
+    releaseOthers(view, name, [], context);
+    if (stored !== undefined) endpoints.writeService(name, null);
+    return undefined;
+  }
+  if (stored === undefined && isVip && endpoints.services >= serviceLimits.servicesOfNetwork) {
+    return 'limit';
+  }
+  const families = isVip ? view.families : [];
+  const found = families.map((family) => addressFor(view, record, family, context));
+  const held = found.flatMap((one) => one ?? []);
+  releaseOthers(view, name, held.map(sortableAddress), context);
+  const { addresses: _, idleSince = context.now, ...rest } = record;
+  const next: ServiceRecord = {
+    ...rest,
+    ...(held.length === 0 ? {} : { addresses: held.map(formatAddress) }),
+    ...(record.isImplied === true && endpoints.backendsOf(name) === 0 ? { idleSince } : {}),
+  };
+  if (stored === undefined || canonicalJson(next) !== canonicalJson(stored)) {
+    endpoints.writeService(name, next);
+  }
+  return context.defersServices ? undefined : families[found.indexOf(null)];
+}
+
+export function impliedService(
+  { network }: NetworkView,
+  name: string,
+  { cause: created }: ServiceContext,
+): ServiceRecord {
+  return { networkId: network.id, name, labels: {}, isImplied: true, created };
+}
+
+/**
+ * To be called after endpoints were written, with the names that they have gained. Gives the services of these names their records and
+ * addresses, and refuses more backends than the limit.
+ */
+export function joinServices(
+  view: NetworkView,
+  names: Iterable<string>,
+  context: ServiceContext,
+): Outcome<null> {
+  if (view.network.services !== 'vip' || context.defersServices) return accept(null);
+  const { endpoints } = view;
+  for (const name of new Set(names)) {
+    if (endpoints.membersOf(name) === 0 && endpoints.service(name) === undefined) continue;
+    const crowded = checkBackends(view, name);
+    if (!crowded.ok) return crowded;
+    const shortage = settleService(view, name, context);
+    if (shortage !== undefined) return refuseShortage(view, name, shortage, context.now);
+  }
+  return accept(null);
+}
+
+/** The names by which an endpoint may have become a backend. */
+export function gainedNames(after: KnownEndpoint | undefined, before?: KnownEndpoint): string[] {
+  if (after === undefined) return [];
+  const isNew = (name: string): boolean => before?.services.includes(name) !== true;
+  const names = after.names.filter((name) => before?.names.includes(name) !== true);
+  return [...after.services, ...names].filter(isNew);
+}
+
+export function checkBackends(view: NetworkView, name: string): Outcome<null> {
+  const wanted = view.endpoints.backendsOf(name);
+  const limit = serviceLimits.backendsOfService;
+  if (wanted <= limit) return accept(null);
+  return limitReached(`Service '${name}' would have ${wanted} backends`, limit, wanted);
+}
+
+export function refuseShortage(
+  view: NetworkView,
+  service: string,
+  shortage: Shortage,
+  now: number,
+): Outcome<never> {
+  const { network } = view;
+  if (shortage === 'limit') {
+    const wanted = view.endpoints.services + 1;
+    const message = `Network ${network.name} would have ${wanted} services`;
+    return limitReached(message, serviceLimits.servicesOfNetwork, wanted);
+  }
+  const message = `${network.name} has no free ${familyNames[shortage]} address for service '${service}': add a subnet, or delete services that have no backends`;
+  const facts = { service, ...exhaustion(network, view.records(), { now, family: shortage }) };
+  return refuse('pool_exhausted', message, { field: 'service', facts });
+}
+
+export function limitReached(message: string, limit: number, wanted: number): Outcome<never> {
+  const text = `${message}: the limit is ${limit.toLocaleString('en')}`;
+  return refuse('limit_reached', text, { field: 'service', facts: { limit, wanted } });
+}
+
+/** The address that the record names, else one that is held for the service, else a new one. Null if there is none. */
+function addressFor(
+  view: NetworkView,
+  { name, addresses = [] }: ServiceRecord,
+  family: Family,
+  context: ServiceContext,
+): Address | null {
+  const held = view.heldByService(name).map(addressFromSortable);
+  const named = addresses.map(address).find((one) => one.family === family);
+  const own = held.filter((one) => one.family === family);
+  if (own.some(({ value }) => value === named?.value)) return named ?? null;
+  let chosen = named !== undefined && isAvailable(view, named) ? named : null;
+  if (chosen === null && !context.defersServices) {
+    if (own[0] !== undefined) return own[0];
+    chosen = findAddress(view, { family, isForService: true }, context)?.address ?? null;
+  }
+  if (chosen === null) return null;
+  const { fencing, cause } = context;
+  holdAddress(view, chosen, {
+    ...{ address: formatAddress(chosen), networkId: view.network.id, state: 'held' },
+    ...{ kind: 'reserved', reservedAs: `service ${name}`, service: name, fencing, cause },
+  });
+  return chosen;
+}
+
+function isAvailable(view: NetworkView, wanted: Address): boolean {
+  const pool = view.poolOf(wanted);
+  if (pool === undefined || networkRole(pool.cidr, wanted) != null) return false;
+  return view.entry(sortableAddress(wanted))?.record.state !== 'held';
+}
+
+/** Released addresses rest, since clients may still know them. */
+function releaseOthers(
+  view: NetworkView,
+  name: string,
+  kept: readonly string[],
+  { until, restedAt, fencing, cause }: ServiceContext,
+): void {
+  for (const sortable of view.heldByService(name)) {
+    if (kept.includes(sortable)) continue;
+    const { reservedAs: _, ...record } = view.entry(sortable)?.record as AddressRecord;
+    view.write(sortable, { ...record, state: 'resting', until, fencing, cause }, { restedAt });
+  }
+}

@@ -1,0 +1,111 @@
+// Changes of many services, which may need several transactions: after a change of the network, when backends have left, and after a restore.
+
+import { serviceLimits } from '@skein/share';
+import { NetworkView, type NetworkContent } from './network-view';
+import { accept, type Command, type Outcome, type ServiceRecord } from './records';
+import {
+  checkBackends,
+  impliedService,
+  limitReached,
+  refuseShortage,
+  settleService,
+  type ServiceContext,
+} from './service-addresses';
+
+/** Gives services the records and addresses that they lack, and releases those that they no longer need. */
+export interface SettleServicesCommand extends Command {
+  readonly kind: 'settleServices';
+  /** Default: all. */
+  readonly names?: readonly string[] | undefined;
+  /** Deletes implied services that have had no backend since this time or longer. */
+  readonly idleBefore?: number | undefined;
+}
+
+/** Gives services exactly these addresses, except those that others hold. */
+export interface RestoreServicesCommand extends Command {
+  readonly kind: 'restoreServices';
+  readonly services: readonly { readonly name: string; readonly addresses: readonly string[] }[];
+}
+
+export interface UpkeepReply {
+  readonly kind: 'settleServices' | 'restoreServices';
+  /** The transaction is full. The same command does the rest. */
+  readonly hasMore?: true;
+}
+
+export interface UpkeepContext extends ServiceContext {
+  /** How many keys the command may write. */
+  readonly room: number;
+}
+
+export function settleServices(
+  view: NetworkView,
+  { kind, names, idleBefore = -Infinity }: SettleServicesCommand,
+  context: UpkeepContext,
+): Outcome<UpkeepReply> {
+  const rest = whileRoom(view, names ?? view.serviceNames(), context.room, (name) => {
+    const isDue = (view.endpoints.service(name)?.idleSince ?? Infinity) <= idleBefore;
+    const isExpired = isDue && view.endpoints.backendsOf(name) === 0;
+    settleService(view, name, context, isExpired ? null : undefined);
+  });
+  return accept({ kind, ...rest });
+}
+
+export function restoreServices(
+  view: NetworkView,
+  { kind, services }: RestoreServicesCommand,
+  context: UpkeepContext,
+): Outcome<UpkeepReply> {
+  const rest = whileRoom(view, services, context.room, ({ name, addresses }) => {
+    const known = view.endpoints.service(name) ?? impliedService(view, name, context);
+    const wanted: ServiceRecord = { ...known, addresses };
+    settleService(view, name, { ...context, defersServices: true }, wanted);
+  });
+  return accept({ kind, ...rest });
+}
+
+/** Refuses a record of the network with which a service would pass a limit or lack an address. Changes nothing. */
+export function checkRoomForServices(content: NetworkContent, now: number): Outcome<null> {
+  if (content.network.services !== 'vip') return accept(null);
+  const view = new NetworkView(content);
+  const names = view.serviceNames();
+  const { servicesOfNetwork: limit } = serviceLimits;
+  if (names.size > limit) {
+    const message = `Network ${view.network.name} has ${names.size} services`;
+    return limitReached(message, limit, names.size);
+  }
+  const ignored = (): void => undefined;
+  const context = {
+    ...{ cause: { request: '', at: now }, now, monotonicMs: 0, fencing: 0, until: 0, restedAt: 0 },
+    dependencies: { address: ignored, mac: ignored, key: ignored },
+    defersServices: false,
+  };
+  for (const name of names) {
+    const crowded = checkBackends(view, name);
+    if (!crowded.ok) return crowded;
+    const shortage = settleService(view, name, context);
+    if (shortage !== undefined) return refuseShortage(view, name, shortage, now);
+  }
+  return accept(null);
+}
+
+/** Stops before the change that would exceed `room`, or that would write a key a second time. */
+function whileRoom<Item>(
+  view: NetworkView,
+  items: Iterable<Item>,
+  room: number,
+  change: (item: Item) => void,
+): { hasMore?: true } {
+  const written = new Set<string>();
+  const start = view.mark;
+  for (const item of items) {
+    const { mark } = view;
+    change(item);
+    if (view.mark === mark) continue;
+    for (const { kind, id } of view.changes(mark)) written.add(`${kind} ${id}`);
+    if (written.size <= room && written.size === view.mark - start) continue;
+    view.rollBack(mark);
+    return { hasMore: true };
+  }
+  return {};
+}
