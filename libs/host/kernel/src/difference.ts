@@ -36,8 +36,11 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
       return ofChain(wanted, like(wanted));
     case 'set':
       return replacing(inFields(wanted, like(wanted), ['type', 'hasTimeouts']));
-    case 'element':
-      return replacing(inFields(wanted, like(wanted), ['counter']));
+    case 'element': {
+      // Nothing is deleted with it, so the search for such objects is saved.
+      const difference = inFields(wanted, like(wanted), ['counter', 'value']);
+      return difference && { ...difference, replaces: true };
+    }
     default:
       // The key says everything.
       return null;

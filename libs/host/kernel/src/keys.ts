@@ -68,10 +68,12 @@ export function needsOf(object: KernelObject): string[] {
     case 'counter':
       return [`table ${object.table}`];
     case 'element': {
-      const { table, set, counter } = object;
+      const { table, set, counter, value } = object;
+      const chain = value?.match(/^(?:goto|jump) (.+)/)?.[1];
       return [
         `set ${table} ${set}`,
         ...(counter === undefined ? [] : [`counter ${table} ${counter}`]),
+        ...(chain === undefined ? [] : [`chain ${table} ${chain}`]),
       ];
     }
   }

@@ -94,12 +94,17 @@ function setCommands(
   };
 }
 
-function elementCommands({ table, set, key, counter }: SetElement, change: Change): Commands {
-  const element = `element ${table} ${checked(set)} { ${checked(key, /^[\w.:/ -]+$/)}`;
+function elementCommands(
+  { table, set, key, counter, value }: SetElement,
+  change: Change,
+): Commands {
+  const words = /^[\w.:/ -]+$/;
+  const element = `element ${table} ${checked(set)} { ${checked(key, words)}`;
   const gone = { 'deleted elements': [`delete ${element} }`] };
   if (change.action === 'remove') return gone;
-  const value = counter === undefined ? '' : ` : "${checked(counter)}"`;
-  return { ...(change.replaces ? gone : {}), content: [`add ${element}${value} }`] };
+  const data = counter === undefined ? value && checked(value, words) : `"${checked(counter)}"`;
+  const added = `add ${element}${data === undefined ? '' : ` : ${data}`} }`;
+  return { ...(change.replaces ? gone : {}), content: [added] };
 }
 
 function checked(text: string, pattern = /^[\w./-]+$/): string {

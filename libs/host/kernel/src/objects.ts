@@ -202,7 +202,7 @@ export interface Hook {
 export interface NamedSet extends InTable {
   readonly kind: 'set';
   readonly name: string;
-  /** As nft prints it: `ipv4_addr`, or for a map `ipv4_addr : counter`. */
+  /** As nft prints it: `ipv4_addr`, or for a map `ipv4_addr . mark : ipv4_addr`. */
   readonly type: string;
   readonly hasTimeouts?: true;
   /** Elements are never removed from it. */
@@ -214,11 +214,16 @@ export interface NamedSet extends InTable {
 export interface SetElement extends InTable {
   readonly kind: 'element';
   readonly set: string;
-  /** Without quotes. */
+  /** As nft prints it, without quotes: `10.1.0.5 . 0x00000002`. */
   readonly key: string;
-  /** In a map: the name of a counter. */
+  /** In a map of counters: the name of one. */
   readonly counter?: string;
+  /** In other maps, as nft prints it: `10.1.0.5`, `goto pick3`. */
+  readonly value?: string;
 }
+
+/** A mark as nft prints it. */
+export const markText = (mark: number): string => `0x${mark.toString(16).padStart(8, '0')}`;
 
 export interface Counter extends InTable {
   readonly kind: 'counter';

@@ -52,14 +52,18 @@ function setOf(named: Named, body: string): FirewallObject[] {
   return [
     { kind: 'set', ...named, type },
     ...elements.map((element): FirewallObject => {
-      const [key = '', counter] = unquoted(element).trim().split(' : ');
-      const value = counter === undefined ? {} : { counter };
+      const [key = '', data] = unquoted(element).trim().split(' : ');
+      const isCounter = type.endsWith(' : counter');
+      const value = data && (isCounter ? { counter: data } : { value: canonical(data) });
       return { kind: 'element', netns, table, set: name, key: canonical(key), ...value };
     }),
   ];
 }
 
-function canonical(key: string): string {
-  const parsed = parseAddress(key);
-  return parsed.ok ? formatAddress(parsed.value) : key;
+function canonical(text: string): string {
+  const fields = text.split(' . ').map((field) => {
+    const parsed = parseAddress(field);
+    return parsed.ok ? formatAddress(parsed.value) : field;
+  });
+  return fields.join(' . ');
 }
