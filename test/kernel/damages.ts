@@ -17,7 +17,17 @@ export function damagesOf(object: KernelObject): Damages {
       return { deleted: `${ip} link del group 83; ip netns del ${object.netns}` };
     case 'sysctl': {
       const path = `/proc/sys/${object.name}`;
-      return existsSync(path) ? { changed: `${inside}sh -c 'echo 1 >${path}'` } : {};
+      const write = `${object.isOfHostEnd ? '' : inside}sh -c 'echo ${object.value === '0' ? 1 : 0} >${path}'`;
+      if (object.device !== undefined)
+        return { [object.isOfHostEnd ? 'of the host' : 'of a link']: write };
+      return existsSync(path) ? { changed: write } : {};
+    }
+    case 'forwarding': {
+      const device = object.family === 'ipv4' ? object.devices[0]?.name : 'all';
+      if (!object.isOn || object.devices.length === 0) return {};
+      return {
+        [object.family]: `echo 0 >/proc/sys/net/${object.family}/conf/${device}/forwarding`,
+      };
     }
     case 'link':
       return ofLink(object, ip);
@@ -47,8 +57,15 @@ export function damagesOf(object: KernelObject): Damages {
     }
     case 'address':
       return { deleted: `${ip} addr del ${object.address} dev ${object.device}` };
-    case 'route':
-      return { deleted: `${ip} route del ${object.prefix} dev ${object.device}` };
+    case 'route': {
+      const { type, prefix, device, gateway, routeTable } = object;
+      const route = `${type ?? ''} ${prefix} dev ${device} ${routeTable ? `table ${routeTable}` : ''}`;
+      return { [`${type ?? (gateway ? 'gateway' : 'plain')} deleted`]: `${ip} route del ${route}` };
+    }
+    case 'rule':
+      return { deleted: `${ip} -${object.family.at(-1)} rule del priority ${object.priority}` };
+    case 'proxy':
+      return { deleted: `${ip} neigh del proxy ${object.address} dev ${object.device}` };
     case 'neighbor': {
       const entry = `${object.address} dev ${object.device}`;
       return {

@@ -5,7 +5,11 @@ import { nftScript } from './nft-script';
 import {
   hostNetns,
   isFirewall,
+  isMarked,
   linkGroup,
+  routeProtocol,
+  type Forwarding,
+  type Route,
   type Destination,
   type ForwardingRow,
   type Link,
@@ -24,7 +28,9 @@ export function commandOf(change: Change): string {
         ? `ip netns add ${netns}; ${ip} link set dev lo up`
         : `${ip} link del group ${linkGroup}; ip netns del ${netns}`;
     case 'sysctl':
-      return `${inside(netns)}sysctl -w ${object.name}=${object.value}`;
+      return `${object.isOfHostEnd ? '' : inside(netns)}sysctl -w ${object.name}=${object.value}`;
+    case 'forwarding':
+      return forwardingCommand(object, isPut);
     case 'link':
       return isPut ? linkCommands(object, change).join('; ') : `${ip} link del dev ${object.name}`;
     case 'port': {
@@ -37,7 +43,14 @@ export function commandOf(change: Change): string {
     case 'address':
       return `${ip} ${isPut ? addressPut(object.address, object.device) : `addr del ${object.address} dev ${object.device}`}`;
     case 'route':
-      return `${ip} ${isPut ? routePut('add', object, object.device) : `route del ${object.prefix} dev ${object.device}`}`;
+      return `${ip} ${routeCommand(object, isPut)}`;
+    case 'rule': {
+      const { family, priority, mark, routeTable } = object;
+      const bits = `0x${mark.toString(16)}`;
+      return `${ip} -${family.at(-1)} rule ${isPut ? 'add' : 'del'} priority ${priority} fwmark ${bits}/${bits} table ${routeTable} protocol ${routeProtocol}`;
+    }
+    case 'proxy':
+      return `${ip} neigh ${isPut ? 'replace' : 'del'} proxy ${object.address} dev ${object.device}`;
     case 'neighbor':
       return isPut
         ? `${ip} neigh replace ${object.address} lladdr ${object.mac} dev ${object.device} nud permanent`
@@ -81,8 +94,34 @@ function addressPut(address: string, device: string): string {
   return `addr replace ${address} dev ${device}${address.includes(':') ? ' nodad' : ''}`;
 }
 
-function routePut(verb: string, { prefix, metric }: Destination, device: string): string {
-  return `route ${verb} ${prefix} dev ${device} metric ${metric ?? (prefix.includes(':') ? 256 : 0)}`;
+function routePut(verb: string, { prefix, metric, gateway }: Destination, device: string): string {
+  const to = `route ${verb} ${prefix} dev ${device}`;
+  if (gateway === undefined) return `${to} metric ${metric ?? (prefix.includes(':') ? 256 : 0)}`;
+  return `${to} via ${gateway} proto ${routeProtocol} metric ${metric ?? '<after the others>'}`;
+}
+
+function routeCommand(route: Route, isPut: boolean): string {
+  const { type, prefix, gateway, device, routeTable, metric } = route;
+  if (!isMarked(route))
+    return isPut ? routePut('add', route, device) : `route del ${prefix} dev ${device}`;
+  return [
+    `route ${isPut ? 'replace' : 'del'} ${type ?? 'unicast'} ${prefix} dev ${device}`,
+    ...(gateway === undefined ? [] : [`via ${gateway} onlink`]),
+    ...(routeTable === undefined ? [] : [`table ${routeTable}`]),
+    ...(metric === undefined ? [] : [`metric ${metric}`]),
+    `proto ${routeProtocol}`,
+  ].join(' ');
+}
+
+function forwardingCommand({ family, devices }: Forwarding, isPut: boolean): string {
+  const ofDevices = (setting: string): string[] => devices.map(({ name }) => `${name}/${setting}`);
+  const settings =
+    family === 'ipv4'
+      ? ofDevices(`forwarding=${Number(isPut)}`)
+      : isPut
+        ? [...ofDevices('accept_ra=2'), 'all/forwarding=1', 'default/forwarding=0']
+        : ['all/forwarding=0'];
+  return `sysctl -w ${settings.map((setting) => `net/${family}/conf/${setting}`).join(' ')}`;
 }
 
 function linkCommands(link: Link, { found, replaces }: Change): string[] {
@@ -99,7 +138,7 @@ function linkCommands(link: Link, { found, replaces }: Change): string[] {
     ...(isNew ? [creationOf(link)] : []),
     `${ip} set ${device} ${sizes(link)} group ${linkGroup} addrgenmode none`,
     ...(hasOtherMac ? [`${ip} set ${device} address ${link.mac}`] : []),
-    ...(link.type === 'bridge' ? [`${ip} set ${device} ${upDown(link.isUp)}`] : []),
+    ...('isUp' in link ? [`${ip} set ${device} ${upDown(link.isUp === true)}`] : []),
   ];
 }
 

@@ -14,14 +14,16 @@ type Step = `${Change['action']} ${Kind}`;
 /** An object is created after those that it needs. Kinds without a step for removal go with their link or namespace. */
 const steps: readonly Step[] = [
   'put namespace',
-  'put sysctl',
   // First, because an endpoint's address or interface name may go to another one.
   'remove link',
+  'remove rule',
   'remove route',
   'remove address',
   'put link',
   'put address',
   'put route',
+  'put rule',
+  'remove forwarding',
   // The firewall, as one transaction before any port is up.
   'put table',
   'put counter',
@@ -33,14 +35,19 @@ const steps: readonly Step[] = [
   'remove set',
   'remove counter',
   'remove table',
+  // After the firewall, since they may turn on forwarding.
+  'put sysctl',
+  'put forwarding',
   'put interface',
   'put port',
   'put neighbor',
+  'put proxy',
   'put fdb',
   'put flood',
   'remove flood',
   'remove fdb',
   'remove neighbor',
+  'remove proxy',
 ];
 
 /** Compares only the keys of `found`, so its cost depends on their number and not on the size of `wanted`. */

@@ -1,6 +1,14 @@
 // Compares a wanted object with the one that was found under its key, by content.
 
-import type { Chain, ForwardingRow, KernelObject, Link, PeerInterface } from './objects';
+import type {
+  Chain,
+  Destination,
+  Forwarding,
+  ForwardingRow,
+  KernelObject,
+  Link,
+  PeerInterface,
+} from './objects';
 
 export interface Difference {
   /** "vni 100 wanted, 200 found". */
@@ -18,6 +26,8 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
   switch (wanted.kind) {
     case 'sysctl':
       return inFields(wanted, like(wanted), ['value']);
+    case 'forwarding':
+      return ofForwarding(wanted, like(wanted));
     case 'link':
       return ofLink(wanted, like(wanted));
     case 'port': {
@@ -86,9 +96,8 @@ function ofLink(wanted: Link, found: Link): Difference | null {
     const { peer } = wanted;
     const place = found.peer?.netns;
     const isAstray = place !== undefined && place !== peer?.netns && peer?.isMovable !== true;
-    return isAstray
-      ? replacing(unequal('other end in', peer?.netns, place))
-      : ofSizes(wanted, found);
+    if (isAstray) return replacing(unequal('other end in', peer?.netns, place));
+    return ofSizes(wanted, found) ?? (wanted.isUp ? inFields(wanted, found, ['isUp']) : null);
   }
   return replacing(inFields(wanted, found, ['type']));
 }
@@ -106,10 +115,19 @@ function ofInterface(wanted: PeerInterface, found: PeerInterface): Difference | 
   if (differs !== null) return differs;
   const address = wanted.addresses.find((each) => !found.addresses.includes(each));
   if (address !== undefined) return { reason: `address ${address} missing` };
-  const route = wanted.routes.find(
-    ({ prefix }) => !found.routes.some((to) => to.prefix === prefix),
-  );
-  return route === undefined ? null : { reason: `route to ${route.prefix} missing` };
+  const route = wanted.routes.find((each) => !hasRoute(found.routes, each));
+  if (route !== undefined) return { reason: `route to ${route.prefix} missing` };
+  const left = found.routes.find((each) => each.gateway && !hasRoute(wanted.routes, each));
+  return left === undefined ? null : { reason: `route to ${left.prefix} is not wanted` };
+}
+
+/** Any route to its prefix stands in for one without a gateway. */
+function hasRoute(routes: readonly Destination[], { prefix, gateway }: Destination): boolean {
+  return routes.some((to) => to.prefix === prefix && (!gateway || to.gateway === gateway));
+}
+
+function ofForwarding(wanted: Forwarding, found: Forwarding): Difference | null {
+  return wanted.isOn === found.isOn ? null : unequal('forwarding', wanted.isOn, found.isOn);
 }
 
 function ofRow(wanted: ForwardingRow, found: ForwardingRow): Difference | null {

@@ -2,7 +2,7 @@
 
 import type { Change } from './kernel';
 import { keyOf, needsOf } from './keys';
-import { isFirewall } from './objects';
+import { hostNetns, isFirewall } from './objects';
 
 /** In place of a device: all ports of the namespace. */
 const allPorts = '*';
@@ -26,7 +26,10 @@ export class Failures {
     const { netns } = object;
     if (needsOf(object).some((key) => this.#keys.has(`${netns} ${key}`))) return true;
     // Invariant: no port forwards frames without its filter, or without the guard of its network.
-    const devices = object.kind === 'port' ? [object.device, allPorts] : [];
+    // Neither does a link to the host, nor the host itself.
+    const isOfHost =
+      object.kind === 'forwarding' || (object.kind === 'interface' && object.sandbox === hostNetns);
+    const devices = object.kind === 'port' ? [object.device, allPorts] : isOfHost ? [allPorts] : [];
     return devices.some((device) => this.#unfiltered.has(`${netns} ${device}`));
   }
 }

@@ -1,6 +1,6 @@
 // The port to a kernel. libs/host/netlink implements it for Linux, and the simulation in memory. Neither knows what objects are for.
 
-import type { KernelObject } from './objects';
+import type { KernelObject, Sysctl } from './objects';
 
 /** Repeating a change does no harm, and neither does removing an object that is gone. */
 export interface Change {
@@ -29,7 +29,7 @@ export interface ReadRequest {
   readonly netns: string;
   /** Only tables whose names start with this are read. */
   readonly tablePrefix: string;
-  readonly sysctls: readonly { readonly name: string; readonly value: string }[];
+  readonly sysctls: readonly Omit<Sysctl, 'kind' | 'netns'>[];
   /** Where to look for the other ends of veths, by name of the veth. */
   readonly sandboxes: ReadonlyMap<string, string>;
 }
@@ -37,7 +37,7 @@ export interface ReadRequest {
 export interface Kernel {
   /** The names of the networks' namespaces, including those of which only the file is left. */
   namespaces(): Promise<string[]>;
-  /** The objects of one namespace; none if it does not exist. Of the host's own namespace, only the firewall. */
+  /** The objects of one namespace; none if it does not exist. Of the host's own namespace, only the firewall and forwarding. */
   read(request: ReadRequest): Promise<KernelObject[]>;
   /**
    * Makes the changes in order, and returns those that were not made. The changes of a namespace stand together, and so do those of its

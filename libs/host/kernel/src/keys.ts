@@ -17,9 +17,17 @@ export function keyOf(object: KernelObject): string {
       return `${object.kind} ${object.device}`;
     case 'address':
     case 'neighbor':
+    case 'proxy':
       return `${object.kind} ${object.address} on ${object.device}`;
-    case 'route':
-      return `route ${object.prefix} on ${object.device}`;
+    case 'route': {
+      const { type, prefix, gateway, device, routeTable } = object;
+      const to = `${type ? `${type} ` : ''}${prefix}${gateway ? ` via ${gateway}` : ''}`;
+      return `route ${to} on ${device}${routeTable ? ` in table ${routeTable}` : ''}`;
+    }
+    case 'rule':
+      return `rule ${object.family} ${object.priority} mark ${object.mark} to table ${object.routeTable}`;
+    case 'forwarding':
+      return `forwarding ${object.family}`;
     case 'fdb':
       return `fdb ${object.mac}`;
     case 'flood':
@@ -39,8 +47,11 @@ export function keyOf(object: KernelObject): string {
 export function needsOf(object: KernelObject): string[] {
   switch (object.kind) {
     case 'namespace':
+    case 'forwarding':
       return [];
     case 'sysctl':
+      return [object.device === undefined ? namespaceKey : `link ${object.device}`];
+    case 'rule':
     case 'link':
     case 'table':
       return [namespaceKey];
@@ -49,6 +60,7 @@ export function needsOf(object: KernelObject): string[] {
     case 'interface':
     case 'address':
     case 'neighbor':
+    case 'proxy':
     case 'flood':
       return [`link ${object.device}`];
     case 'route': {

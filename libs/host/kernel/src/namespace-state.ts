@@ -6,7 +6,7 @@ import { keyOf } from './keys';
 import type { KernelObject } from './objects';
 
 /** Decides about a found object that is not wanted. Returns its purpose if it is Skein's to remove, or null if it stays. */
-export type Ownership = (object: KernelObject) => string | null;
+export type Ownership = (object: KernelObject, all: readonly KernelObject[]) => string | null;
 
 export class NamespaceState {
   readonly #wanted = new Map<string, KernelObject>();
@@ -58,7 +58,7 @@ export class NamespaceState {
       const key = keyOf(object);
       if (this.#wanted.has(key)) this.#found.set(key, object);
       else {
-        const purpose = ownership(object);
+        const purpose = ownership(object, objects);
         if (purpose !== null) this.#found.set(key, { ...object, purpose });
       }
     }

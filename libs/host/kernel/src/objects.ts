@@ -27,10 +27,37 @@ export interface Sysctl extends Base {
   /** The path below /proc/sys. */
   readonly name: string;
   readonly value: string;
+  /** The link whose setting it is. */
+  readonly device?: string;
+  /** It is a setting of the other end of `device`, which is in the host's namespace. */
+  readonly isOfHostEnd?: true;
+}
+
+export type Family = 'ipv4' | 'ipv6';
+
+/**
+ * The host forwards packets of this family. Skein leaves the switch that other programs look at off (`ip_forward`, and IPv6's
+ * `default/forwarding`), so it can always tell whether the host would forward without Skein.
+ */
+export interface Forwarding extends Base {
+  readonly kind: 'forwarding';
+  readonly family: Family;
+  readonly isOn: boolean;
+  /** The devices to other machines from which the host forwards only because of Skein. None if another program has turned forwarding on. */
+  readonly devices: readonly LanDevice[];
+}
+
+export interface LanDevice {
+  readonly name: string;
+  readonly index: number;
+  readonly isBridge: boolean;
 }
 
 /** The group of the links in a network's namespace. `deploy/skein-cleanup` and earlier releases delete them by it. */
 export const linkGroup = 83;
+
+/** The start of the names of Skein's links in the host's namespace that lead to networks. */
+export const hostLinkPrefix = 'skup';
 
 /** Links have no IPv6 link-local address. */
 interface LinkBase extends Base {
@@ -57,9 +84,10 @@ export interface Vxlan extends LinkBase {
   readonly isLearning: boolean;
 }
 
-/** It stays down until it is a port. */
 export interface Veth extends LinkBase {
   readonly type: 'veth';
+  /** Absent: it stays down until it is a port. */
+  readonly isUp?: boolean;
   /** Absent in a found link if its other end was not looked for, or if the expected namespace does not exist. */
   readonly peer?: VethPeer;
 }
@@ -93,8 +121,8 @@ export interface Port extends Base {
 }
 
 /**
- * The other end of a veth, whatever its name, with `lo` up beside it. Its sandbox belongs to a container runtime, so further addresses and
- * routes stay, and nothing is ever removed.
+ * The other end of a veth, whatever its name, with `lo` up beside it. Its sandbox belongs to a container runtime, or is the host's
+ * namespace. So further addresses and routes stay, and only Skein's own routes with a gateway are ever removed.
  */
 export interface PeerInterface extends Base {
   readonly kind: 'interface';
@@ -108,15 +136,16 @@ export interface PeerInterface extends Base {
   readonly isUp: boolean;
   /** With prefix length. */
   readonly addresses: readonly string[];
-  /** Found state lists all routes of the sandbox's main table, through any of its interfaces. */
+  /** Found state lists all routes of the sandbox's main table, through any of its interfaces. Only Skein's have their gateway. */
   readonly routes: readonly Destination[];
 }
 
 export interface Destination {
   /** Always with prefix length. */
   readonly prefix: string;
-  /** Used only to create the route. */
+  /** Used only to create the route. Without it, a sandbox's route with a gateway comes after all others to its prefix. */
   readonly metric?: number;
+  readonly gateway?: string;
 }
 
 /** IPv6 addresses skip duplicate address detection: the store guarantees that they are unique. Link-scope addresses are not read. */
@@ -127,12 +156,40 @@ export interface Address extends Base {
   readonly address: string;
 }
 
-/** A route of the main table without a gateway. It may exist already: the kernel adds one for the subnet of each address. */
+/** Marks Skein's routing rules, and its routes that `isMarked`. Those of other programs are not read. */
+export const routeProtocol = 83;
+
+/** The others may exist already: the kernel adds one for the subnet of each address. */
+export function isMarked(route: Pick<Route, 'gateway' | 'routeTable' | 'type'>): boolean {
+  return (route.gateway ?? route.routeTable ?? route.type) !== undefined;
+}
+
+/** Its gateway need not be in a subnet of the device. */
 export interface Route extends Base, Destination {
   readonly kind: 'route';
   readonly device: string;
   /** An address of the device with which the kernel deletes the route. */
   readonly address?: string;
+  /** Below 253. Absent: the main table, or the local one for a local route. */
+  readonly routeTable?: number;
+  /** The namespace takes the prefix as its own, and answers ARP for it. */
+  readonly type?: 'local';
+}
+
+/** Packets that have all bits of `mark` are routed by another table. */
+export interface RoutingRule extends Base {
+  readonly kind: 'rule';
+  readonly family: Family;
+  readonly priority: number;
+  readonly mark: number;
+  readonly routeTable: number;
+}
+
+/** The device answers neighbor discovery for this address, if its `proxy_ndp` and `forwarding` are on. */
+export interface ProxyNeighbor extends Base {
+  readonly kind: 'proxy';
+  readonly device: string;
+  readonly address: string;
 }
 
 /** A permanent neighbor entry. Learned ones are not read. */
@@ -237,12 +294,15 @@ export type FirewallObject = Table | Chain | NamedSet | SetElement | Counter;
 export type KernelObject =
   | Namespace
   | Sysctl
+  | Forwarding
   | Link
   | Port
   | PeerInterface
   | Address
   | Route
+  | RoutingRule
   | Neighbor
+  | ProxyNeighbor
   | ForwardingRow
   | FloodRow
   | FirewallObject;

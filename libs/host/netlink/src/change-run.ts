@@ -3,6 +3,7 @@
 import { Failures, isFirewall, type Change, type KernelFault, type Link } from '@skein/kernel';
 import type { Request } from './codec';
 import type { Firewalls } from './firewalls';
+import { changeForwarding } from './forwarding';
 import type { Libc } from './libc';
 import { loopbackIndex, setLink } from './link-messages';
 import type { NamespaceFiles } from './namespace-files';
@@ -10,7 +11,7 @@ import { maxRequestsPerSend } from './netlink-socket';
 import type { OpenNamespace } from './open-namespace';
 import { pause } from './pause';
 import type { Open } from './read-devices';
-import { writeSysctl } from './sysctls';
+import { atPlaceOf, writeSysctl } from './sysctls';
 import { putInterface, putLink, putPort, removeLinks, SandboxNotFound } from './write-links';
 import { rowRequests } from './write-rows';
 
@@ -24,7 +25,7 @@ export interface Machine {
 /** Changes of the same sort are made together, except single ones. */
 type Sort = 'firewall' | 'link removals' | 'rows' | 'single';
 
-const rowKinds = new Set(['address', 'route', 'neighbor', 'fdb', 'flood']);
+const rowKinds = new Set(['address', 'route', 'rule', 'neighbor', 'proxy', 'fdb', 'flood']);
 /** Only links of these types are deleted with their namespace. Others, such as the kernel's fallback tunnels, may refuse. */
 const ownTypes = new Set<string | undefined>(['bridge', 'vxlan', 'veth']);
 
@@ -121,17 +122,18 @@ export class ChangeRun {
 
   #put(namespace: OpenNamespace, change: Change): void {
     const { action, object } = change;
+    if (object.kind === 'forwarding') return changeForwarding(namespace, object, action === 'put');
     if (action === 'remove') throw new Error(`A ${object.kind} can't be removed`);
     const { open } = this.#machine;
     switch (object.kind) {
       case 'sysctl':
-        return namespace.inside(() => writeSysctl(object.name, object.value));
+        return atPlaceOf(object, namespace, () => writeSysctl(object.name, object.value));
       case 'link':
         return putLink(namespace, object, change, open);
       case 'port':
         return putPort(namespace, object);
       case 'interface':
-        return putInterface(namespace, object, open);
+        return putInterface(namespace, object, change, open);
       default:
         throw new Error(`A ${object.kind} is not put alone`);
     }

@@ -1,18 +1,12 @@
 // Small questions about the host's own namespace and about sandboxes. They are asked in the calling thread.
 
 import { cidr, containsCidr } from '@skein/ip';
-import {
-  deleteAddress,
-  getAddresses,
-  getRoutes,
-  parseAddress,
-  parseRoute,
-  putAddress,
-} from './address-messages';
+import { deleteAddress, getAddresses, parseAddress, putAddress } from './address-messages';
 import { loadLibc, ownNamespace, type Libc } from './libc';
 import { loopbackIndex } from './link-messages';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
 import { OpenNamespace } from './open-namespace';
+import { getRoutes, parseRoute } from './route-messages';
 
 export interface SandboxInterface {
   readonly name: string;
@@ -25,8 +19,16 @@ export interface SandboxInterface {
 /** A host with more, for example a full internet routing table, has a route to everything anyway. */
 export const maxHostRoutes = 256;
 
-/** Loopback, link-local and multicast, which networks can't use in any case. */
-const ofEveryHost = ['127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/4', 'fe80::/10', 'ff00::/8'];
+/** Loopback, link-local, multicast and the ranges of uplinks, which networks can't use in any case. */
+const ofEveryHost = [
+  '127.0.0.0/8',
+  '169.254.0.0/16',
+  '224.0.0.0/4',
+  'fe80::/10',
+  'ff00::/8',
+  '246.0.0.0/7',
+  'fd53:6b65:6970:2::/64',
+];
 
 /** Null if there is no network namespace at this path. */
 export async function inspect<T>(
@@ -48,10 +50,15 @@ export function interfacesOf(sandbox: string): Promise<SandboxInterface[] | null
   });
 }
 
-/** The prefixes of the host's main table, which no network may use. Null if they could not be read. */
+/** The prefixes of the host's main table without Skein's own, which no network may use. Null if they could not be read. */
 export function hostRoutes(): Promise<string[] | null> {
   return inspect(ownNamespace, async ({ socket }) =>
-    reservedPrefixes(await socket.list(getRoutes, (body) => parseRoute(body)?.prefix)),
+    reservedPrefixes(
+      await socket.list(getRoutes, (body) => {
+        const found = parseRoute(body);
+        return found?.isOwn === false ? found.route.prefix : undefined;
+      }),
+    ),
   ).catch(() => null);
 }
 

@@ -4,6 +4,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { hostNetns, type KernelObject, type ReadRequest } from '@skein/kernel';
 import { ChangeRun, type Machine } from './change-run';
 import { Firewalls } from './firewalls';
+import { readForwarding } from './forwarding';
 import { loadLibc } from './libc';
 import { reserveDescriptors } from './libnftables';
 import { NamespaceFiles, type KernelSettings } from './namespace-files';
@@ -34,7 +35,10 @@ async function read({ open, firewalls }: Machine, request: ReadRequest): Promise
     return [];
   }
   try {
-    const devices = netns === hostNetns ? [] : await readDevices(namespace, request, open);
+    const devices: KernelObject[] =
+      netns === hostNetns
+        ? await readForwarding(namespace)
+        : await readDevices(namespace, request, open);
     return devices.concat(await firewalls.read(netns, namespace, tablePrefix));
   } finally {
     namespace.close();

@@ -7,11 +7,20 @@ import {
   type Link,
   type ReadRequest,
 } from '@skein/kernel';
-import { getAddresses, getRoutes, parseAddress, parseRoute } from './address-messages';
+import { getAddresses, parseAddress } from './address-messages';
 import { loopbackIndex, type FoundLink } from './link-messages';
 import type { OpenNamespace } from './open-namespace';
-import { floodMac, getNeighbors, getRows, parseNeighbor, parseRow } from './row-messages';
-import { readSysctl } from './sysctls';
+import { getRoutes, getRules, parseRoute, parseRule } from './route-messages';
+import {
+  floodMac,
+  getNeighbors,
+  getProxies,
+  getRows,
+  parseNeighbor,
+  parseProxy,
+  parseRow,
+} from './row-messages';
+import { atPlaceOf, readSysctl } from './sysctls';
 
 export type Open = (netns: string) => OpenNamespace | undefined;
 
@@ -21,12 +30,13 @@ export async function readDevices(
   open: Open,
 ): Promise<KernelObject[]> {
   const objects: KernelObject[] = [{ kind: 'namespace', netns }];
-  for (const { name, value } of sysctls) {
-    const found = namespace.inside(() => readSysctl(name));
-    objects.push({ kind: 'sysctl', netns, name, value: found ?? value });
+  const all = await namespace.links();
+  for (const sysctl of sysctls) {
+    if (sysctl.device !== undefined && !all.some(({ name }) => name === sysctl.device)) continue;
+    const found = atPlaceOf(sysctl, namespace, () => readSysctl(sysctl.name));
+    objects.push({ ...sysctl, kind: 'sysctl', netns, value: found ?? sysctl.value });
   }
 
-  const all = await namespace.links();
   // If both ends of a veth are here, the other end is an `interface`, not a link.
   const otherEnds = all
     .filter((link) => link.type === 'veth' && link.peerNamespaceId === undefined)
@@ -48,10 +58,17 @@ export async function readDevices(
     const device = names.get(index);
     if (device !== undefined) objects.push({ kind: 'address', netns, device, address });
   }
-  for (const { index, prefix, hasGateway } of await socket.list(getRoutes, parseRoute)) {
+  for (const { index, isOwn, route } of await socket.list(getRoutes, parseRoute)) {
     const device = names.get(index);
-    if (device === undefined || hasGateway || prefix === 'fe80::/64') continue;
-    objects.push({ kind: 'route', netns, device, prefix });
+    if (device === undefined || (route.gateway && !isOwn) || route.prefix === 'fe80::/64') continue;
+    objects.push({ kind: 'route', netns, device, ...route });
+  }
+  for (const rule of await socket.list(getRules, parseRule)) {
+    objects.push({ kind: 'rule', netns, ...rule });
+  }
+  for (const { index, address } of await socket.list(getProxies, parseProxy)) {
+    const device = names.get(index);
+    if (device !== undefined) objects.push({ kind: 'proxy', netns, device, address });
   }
   for (const { index, address, mac } of await socket.list(getNeighbors, parseNeighbor)) {
     const device = names.get(index);
@@ -65,7 +82,7 @@ function linkOf(netns: string, link: FoundLink): Link {
   const base = { kind: 'link', netns, name, mtu, gsoMaxBytes } as const;
   if (type === 'bridge') return { ...base, type, mac, isUp };
   if (vxlan !== undefined) return { ...base, type: 'vxlan', ...vxlan };
-  return { ...base, type: type === 'veth' ? type : 'other' };
+  return type === 'veth' ? { ...base, type, isUp } : { ...base, type: 'other' };
 }
 
 async function readVeth(
@@ -98,7 +115,9 @@ async function readVeth(
         addresses: addresses
           .filter(({ index }) => index === peer.index)
           .map(({ address }) => address),
-        routes: routes.map(({ prefix }) => ({ prefix })),
+        routes: routes.map(({ index, isOwn, route }) =>
+          isOwn && index === peer.index ? route : { prefix: route.prefix },
+        ),
       },
     ];
   } finally {

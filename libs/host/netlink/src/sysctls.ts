@@ -2,10 +2,22 @@
 
 import { accessSync, constants, writeFileSync } from 'node:fs';
 import { readOwnFile } from '@skein/machine';
+import type { OpenNamespace } from './open-namespace';
+
+/** Outside `inside`, the thread is in the host's namespace. */
+export function atPlaceOf<T>(
+  { isOfHostEnd }: { isOfHostEnd?: true },
+  namespace: OpenNamespace,
+  work: () => T,
+): T {
+  return isOfHostEnd ? work() : namespace.inside(work);
+}
 
 /** Undefined if the kernel lacks the setting, or does not let this process change it. */
 function pathOf(name: string): string | undefined {
-  if (!/^net(\/[\w-]+)+$/.test(name)) throw new Error(`'${name}' is not a network setting`);
+  // The name of a device may have any other character.
+  if (!/^net(\/(?!\.\.?(\/|$))[^/\s]+)+$/.test(name))
+    throw new Error(`'${name}' is not a network setting`);
   try {
     accessSync(`/proc/sys/${name}`, constants.W_OK);
     return `/proc/sys/${name}`;

@@ -4,12 +4,14 @@ import {
   hostNetns,
   linkGroup,
   type Change,
+  type Destination,
   type Link,
   type PeerInterface,
   type Port,
   type Veth,
 } from '@skein/kernel';
-import { addRoute, putAddress } from './address-messages';
+import { putAddress } from './address-messages';
+import type { Request } from './codec';
 import {
   addBridge,
   addVeth,
@@ -24,9 +26,13 @@ import {
 } from './link-messages';
 import type { OpenNamespace } from './open-namespace';
 import type { Open } from './read-devices';
+import { addRoute, deleteRoute, getRoutes, parseRoute } from './route-messages';
 
 /** The group of links that are about to be deleted together. */
 const doomedGroup = 0x534b;
+
+/** Above the metrics that container runtimes and router advertisements give to default routes. */
+const leastGatewayMetric = 2_048;
 
 export class SandboxNotFound extends Error {
   constructor(sandbox: string) {
@@ -62,6 +68,7 @@ export function putLink(
   if (replaces || found === undefined) createLink(namespace, link, open);
   // The MTU is set again: a bridge keeps only one that was set after its creation, and otherwise follows its ports.
   socket.run(setLink(name, { mtu, gsoMaxBytes, group: linkGroup }), withoutLinkLocal(name));
+  if (link.type === 'veth' && link.isUp) socket.run(setLink(name, { isUp: true }));
   if (link.type !== 'bridge') return;
   const mac = existingLink(namespace, name).mac === link.mac ? undefined : link.mac;
   socket.run(setLink(name, { mac, isUp: link.isUp }));
@@ -119,7 +126,12 @@ export function putPort(namespace: OpenNamespace, port: Port): void {
 }
 
 /** Changes only the other end of the veth: the sandbox may have interfaces of other programs, with any name. */
-export function putInterface(namespace: OpenNamespace, wanted: PeerInterface, open: Open): void {
+export function putInterface(
+  namespace: OpenNamespace,
+  wanted: PeerInterface,
+  { found }: Change,
+  open: Open,
+): void {
   const { device, sandbox, mac, mtu, gsoMaxBytes, isUp, isOptional } = wanted;
   if (sandbox === null) return;
   try {
@@ -136,10 +148,40 @@ export function putInterface(namespace: OpenNamespace, wanted: PeerInterface, op
         setLink(loopbackIndex, { isUp: true }),
         ...wanted.addresses.map((address) => putAddress(index, address)),
         setLink(index, { isUp }),
-        ...wanted.routes.map((route) => addRoute(index, route, 'append')),
+        ...wanted.routes.flatMap((route) =>
+          route.gateway ? [] : addRoute(index, route, 'append'),
+        ),
       );
+      const all = [...wanted.routes, ...((found as PeerInterface | undefined)?.routes ?? [])];
+      if (all.some(({ gateway }) => gateway))
+        other.socket.run(...gatewayRoutes(other, index, wanted));
+      // As for a port: both ends send at once only if the kernel has processed their link events.
+      if (sandbox === hostNetns) void [other.link(index), namespace.link(device)];
     });
   } catch (thrown) {
     if (!(isOptional && thrown instanceof SandboxNotFound)) throw thrown;
   }
+}
+
+/** Each gets a metric of its own: the kernel would spread IPv6 connections over routes with the same one. */
+function gatewayRoutes(
+  sandbox: OpenNamespace,
+  index: number,
+  { routes }: PeerInterface,
+): Request[] {
+  const found = sandbox.socket.listNow(getRoutes, parseRoute);
+  const own = found.flatMap((each) => (each.isOwn && each.index === index ? each.route : []));
+  const isIn = (list: readonly Destination[], { prefix, gateway }: Destination): boolean =>
+    list.some((each) => each.prefix === prefix && each.gateway === gateway);
+  const lastMetric = (prefix: string): number =>
+    found.reduce(
+      (least, { route, metric }) => (route.prefix === prefix ? Math.max(least, metric + 1) : least),
+      leastGatewayMetric,
+    );
+  return [
+    ...own.filter((route) => !isIn(routes, route)).map((route) => deleteRoute(index, route)),
+    ...routes
+      .filter((route) => route.gateway && !isIn(own, route))
+      .map((route) => addRoute(index, { metric: lastMetric(route.prefix), ...route }, 'append')),
+  ];
 }

@@ -1,10 +1,13 @@
-// The requests for addresses, routes, neighbor entries and forwarding rows. They need no answer, so many are sent at once.
+// The requests for addresses, routes, routing rules, neighbor entries and forwarding rows. They need no answer, so many are sent at once.
 
-import type { Change, ForwardingRow, ObjectOf } from '@skein/kernel';
-import { addRoute, deleteAddress, deleteRoute, putAddress } from './address-messages';
+import { isMarked, type Change, type ForwardingRow, type ObjectOf } from '@skein/kernel';
+import { deleteAddress, putAddress } from './address-messages';
 import type { Request } from './codec';
+import { addRoute, addRule, deleteRoute, deleteRule } from './route-messages';
 import {
   appendFloodRow,
+  deleteProxy,
+  putProxy,
   deleteNeighbor,
   deleteRow,
   floodMac,
@@ -13,7 +16,7 @@ import {
   putRow,
 } from './row-messages';
 
-export type Row = ObjectOf<'address' | 'route' | 'neighbor' | 'fdb' | 'flood'>;
+export type Row = ObjectOf<'address' | 'route' | 'rule' | 'neighbor' | 'proxy' | 'fdb' | 'flood'>;
 
 /** Undefined if there is no such device. */
 type IndexOf = (device: string) => number | undefined;
@@ -30,7 +33,11 @@ export function rowRequests(change: Change, indexOf: IndexOf): Request[] {
     case 'address':
       return [putAddress(existing(row.device), row.address)];
     case 'route':
-      return [addRoute(existing(row.device), row, 'skip')];
+      return [addRoute(existing(row.device), row, isMarked(row) ? 'replace' : 'skip')];
+    case 'rule':
+      return [addRule(row)];
+    case 'proxy':
+      return [putProxy(existing(row.device), row.address)];
     case 'neighbor':
       return [putNeighbor(existing(row.device), row.address, row.mac)];
     case 'flood':
@@ -72,7 +79,11 @@ function removalsOf(row: Row, indexOf: IndexOf): Request[] {
     case 'address':
       return on(row.device, (index) => deleteAddress(index, row.address));
     case 'route':
-      return on(row.device, (index) => deleteRoute(index, row.prefix));
+      return on(row.device, (index) => deleteRoute(index, row));
+    case 'rule':
+      return [deleteRule(row)];
+    case 'proxy':
+      return on(row.device, (index) => deleteProxy(index, row.address));
     case 'neighbor':
       return on(row.device, (index) => deleteNeighbor(index, row.address));
     case 'flood':

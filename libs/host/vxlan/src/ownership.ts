@@ -1,6 +1,6 @@
 // Which objects are Skein's to remove when no feature wants them. Links and tables of other programs stay.
 
-import { hostNetns, type Ownership } from '@skein/kernel';
+import { hostNetns, isMarked, type Ownership } from '@skein/kernel';
 import { memberTable } from './features/member-filter';
 import { bridgeName, isVethName } from './names';
 
@@ -21,9 +21,13 @@ export function ownershipOf(netnsPrefix: string): Ownership {
         return isVethName(object.name) ? 'veth' : null;
       case 'address':
         return object.device === bridgeName ? 'gateway' : null;
+      case 'route':
+        return isMarked(object) ? object.kind : null;
       case 'neighbor':
+      case 'proxy':
         return object.device === bridgeName ? object.kind : null;
       case 'namespace':
+      case 'rule':
       case 'fdb':
       case 'flood':
         return object.kind;

@@ -20,6 +20,7 @@ export interface OverlayNetwork extends Readonly<HostOptions> {
   readonly id: string;
   readonly vni: number;
   readonly mtu: number;
+  readonly internal?: boolean;
   readonly subnets: readonly { readonly cidr: string; readonly gateway: string }[];
   /** Ids of the hosts that publish a port of this network, which may include this one. */
   readonly entryHosts?: readonly string[] | undefined;

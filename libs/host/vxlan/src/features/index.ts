@@ -5,6 +5,14 @@ import { fencing } from './fencing';
 import { memberFilter } from './member-filter';
 import { overlay } from './overlay';
 import { probes } from './probes';
+import { router } from './router';
 import { sourceFilter } from './source-filter';
 
-export const features: readonly Feature[] = [overlay, sourceFilter, memberFilter, fencing, probes];
+export const features: readonly Feature[] = [
+  overlay,
+  sourceFilter,
+  memberFilter,
+  fencing,
+  probes,
+  router,
+];

@@ -1,0 +1,155 @@
+// Requests about routes and routing rules, and the parsers of the kernel's answers. The numbers are from linux/rtnetlink.h and fib_rules.h.
+
+import { constants } from 'node:os';
+import { isMarked, routeProtocol, type Route, type RoutingRule } from '@skein/kernel';
+import { isOfIp, split } from './address-messages';
+import {
+  AF,
+  Attributes,
+  familyOf,
+  ipAttribute,
+  NLM_F,
+  numberAt,
+  struct,
+  u32,
+  u8,
+  type Request,
+} from './codec';
+
+const RTM = { NEWROUTE: 24, DELROUTE: 25, GETROUTE: 26, NEWRULE: 32, DELRULE: 33, GETRULE: 34 };
+const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6 };
+const FRA = { PRIORITY: 6, FWMARK: 10, FWMASK: 16, PROTOCOL: 21 };
+const RT_SCOPE = { UNIVERSE: 0, LINK: 253, HOST: 254, NOWHERE: 255 };
+const RT_TABLE = { MAIN: 254, LOCAL: 255 };
+const RTN = { UNICAST: 1, LOCAL: 2 };
+const RTPROT_BOOT = 3;
+const RTM_F_CLONED = 0x200;
+const RTNH_F_ONLINK = 4;
+const FR_ACT_TO_TBL = 1;
+/** Also the size of `fib_rule_hdr`. */
+const rtmsgBytes = 12;
+/** That of the kernel's own IPv6 route for the subnet of an address, so that only one of the two exists. */
+const ipv6Metric = 256;
+const { EEXIST, ENODEV, ENOENT, ESRCH } = constants.errno;
+
+type RouteFields = Pick<Route, 'prefix' | 'metric' | 'gateway' | 'routeTable' | 'type'>;
+type RuleFields = Omit<RoutingRule, 'kind' | 'netns'>;
+
+export interface FoundRoute {
+  readonly index: number;
+  readonly metric: number;
+  /** It has Skein's protocol number. */
+  readonly isOwn: boolean;
+  readonly route: RouteFields;
+}
+
+function routeParts(
+  index: number,
+  route: RouteFields,
+  protocol: number,
+  scope: number,
+  flags = 0,
+): Buffer[] {
+  const { prefix, gateway, routeTable, type } = route;
+  const [ip, length] = split(prefix);
+  const table = routeTable ?? (type === 'local' ? RT_TABLE.LOCAL : RT_TABLE.MAIN);
+  const kind = type === 'local' ? RTN.LOCAL : RTN.UNICAST;
+  return [
+    Buffer.of(familyOf(ip), length, 0, 0, table, protocol, scope, kind),
+    struct([4, flags]),
+    ipAttribute(RTA.DST, ip),
+    u32(RTA.OIF, index),
+    ...(gateway === undefined ? [] : [ipAttribute(RTA.GATEWAY, gateway)]),
+  ];
+}
+
+const ifTakenFlags = { skip: NLM_F.EXCL, append: NLM_F.APPEND, replace: NLM_F.REPLACE };
+
+/**
+ * `ifTaken` decides if there is a route with this prefix and metric: the new one is left out, or it comes after those of other interfaces
+ * and takes over when they go, or it replaces that one.
+ */
+export function addRoute(
+  index: number,
+  route: RouteFields,
+  ifTaken: keyof typeof ifTakenFlags,
+): Request {
+  const { prefix, metric, gateway, type } = route;
+  const protocol = isMarked(route) ? routeProtocol : RTPROT_BOOT;
+  const scope = gateway ? RT_SCOPE.UNIVERSE : type === 'local' ? RT_SCOPE.HOST : RT_SCOPE.LINK;
+  const parts = [
+    ...routeParts(index, route, protocol, scope, gateway ? RTNH_F_ONLINK : 0),
+    u32(RTA.PRIORITY, metric ?? (prefix.includes(':') ? ipv6Metric : 0)),
+  ];
+  const flags = NLM_F.CREATE | ifTakenFlags[ifTaken];
+  return { type: RTM.NEWROUTE, flags, parts, tolerates: [EEXIST], label: `route add ${prefix}` };
+}
+
+export function deleteRoute(index: number, route: RouteFields): Request {
+  const parts = routeParts(index, route, isMarked(route) ? routeProtocol : 0, RT_SCOPE.NOWHERE);
+  return { type: RTM.DELROUTE, parts, tolerates: [ESRCH, ENODEV] };
+}
+
+export const getRoutes: Request = { type: RTM.GETROUTE, parts: [Buffer.alloc(rtmsgBytes)] };
+
+/** Only unicast routes of the main table, and Skein's own. */
+export function parseRoute(body: Buffer): FoundRoute | undefined {
+  const [family, length, , , table = 0, protocol, , type] = body;
+  const isCached = (numberAt(body, 8, 4) & RTM_F_CLONED) !== 0;
+  const isOwn = protocol === routeProtocol;
+  const isUsual = table === RT_TABLE.MAIN && type === RTN.UNICAST;
+  if (!isOfIp(body) || isCached || !(isOwn || isUsual)) return undefined;
+  const found = new Attributes(body, rtmsgBytes);
+  const gateway = found.ip(RTA.GATEWAY);
+  const route = {
+    prefix: `${found.ip(RTA.DST) ?? (family === AF.INET ? '0.0.0.0' : '::')}/${length}`,
+    ...(gateway !== undefined && { gateway }),
+    ...(table < RT_TABLE.MAIN && { routeTable: table }),
+    ...(type === RTN.LOCAL && { type: 'local' as const }),
+  };
+  return {
+    index: found.number(RTA.OIF) ?? 0,
+    metric: found.number(RTA.PRIORITY) ?? 0,
+    isOwn,
+    route,
+  };
+}
+
+function ruleParts({ family, priority, mark, routeTable }: RuleFields): Buffer[] {
+  const number = family === 'ipv4' ? AF.INET : AF.INET6;
+  return [
+    Buffer.of(number, 0, 0, 0, routeTable, 0, 0, FR_ACT_TO_TBL, 0, 0, 0, 0),
+    u32(FRA.PRIORITY, priority),
+    u32(FRA.FWMARK, mark),
+    u32(FRA.FWMASK, mark),
+    u8(FRA.PROTOCOL, routeProtocol),
+  ];
+}
+
+export function addRule(rule: RuleFields): Request {
+  const flags = NLM_F.CREATE | NLM_F.EXCL;
+  return { type: RTM.NEWRULE, flags, parts: ruleParts(rule), tolerates: [EEXIST] };
+}
+
+export function deleteRule(rule: RuleFields): Request {
+  return { type: RTM.DELRULE, parts: ruleParts(rule), tolerates: [ENOENT] };
+}
+
+/** A kernel without policy routing has none. */
+export const getRules: Request = {
+  type: RTM.GETRULE,
+  parts: [Buffer.alloc(rtmsgBytes)],
+  tolerates: [constants.errno.EOPNOTSUPP],
+};
+
+/** Only Skein's own. */
+export function parseRule(body: Buffer): RuleFields | undefined {
+  const found = new Attributes(body, rtmsgBytes);
+  if (!isOfIp(body) || found.number(FRA.PROTOCOL) !== routeProtocol) return undefined;
+  return {
+    family: body[0] === AF.INET ? 'ipv4' : 'ipv6',
+    priority: found.number(FRA.PRIORITY) ?? 0,
+    mark: found.number(FRA.FWMARK) ?? 0,
+    routeTable: body[4] ?? 0,
+  };
+}

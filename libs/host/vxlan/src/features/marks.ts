@@ -1,0 +1,29 @@
+// The marks of packets and the priorities of hooks that several features must agree on. The kernel clears a packet's mark between
+// namespaces, so these marks exist only in a network's own.
+
+/** The return path sets the mark of a connection. A packet has it too while a reply is routed, and after the forward hook. */
+export const marks = {
+  /** The connection came from a host's uplink, not from an endpoint. */
+  outside: 0x4000_0000,
+  /** That was the uplink of another host, whose number is in `hostBits`. */
+  otherHost: 0x2000_0000,
+  /** Free for other uses during destination NAT. */
+  hostBits: 0x1fff_ffff,
+} as const;
+
+export const markText = (mark: number): string => `0x${mark.toString(16).padStart(8, '0')}`;
+
+/** In the order in which a packet passes them. Connection tracking is at -200. */
+export const priorities = {
+  /** In the host's namespace, before the member filter. */
+  raw: -301,
+  /** Before `br_netfilter` sees a frame. */
+  bridge: -300,
+  /** The guard of the uplink. */
+  guard: -160,
+  returnPath: -150,
+  destinationNat: -100,
+  filter: 0,
+  /** Before the source NAT of other programs. */
+  sourceNat: 99,
+} as const;
