@@ -23,7 +23,7 @@ export interface Outcome {
 const ignore = (): void => undefined;
 const noNames: Names = {
   ...{ withdraw: ignore, prepare: ignore, announce: ignore, release: ignore },
-  ...{ withdrawEndpoints: ignore, announceEndpoints: ignore },
+  ...{ withdrawEndpoints: ignore, announceEndpoints: ignore, changeServices: ignore },
   ...{ open: async () => undefined, openAll: async () => undefined },
 };
 

@@ -127,7 +127,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       onRepair: (repair) => this.#reportRepair(repair),
       onTaken: () => this.#runtimes.shareChanged(),
       onProgrammed: () => this.#guard.refresh(),
-      onShare: (changes) => this.#ledger.follow(changes),
+      onShare: (changes) => this.#ledger.follow(changes?.endpoints ?? null),
       hostFaults: () => [...tunnelFaults(), ...unsaved.faults, ...this.#ledger.faults()],
       onGuardMended: () => this.#guard.reopen(),
       logger,
@@ -293,6 +293,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       // The hosts of the networks stay the same, so the probes need no update.
       withdrawEndpoints: (endpoints) => names.withdrawEndpoints(endpoints),
       announceEndpoints: (endpoints) => names.announceEndpoints(endpoints),
+      changeServices: (changes) => names.changeServices(changes),
       open: (netns) => names.open(netns),
       openAll: () => names.openAll(),
       release: (netns) => {

@@ -11,6 +11,8 @@ const reasons: Readonly<Record<NonNullable<Backend['reason']>, string>> = {
   paused: 'paused',
   stopping: 'stopping',
   stopped: 'stopped',
+  check_failing: "the service's health check fails",
+  check_pending: "the service's health check has no result yet",
 };
 
 export async function list({ api, out }: Session, network: string) {

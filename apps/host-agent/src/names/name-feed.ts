@@ -2,10 +2,10 @@
 // forwarding rows are deleted, and announced after rows are added. Until the first share, the process keeps the names that it has.
 
 import { join } from 'node:path';
-import type { Names } from '@skein/agent';
-import type { Share, ShareEndpoint, ShareNetwork } from '@skein/contracts';
+import type { Names, ServiceChange } from '@skein/agent';
+import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import { resolverSocket } from '@skein/names';
+import { resolverSocket, type NamedService } from '@skein/names';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import type { HostAgentConfig } from '../host-agent.config';
@@ -20,6 +20,8 @@ interface Entry {
   network: ShareNetwork;
   /** By id. Null until they are announced. */
   endpoints: Map<string, ShareEndpoint> | null;
+  /** Those with addresses, by name. */
+  services: Map<string, ShareService>;
   isOpen: boolean;
 }
 
@@ -54,7 +56,7 @@ export class NameFeed implements Names {
   }
 
   withdraw(share: Share): void {
-    const networks = this.#liveEndpoints(share);
+    const networks = this.#namesOf(share);
     const known = this.#entries.size;
     for (const entry of this.#entries.values()) {
       const next = networks.get(entry.netns)?.endpoints;
@@ -71,14 +73,21 @@ export class NameFeed implements Names {
 
   announce(share: Share): void {
     this.#live = liveHosts(share, this.#config.hostId);
-    for (const { network, endpoints } of this.#liveEndpoints(share).values()) {
+    for (const { network, endpoints, services } of this.#namesOf(share).values()) {
       const entry = this.#entryOf(network);
       const known = entry.endpoints;
       if (known === null) {
         entry.endpoints = endpoints;
+        entry.services = services;
+        // First, or a query in between would get a backend's address, and its client might keep that.
+        this.#link.send(wholeServices(entry));
         this.#link.send(wholeNames(entry.netns, endpoints));
       } else {
-        // A changed endpoint is another object.
+        // A changed item is another object.
+        const changed = [...services.values()].filter(
+          (each) => entry.services.get(each.name) !== each,
+        );
+        this.#changeServices(entry, changed, idsWithout(entry.services, services));
         const put = [...endpoints.values()].filter((each) => known.get(each.id) !== each);
         this.#change(entry, put, idsWithout(known, endpoints));
       }
@@ -100,6 +109,24 @@ export class NameFeed implements Names {
   announceEndpoints(endpoints: readonly ShareEndpoint[]): void {
     const live = endpoints.filter(({ host }) => this.#live.has(host));
     for (const [entry, own] of this.#byNetwork(live)) this.#change(entry, own, []);
+  }
+
+  changeServices(changes: readonly ServiceChange[]): void {
+    const ids = new Set(changes.map(({ before, after }) => (after ?? before)?.networkId));
+    for (const entry of this.#entries.values()) {
+      if (!ids.has(entry.network.id)) continue;
+      const own = (service?: ShareService): ShareService[] =>
+        service?.networkId === entry.network.id && service.addresses.length > 0 ? [service] : [];
+      const gone = changes.flatMap(({ before, after }) =>
+        own(after).length > 0 ? [] : own(before),
+      );
+      const put = changes.flatMap(({ after }) => own(after));
+      this.#changeServices(
+        entry,
+        put,
+        gone.map(({ name }) => name),
+      );
+    }
   }
 
   open(netns: string): Promise<void> {
@@ -138,9 +165,10 @@ export class NameFeed implements Names {
   #state(): ResolverChange[] {
     const changes: ResolverChange[] = [];
     if (this.#isAnnounced) changes.push({ kind: 'keepNetworks', kept: [...this.#entries.keys()] });
-    for (const { netns, network, endpoints, isOpen } of this.#entries.values()) {
+    for (const entry of this.#entries.values()) {
+      const { netns, network, endpoints, isOpen } = entry;
       changes.push(this.#networkChange(netns, network));
-      if (endpoints !== null) changes.push(wholeNames(netns, endpoints));
+      if (endpoints !== null) changes.push(wholeServices(entry), wholeNames(netns, endpoints));
       if (isOpen) changes.push({ kind: 'sockets', netns, isOpen });
     }
     if (this.#sandboxes === null) return changes;
@@ -155,7 +183,7 @@ export class NameFeed implements Names {
     const netns = this.#netnsOf(network);
     const known = this.#entries.get(netns);
     if (known?.network === network) return known;
-    const entry = known ?? { netns, network, endpoints: null, isOpen: false };
+    const entry = known ?? { netns, network, endpoints: null, services: new Map(), isOpen: false };
     entry.network = network;
     this.#entries.set(netns, entry);
     this.#link.send(this.#networkChange(netns, network));
@@ -171,6 +199,13 @@ export class NameFeed implements Names {
     for (const id of removed) endpoints.delete(id);
     for (const endpoint of put) endpoints.set(endpoint.id, endpoint);
     this.#link.send({ kind: 'names', netns, put, removed });
+  }
+
+  #changeServices({ netns, services }: Entry, put: ShareService[], removed: string[]): void {
+    if (put.length + removed.length === 0) return;
+    for (const name of removed) services.delete(name);
+    for (const service of put) services.set(service.name, service);
+    this.#link.send({ kind: 'services', netns, put: put.map(namedService), removed });
   }
 
   #setOpen(netns: string, isOpen: boolean): void {
@@ -192,18 +227,26 @@ export class NameFeed implements Names {
     return `${this.#config.netnsPrefix}${vni}`;
   }
 
-  /** The networks by namespace, with their endpoints on live hosts by id. */
-  #liveEndpoints(share: Share) {
+  /** The networks by namespace, with their endpoints on live hosts by id, and their services with addresses by name. */
+  #namesOf(share: Share) {
     const live = liveHosts(share, this.#config.hostId);
     const networks = new Map(
       share.networks.map((network) => [
         network.id,
-        { network, endpoints: new Map<string, ShareEndpoint>() },
+        {
+          network,
+          endpoints: new Map<string, ShareEndpoint>(),
+          services: new Map<string, ShareService>(),
+        },
       ]),
     );
     for (const endpoint of share.endpoints) {
       if (!live.has(endpoint.host)) continue;
       networks.get(endpoint.networkId)?.endpoints.set(endpoint.id, endpoint);
+    }
+    for (const service of share.services ?? []) {
+      if (service.addresses.length > 0)
+        networks.get(service.networkId)?.services.set(service.name, service);
     }
     return new Map([...networks.values()].map((each) => [this.#netnsOf(each.network), each]));
   }
@@ -216,6 +259,20 @@ function liveHosts({ hosts }: Share, self: string): ReadonlySet<string> {
 
 function wholeNames(netns: string, endpoints: ReadonlyMap<string, ShareEndpoint>): ResolverChange {
   return { kind: 'names', netns, put: [...endpoints.values()], removed: 'others' };
+}
+
+function wholeServices({ netns, services }: Entry): ResolverChange {
+  return {
+    kind: 'services',
+    netns,
+    put: [...services.values()].map(namedService),
+    removed: 'others',
+  };
+}
+
+function namedService({ name, addresses, backends }: ShareService): NamedService {
+  const serving = backends.flatMap((each) => (each.state === 'serving' ? each.addresses : []));
+  return { name, addresses, serving };
 }
 
 /** The keys of `known` that `next` lacks. */

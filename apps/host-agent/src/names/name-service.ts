@@ -84,6 +84,7 @@ export class NameService {
   apply(change: ResolverChange): void {
     if (change.kind === 'network') this.#putNetwork(change);
     else if (change.kind === 'names') this.#changeNames(change);
+    else if (change.kind === 'services') this.#changeServices(change);
     else if (change.kind === 'sockets') this.#setWanted(change.netns, change.isOpen);
     else if (change.kind === 'sandbox') this.#putSandbox(change.sandbox, change.isJoining);
     else if (change.kind === 'keepNetworks') keepOnly(this.#entries, change.kept, closePlace);
@@ -127,10 +128,11 @@ export class NameService {
       this.#entries.set(netns, { path, network, zone, endpoints: new Map(), ...closed });
       return;
     }
-    if (entry.network.id !== network.id) entry.endpoints.clear();
+    const isSame = entry.network.id === network.id;
+    if (!isSame) entry.endpoints.clear();
     if (addressesOf(entry.network).join() !== addressesOf(network).join()) closePlace(entry);
     entry.network = network;
-    entry.zone = new Zone(network, entry.endpoints.values());
+    entry.zone = new Zone(network, entry.endpoints.values(), isSame ? entry.zone.services : []);
     this.#checkNetwork(entry);
   }
 
@@ -144,7 +146,7 @@ export class NameService {
     }
     if (removed === 'others') {
       endpoints.clear();
-      entry.zone = new Zone<ShareEndpoint>(entry.network, []);
+      entry.zone = new Zone<ShareEndpoint>(entry.network, [], entry.zone.services);
     }
     for (const id of removed === 'others' ? [] : [...removed, ...put.map((each) => each.id)]) {
       const known = endpoints.get(id);
@@ -155,6 +157,14 @@ export class NameService {
       endpoints.set(endpoint.id, endpoint);
       entry.zone.add(endpoint);
     }
+  }
+
+  #changeServices({ netns, put, removed }: Extract<ResolverChange, { kind: 'services' }>): void {
+    const zone = this.#entries.get(netns)?.zone;
+    if (zone === undefined) return;
+    const gone = removed === 'others' ? [...zone.services].map(({ name }) => name) : removed;
+    for (const name of gone) zone.removeService(name);
+    for (const service of put) zone.putService(service);
   }
 
   #setWanted(netns: string, isWanted: boolean): void {

@@ -2,6 +2,7 @@
 // line must stay compatible, since an agent sends nothing to a process of another version.
 
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
+import type { NamedService } from '@skein/names';
 
 /** The argument of the program. */
 export interface ResolverSettings {
@@ -36,6 +37,13 @@ export type ResolverChange =
       readonly kind: 'names';
       readonly netns: string;
       readonly put: readonly ShareEndpoint[];
+      readonly removed: readonly string[] | 'others';
+    }
+  /** The same for services that have addresses, by their names. */
+  | {
+      readonly kind: 'services';
+      readonly netns: string;
+      readonly put: readonly NamedService[];
       readonly removed: readonly string[] | 'others';
     }
   | { readonly kind: 'sockets'; readonly netns: string; readonly isOpen: boolean }

@@ -28,7 +28,13 @@ export interface CommitTime {
 }
 
 export class CommittedHistory {
-  readonly state = new CommittedState<Entry<'network'>, Entry<'host'>, EndpointEntry>();
+  readonly state = new CommittedState<
+    Entry<'network'>,
+    Entry<'host'>,
+    EndpointEntry,
+    Entry<'service'>,
+    Entry<'ports'>
+  >();
   revision = 0;
   private readonly lives = new Map<string, EndpointLife>();
   private readonly shares = new Map<string, ShareAt[]>();

@@ -58,6 +58,7 @@ const noNames: Names = {
   announce: () => undefined,
   withdrawEndpoints: () => undefined,
   announceEndpoints: () => undefined,
+  changeServices: () => undefined,
   open: () => Promise.resolve(),
   openAll: () => Promise.resolve(),
   release: () => undefined,

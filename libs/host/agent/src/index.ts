@@ -23,5 +23,5 @@ export {
 export { Programmer, type ProgramReply, type ProgrammerOptions } from './programmer';
 export { Reconciler, type Look, type ReconcilerOptions } from './reconciler';
 export type { Repair } from './repairs';
-export { PushParts, ShareIntake, type ProgramRequest } from './share-intake';
+export { PushParts, ShareIntake, type ProgramRequest, type ServiceChange } from './share-intake';
 export { statusRows } from './status-rows';

@@ -1,6 +1,7 @@
 // The agent's ports to its host besides the kernel itself: announcements of the kernel's changes, and the DNS resolvers.
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
+import type { ServiceChange } from './share-intake';
 
 /** The kernel's announcements of changes, which cost far less than reading its state. */
 export interface ChangeWatch {
@@ -20,6 +21,8 @@ export interface Names {
   /** The same for single endpoints; an announced one replaces its earlier value. Hosts and networks stay unchanged. */
   withdrawEndpoints(endpoints: readonly ShareEndpoint[]): void;
   announceEndpoints(endpoints: readonly ShareEndpoint[]): void;
+  /** Call after the kernel has the changes. */
+  changeServices(changes: readonly ServiceChange[]): void;
   /** Opens the resolver of a network whose namespace exists. Never rejects. */
   open(netns: string): Promise<void>;
   openAll(): Promise<void>;

@@ -19,9 +19,9 @@ import type { Repair } from './repairs';
 import {
   PushParts,
   ShareIntake,
-  type EndpointChange,
   type ProgramRequest,
   type Push,
+  type ShareChanges,
 } from './share-intake';
 
 export type ProgramReply = ReplyOf<typeof programContract>;
@@ -38,8 +38,8 @@ export interface ProgrammerOptions {
    * is sent first.
    */
   readonly onTaken?: (() => boolean) | undefined;
-  /** Called before a share is programmed. `changes` is null if not only endpoints have changed. */
-  readonly onShare?: ((changes: readonly EndpointChange[] | null) => void) | undefined;
+  /** Called before a share is programmed. `changes` is null if not only endpoints and services have changed. */
+  readonly onShare?: ((changes: ShareChanges | null) => void) | undefined;
   /** Awaited before a push is answered, so that guards are open for the share's new endpoints. */
   readonly onProgrammed?: (() => Promise<void>) | undefined;
   /** Faults that concern the whole host, in addition to those of its kernel. */
@@ -232,7 +232,11 @@ export class Programmer {
     onShare?.(changes);
     if (changes !== null && (await reconciler.programChanges(changes))) {
       this.#noteProgrammed();
-      if (changes.some(({ before, after }) => before?.host === hostId || after?.host === hostId))
+      if (
+        changes.endpoints.some(
+          ({ before, after }) => before?.host === hostId || after?.host === hostId,
+        )
+      )
         await onProgrammed?.();
       return;
     }

@@ -65,7 +65,7 @@ function forget(): void {
 
 const program = (next: OverlayShare): Promise<void> => reconciler.program(next as Share);
 const change = (before: OverlayEndpoint | undefined, after?: OverlayEndpoint): Promise<boolean> =>
-  reconciler.programChanges([{ before, after } as EndpointChange]);
+  reconciler.programChanges({ endpoints: [{ before, after } as EndpointChange], services: [] });
 const left = (of: OverlayShare): string[] =>
   machine.changesFor(of, settings).map(({ object }) => keyOf(object));
 

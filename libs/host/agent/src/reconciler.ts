@@ -26,7 +26,7 @@ import { DriftSchedule } from './drift-schedule';
 import { agentFaults, isReported, type FailedChange } from './faults';
 import type { ChangeWatch, Names } from './ports';
 import { repairsOf, type Repair } from './repairs';
-import type { EndpointChange } from './share-intake';
+import type { ShareChanges } from './share-intake';
 
 /** The objects that were found, by namespace. */
 export type Look = ReadonlyMap<string, readonly KernelObject[]>;
@@ -111,16 +111,19 @@ export class Reconciler {
     await this.#openResolvers(changes);
   }
 
-  /** Programs the endpoints that were added, removed or changed since the last share. False: a whole share is needed first. */
-  async programChanges(changed: readonly EndpointChange[]): Promise<boolean> {
+  /** Programs the endpoints and services that were added, removed or changed since the last share. False: a whole share is needed first. */
+  async programChanges({ endpoints: changed, services }: ShareChanges): Promise<boolean> {
     if (!this.#isInStep) return false;
     const { names } = this.#options;
     this.#isInStep = false;
     this.#desired.changeEndpoints(changed);
+    this.#desired.changeServices(services);
     // A changed endpoint keeps its names until the new ones replace them.
     names.withdrawEndpoints(changed.flatMap(({ before, after }) => (after ? [] : (before ?? []))));
     const changes = await this.#converge();
     this.#isInStep = true;
+    // Services first: the name of a new service must never resolve to its backend, whose address a client might keep.
+    if (services.length > 0) names.changeServices(services);
     names.announceEndpoints(changed.flatMap(({ after }) => after ?? []));
     await this.#openResolvers(changes);
     return true;

@@ -36,7 +36,7 @@ describe('share intake', () => {
       intake.take(push);
       intake.changes();
       expect(intake.take(push)).toBe(true);
-      expect(intake.changes()).toEqual([]);
+      expect(intake.changes()).toEqual({ endpoints: [], services: [] });
     }
     expect(intake.share).toEqual(second);
   });
@@ -104,7 +104,7 @@ describe('changes of a share', () => {
       if (at === 1) intake.changes();
       expect(intake.take(push)).toBe(true);
     }
-    return intake.changes();
+    return intake.changes()?.endpoints ?? null;
   }
 
   it('are single endpoints if hosts and networks are the same', () => {

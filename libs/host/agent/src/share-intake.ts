@@ -7,13 +7,27 @@ import type {
   Share,
   ShareDelta,
   ShareEndpoint,
+  ShareService,
 } from '@skein/contracts';
-import { KeptShare } from '@skein/share';
+import { emptyDelta, KeptShare } from '@skein/share';
 
-/** An endpoint before and after a change. Absent where it did not exist. */
-export interface EndpointChange {
-  readonly before: ShareEndpoint | undefined;
-  readonly after: ShareEndpoint | undefined;
+/** An item before and after a change. Absent where it did not exist. */
+interface ItemChange<Item> {
+  readonly before: Item | undefined;
+  readonly after: Item | undefined;
+}
+export type EndpointChange = ItemChange<ShareEndpoint>;
+export type ServiceChange = ItemChange<ShareService>;
+
+export interface ShareChanges {
+  readonly endpoints: readonly EndpointChange[];
+  readonly services: readonly ServiceChange[];
+}
+
+/** By id: each changed item as it was before its first change. */
+interface Replaced {
+  readonly endpoints: Map<string, ShareEndpoint | undefined>;
+  readonly services: Map<string, ShareService | undefined>;
 }
 
 export type ProgramRequest = ParsedRequestOf<typeof programContract>;
@@ -29,8 +43,8 @@ export class ShareIntake {
    */
   #fencing = 0;
   #share: Share | null = null;
-  /** Changes by endpoint id since the last call of `changes`. Null if not only endpoints have changed. */
-  #changed: Map<string, EndpointChange> | null = null;
+  /** Since the last call of `changes`. Null if not only endpoints and services have changed. */
+  #changed: Replaced | null = null;
 
   /** Revision of the last accepted push. 0 before the first. */
   get revision(): number {
@@ -52,13 +66,21 @@ export class ShareIntake {
   }
 
   /**
-   * The changes since the last call, if only endpoints have changed and each host still has endpoints in the same
-   * networks. Otherwise null.
+   * The changes since the last call, if only endpoints and services have changed and each host still has endpoints in
+   * the same networks. Otherwise null.
    */
-  changes(): readonly EndpointChange[] | null {
+  changes(): ShareChanges | null {
     const changed = this.#changed;
-    this.#changed = new Map();
-    return changed === null ? null : [...changed.values()];
+    this.#changed = { endpoints: new Map(), services: new Map() };
+    if (changed === null) return null;
+    const kept = this.#kept;
+    return {
+      endpoints: [...changed.endpoints].map(([id, before]) => ({
+        before,
+        after: kept.endpoint(id),
+      })),
+      services: [...changed.services].map(([id, before]) => ({ before, after: kept.service(id) })),
+    };
   }
 
   /** Returns false if the push doesn't fit. Then nothing has changed, and a snapshot is needed. */
@@ -100,40 +122,39 @@ export class ShareIntake {
     const others = [put.hosts, put.networks, removed.hosts, removed.networks];
     if (others.some((items) => items.length > 0)) this.#changed = null;
     if (this.#changed === null) return;
-    const noted: [string, ShareEndpoint | undefined][] = [
-      ...put.endpoints.map((before): [string, ShareEndpoint] => [before.id, before]),
-      ...removed.endpoints.map((id): [string, undefined] => [id, undefined]),
-    ];
-    for (const [id, before] of noted) {
-      const first = this.#changed.get(id);
-      const change = { before: first === undefined ? before : first.before };
-      this.#changed.set(id, { ...change, after: this.#kept.endpoint(id) });
-    }
+    noteFirst(this.#changed.endpoints, put.endpoints, removed.endpoints);
+    noteFirst(this.#changed.services, put.services, removed.services);
   }
 
   /** The delta that reverts this one. */
   #inverse({ put, removed }: ShareDelta): ShareDelta {
-    const back: ShareDelta = {
-      put: { hosts: [], networks: [], endpoints: [] },
-      removed: { hosts: [], networks: [], endpoints: [] },
+    const back = emptyDelta();
+    const revert = <Item>(
+      kind: keyof Share,
+      into: Item[],
+      known: (id: string) => Item | undefined,
+    ) => {
+      for (const id of [...(put[kind] ?? []).map((item) => item.id), ...(removed[kind] ?? [])]) {
+        const item = known(id);
+        if (item === undefined) (back.removed[kind] ??= []).push(id);
+        else into.push(item);
+      }
     };
-    for (const id of [...put.hosts.map((item) => item.id), ...removed.hosts]) {
-      const known = this.#kept.host(id);
-      if (known === undefined) back.removed.hosts.push(id);
-      else back.put.hosts.push(known);
-    }
-    for (const id of [...put.networks.map((item) => item.id), ...removed.networks]) {
-      const known = this.#kept.network(id);
-      if (known === undefined) back.removed.networks.push(id);
-      else back.put.networks.push(known);
-    }
-    for (const id of [...put.endpoints.map((item) => item.id), ...removed.endpoints]) {
-      const known = this.#kept.endpoint(id);
-      if (known === undefined) back.removed.endpoints.push(id);
-      else back.put.endpoints.push(known);
-    }
+    revert('hosts', back.put.hosts, (id) => this.#kept.host(id));
+    revert('networks', back.put.networks, (id) => this.#kept.network(id));
+    revert('endpoints', back.put.endpoints, (id) => this.#kept.endpoint(id));
+    revert('services', (back.put.services = []), (id) => this.#kept.service(id));
     return back;
   }
+}
+
+function noteFirst<Item extends { readonly id: string }>(
+  noted: Map<string, Item | undefined>,
+  earlier: readonly Item[] = [],
+  added: readonly string[] = [],
+): void {
+  for (const item of earlier) if (!noted.has(item.id)) noted.set(item.id, item);
+  for (const id of added) if (!noted.has(id)) noted.set(id, undefined);
 }
 
 type Part = Extract<ProgramRequest, { kind: 'part' }>;
@@ -176,10 +197,12 @@ function isOlder(one: Part, other: Part): boolean {
 
 function joined(parts: readonly Part[], { fencing, base, revision, digest }: Part): Push {
   const all = parts.map((part) => part.delta);
+  const services = all.flatMap((delta) => delta.put.services ?? []);
   const put = {
     hosts: all.flatMap((delta) => delta.put.hosts),
     networks: all.flatMap((delta) => delta.put.networks),
     endpoints: all.flatMap((delta) => delta.put.endpoints),
+    ...(services.length === 0 ? {} : { services }),
   };
   const head = { ...(fencing === undefined ? {} : { fencing }), revision, digest };
   if (base === undefined) return { kind: 'snapshot', ...head, share: put };
@@ -187,6 +210,7 @@ function joined(parts: readonly Part[], { fencing, base, revision, digest }: Par
     hosts: all.flatMap((delta) => delta.removed.hosts),
     networks: all.flatMap((delta) => delta.removed.networks),
     endpoints: all.flatMap((delta) => delta.removed.endpoints),
+    services: all.flatMap((delta) => delta.removed.services ?? []),
   };
   return { kind: 'delta', ...head, base, delta: { put, removed } };
 }

@@ -147,3 +147,56 @@ describe('zone', () => {
     expect(dataOf('shop', 'A', 1)).toEqual(['10.1.0.7', '10.1.0.6']);
   });
 });
+
+describe('a service with addresses', () => {
+  const starting = { unready: 'starting', service: 'slow', sandbox: { netns: '/run/netns/s' } };
+  const virtual = new Zone(
+    network,
+    [
+      endpoint('one', ['10.1.0.5/24'], { aliases: ['single'] }),
+      endpoint('b', ['10.1.0.6/24'], { service: 'shop' }),
+      endpoint('c', ['10.1.0.7/24'], { service: 'shop' }),
+      endpoint('s', ['10.1.0.8/24'], starting),
+    ],
+    [
+      { name: 'shop', addresses: ['10.1.0.100', 'fd00::100'], serving: ['10.1.0.6'] },
+      { name: 'single', addresses: ['10.1.0.101'], serving: ['10.1.0.5'] },
+      { name: 'no_one', addresses: ['10.1.0.102'], serving: [] },
+      { name: 'one', addresses: ['10.1.0.103'], serving: [] },
+      { name: 'slow', addresses: ['10.1.0.104'], serving: [] },
+    ],
+  );
+  const found = (name: string, type: string, asker?: string) => {
+    const answer = virtual.answer({ name, type }, { asker });
+    return answer.code === 'found' ? answer.records.map(({ data }) => data) : answer.code;
+  };
+
+  it.each([
+    ['shop', 'A', ['10.1.0.100']],
+    ['Shop.web.', 'AAAA', ['fd00::100']],
+    ['single', 'A', ['10.1.0.101']],
+    ['no_one', 'A', ['10.1.0.102']],
+    ['no-one', 'A', ['10.1.0.102']],
+    ['one', 'A', ['10.1.0.5']],
+    ['slow', 'A', ['10.1.0.104']],
+    ['tasks.shop', 'A', ['10.1.0.6']],
+    ['tasks.single.web', 'A', ['10.1.0.5']],
+    ['tasks.no_one', 'A', []],
+    ['100.0.1.10.in-addr.arpa', 'PTR', ['shop.web']],
+  ])('%s %s', (name, type, expected) => {
+    expect(found(name, type)).toEqual(expected);
+  });
+
+  it('lets a starting backend find itself while no other serves', () => {
+    expect(found('slow', 'A', '/run/netns/s')).toEqual(['10.1.0.8']);
+  });
+
+  it('has no name and no reverse name after it is removed', () => {
+    expect(found('102.0.1.10.in-addr.arpa', 'PTR')).toEqual(['no_one.web']);
+    virtual.removeService('no_one');
+    expect([found('no-one', 'A'), found('102.0.1.10.in-addr.arpa', 'PTR')]).toEqual([
+      'absent',
+      'nameUnknown',
+    ]);
+  });
+});

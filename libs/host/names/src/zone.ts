@@ -1,5 +1,6 @@
 // The DNS names of one network, built from the network's part of the share. A name or alias that one endpoint has always
-// resolves to it. A service, and a name that several endpoints have, resolves to those that can serve.
+// resolves to it. A service, and a name that several endpoints have, resolves to those that can serve, or to the
+// service's own addresses if it has any.
 
 import {
   cidr,
@@ -10,6 +11,7 @@ import {
   type Address,
   formatAddress,
 } from '@skein/ip';
+import { labelOf } from '@skein/share';
 
 /** The fields of a network that matter for names. */
 export interface NamedNetwork {
@@ -32,6 +34,14 @@ export interface NamedEndpoint extends Names {
   readonly addresses: readonly string[];
   /** Only set on the endpoint's own host. */
   readonly sandbox?: { readonly netns: string } | undefined;
+}
+
+/** A service that has addresses. They are without prefix lengths. */
+export interface NamedService {
+  readonly name: string;
+  readonly addresses: readonly string[];
+  /** The addresses of the backends that get new connections. */
+  readonly serving: readonly string[];
 }
 
 export type AnswerType = 'A' | 'AAAA' | 'PTR';
@@ -68,6 +78,9 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   readonly #services = new Map<string, Endpoint[]>();
   /** Endpoint `my_db` is also found as `my-db`, as in earlier versions. */
   readonly #dashed = new Map<string, Endpoint[]>();
+  readonly #virtual = new Map<string, NamedService>();
+  /** The names of `#virtual` that are no DNS labels, by their form with dashes. */
+  readonly #virtualDashed = new Map<string, string>();
   /** Names by reverse name. Built at the first reverse query. */
   #pointers: ReadonlyMap<string, string> | null = null;
   /** By address without prefix length. Built at the first use. */
@@ -76,10 +89,34 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   readonly #sandboxes = new Map<string, number>();
 
   /** `endpoints`: those of this network whose host is live. Others have no names. */
-  constructor(network: NamedNetwork, endpoints: Iterable<Endpoint>) {
+  constructor(
+    network: NamedNetwork,
+    endpoints: Iterable<Endpoint>,
+    services: Iterable<NamedService> = [],
+  ) {
     this.#network = network;
     this.#suffix = `.${network.name}`;
     for (const endpoint of endpoints) this.add(endpoint);
+    for (const service of services) this.putService(service);
+  }
+
+  get services(): Iterable<NamedService> {
+    return this.#virtual.values();
+  }
+
+  putService(service: NamedService): void {
+    const { name, addresses } = service;
+    if (this.#virtual.get(name)?.addresses.join() !== addresses.join()) this.#pointers = null;
+    this.#virtual.set(name, service);
+    const label = labelOf(name) ?? name;
+    if (label !== name) this.#virtualDashed.set(label, name);
+  }
+
+  removeService(name: string): void {
+    this.#pointers = null;
+    this.#virtual.delete(name);
+    const label = labelOf(name) ?? name;
+    if (this.#virtualDashed.get(label) === name) this.#virtualDashed.delete(label);
   }
 
   add(endpoint: Endpoint): void {
@@ -119,13 +156,13 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     const name = question.name.toLowerCase().replace(/\.$/, '');
     const isBelow = name.endsWith(this.#suffix);
     const bare = isBelow ? name.slice(0, -this.#suffix.length) : name;
-    const own = isOutside ? undefined : this.#named(name, asker);
-    const endpoints = own ?? (isBelow ? this.#named(bare, asker) : undefined);
-    if (endpoints === undefined) {
+    const own = isOutside ? undefined : this.#resolve(name, asker);
+    const addresses = own ?? (isBelow ? this.#resolve(bare, asker) : undefined);
+    if (addresses === undefined) {
       if (/\.(in-addr|ip6)\.arpa$/.test(name)) return this.#pointer(name, question.type);
       return { code: isBelow || !name.includes('.') ? 'absent' : 'foreign' };
     }
-    const records = endpoints.flatMap(addressesOf).map(recordOf);
+    const records = addresses.map(recordOf);
     const wanted = records.filter(({ type }) => type === question.type || question.type === 'ANY');
     return { code: 'found', records: rotated(wanted, turn) };
   }
@@ -154,6 +191,31 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     if (endpoint.service !== undefined) yield [this.#dashed, endpoint.service];
   }
 
+  #resolve(name: string, asker: string | undefined): readonly Address[] | undefined {
+    const named = this.#names.get(name) ?? [];
+    const [only] = named.length === 1 ? named : [];
+    if (only !== undefined && ownNameOf(only) === name) return addressesOf(only);
+    const isTaken = named.length > 0 || this.#services.has(name);
+    const service = this.#virtual.get(
+      isTaken || this.#virtual.has(name) ? name : (this.#virtualDashed.get(name) ?? name),
+    );
+    if (service !== undefined) {
+      // A container that is not ready finds itself while no backend serves: its health check may connect to the name of its service.
+      const all = service.serving.length > 0 ? [] : (this.#named(name, asker) ?? []);
+      const self = all.filter(
+        ({ unready, sandbox }) => unready && asker && sandbox?.netns === asker,
+      );
+      return self.length > 0
+        ? self.flatMap(addressesOf)
+        : service.addresses.map((text) => address(text));
+    }
+    const isTasks = !isTaken && name.startsWith(tasksPrefix);
+    const tasks = isTasks ? this.#virtual.get(name.slice(tasksPrefix.length)) : undefined;
+    return (
+      tasks?.serving.map((text) => address(text)) ?? this.#named(name, asker)?.flatMap(addressesOf)
+    );
+  }
+
   #named(name: string, asker: string | undefined): readonly Endpoint[] | undefined {
     const named = this.#names.get(name) ?? [];
     // An endpoint's name takes precedence over a service.
@@ -170,7 +232,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   }
 
   #pointer(name: string, type: string): ZoneAnswer {
-    this.#pointers ??= pointersOf(this.#network, this.#endpoints);
+    this.#pointers ??= pointersOf(this.#network, this.#endpoints, this.services);
     const known = this.#pointers.get(name);
     if (known !== undefined) {
       const isAsked = type === 'PTR' || type === 'ANY';
@@ -230,6 +292,7 @@ function addressesOf(endpoint: NamedEndpoint): Address[] {
 function pointersOf(
   network: NamedNetwork,
   endpoints: Iterable<NamedEndpoint>,
+  services: Iterable<NamedService>,
 ): Map<string, string> {
   const pointers = new Map<string, string>();
   for (const { gateway } of network.subnets) {
@@ -238,6 +301,9 @@ function pointersOf(
   for (const endpoint of endpoints) {
     const name = `${ownNameOf(endpoint)}.${network.name}`;
     for (const own of addressesOf(endpoint)) pointers.set(reverseName(own), name);
+  }
+  for (const { name, addresses } of services) {
+    for (const own of addresses) pointers.set(reverseName(address(own)), `${name}.${network.name}`);
   }
   return pointers;
 }

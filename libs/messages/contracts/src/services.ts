@@ -28,7 +28,9 @@ export const backendSchema = z.object({
   /** The service's name resolves only to `live` backends. */
   state: z.enum(['live', 'suspended']),
   /** Why it is suspended. */
-  reason: z.enum(['host_down', ...unreadySchema.options]).optional(),
+  reason: z
+    .enum(['host_down', ...unreadySchema.options, 'check_failing', 'check_pending'])
+    .optional(),
 });
 export type Backend = z.output<typeof backendSchema>;
 

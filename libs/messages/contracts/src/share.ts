@@ -1,5 +1,6 @@
-// A host's share of the committed state: the networks on which it has endpoints, all endpoints of those networks, and
-// their hosts. The registry sends it and the agent programs it. libs/messages/share derives and compares shares.
+// A host's share of the committed state: the networks on which it has endpoints, all endpoints and services of those
+// networks, and their hosts; and the services whose ports it accepts. The registry sends it and the agent programs it.
+// libs/messages/share derives and compares shares.
 
 import * as z from 'zod';
 import { serviceOptionsSchema, sharedOptionsShape, sharedPortSchema } from '@skein/share';
@@ -129,11 +130,16 @@ export const shareServiceSchema = z.object({
 });
 export type ShareService = z.output<typeof shareServiceSchema>;
 
+/** Checks an item, and keeps the fields of later releases, since the digest covers them. */
+function whole<Item>(schema: z.ZodType<Item>, message: string) {
+  return z.custom<Item>((value) => schema.safeParse(value).success, message);
+}
+
 export const shareSchema = z.object({
   hosts: z.array(shareHostSchema),
-  networks: z.array(shareNetworkSchema),
+  networks: z.array(whole(shareNetworkSchema, 'expected a network')),
   endpoints: z.array(z.custom<ShareEndpoint>(isShareEndpoint, 'expected an endpoint')),
-  services: z.array(shareServiceSchema).optional(),
+  services: z.array(whole(shareServiceSchema, 'expected a service')).optional(),
 });
 export type Share = z.output<typeof shareSchema>;
 

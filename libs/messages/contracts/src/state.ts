@@ -3,7 +3,7 @@
 
 import { withGivenNames } from '@skein/share';
 import * as z from 'zod';
-import { hostOptionsSchema, serviceOptionsSchema } from '@skein/share';
+import { hostOptionsSchema, publishedPortSchema, serviceOptionsSchema } from '@skein/share';
 import {
   addressSchema,
   cidrSchema,
@@ -42,6 +42,10 @@ export const keys = {
   /** A service that is declared or has addresses. Its backends are the endpoints that name it. */
   service: (networkId: string, name: string) => `${stateRoot}service/${networkId}/${name}`,
   services: (networkId: string) => `${stateRoot}service/${networkId}/`,
+  allServices: `${stateRoot}service/`,
+  /** The published ports of a service. */
+  ports: (networkId: string, name: string) => `${stateRoot}ports/${networkId}/${name}`,
+  allPorts: `${stateRoot}ports/`,
   /** Ids without an endpoint that may still hold addresses. */
   detachment: (networkId: string, endpointId: string) =>
     `${stateRoot}detachment/${networkId}/${endpointId}`,
@@ -328,6 +332,15 @@ export const serviceRecordSchema = z.object({
 });
 export type ServiceRecord = z.output<typeof serviceRecordSchema>;
 export const storedServiceSchema = z.preprocess(storedNames, serviceRecordSchema);
+
+export const portsRecordSchema = z.object({
+  networkId: idSchema,
+  name: endpointNameSchema,
+  ports: z.array(publishedPortSchema),
+  /** The last change. */
+  cause: causeSchema,
+});
+export type PortsRecord = z.output<typeof portsRecordSchema>;
 
 export const endpointNameRecordSchema = z.object({ endpointId: idSchema });
 

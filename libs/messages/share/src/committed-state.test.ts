@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
+import { endpoint, host, ids, network, ports, service, sorted } from '../test/changes';
 import { applyDelta } from '../test/delta';
 import {
-  canonicalJson,
   CommittedState,
   digestOf,
   emptyShare,
@@ -16,44 +16,6 @@ import {
   type Share,
   type StateChange,
 } from './index';
-
-function network(id: string, fields: Partial<NetworkFact> = {}): StateChange {
-  const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }];
-  const record = { id, name: `name-${id}`, vni: 7, internal: false, subnets, ...fields };
-  return { kind: 'network', id, record };
-}
-
-function host(id: string, fields: Partial<HostFact> = {}): StateChange {
-  const record: HostFact = { id, vtep: '192.0.2.1', underlayMtu: 1500, state: 'up', ...fields };
-  return { kind: 'host', id, record };
-}
-
-function endpoint(id: string, networkId: string, hostId: string, netns?: string): StateChange {
-  const record: EndpointFact = {
-    id,
-    networkId,
-    host: hostId,
-    name: id,
-    aliases: [],
-    addresses: ['10.1.0.2/24'],
-    mac: '02:42:0a:01:00:02',
-    ...(netns === undefined ? {} : { sandbox: { netns } }),
-  };
-  return { kind: 'endpoint', id, record };
-}
-
-function ids(items: readonly { id: string }[]): string[] {
-  return items.map((item) => item.id).sort();
-}
-
-function sorted(share: Share): string {
-  const byId = (a: { id: string }, b: { id: string }) => (a.id < b.id ? -1 : 1);
-  return canonicalJson({
-    hosts: share.hosts.toSorted(byId),
-    networks: share.networks.toSorted(byId),
-    endpoints: share.endpoints.toSorted(byId),
-  });
-}
 
 describe('share of a host', () => {
   const state = new CommittedState();
@@ -205,55 +167,98 @@ describe('overlay MTU', () => {
 const names = fc.constantFrom('n1', 'n2', 'n3');
 const hostNames = fc.constantFrom('h1', 'h2', 'h3', 'h4');
 const endpointNames = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f');
+const maybe = <Value>(...values: Value[]) =>
+  fc.option(fc.constantFrom(...values), { nil: undefined });
+const serviceNames = fc.constantFrom('web', 'db', 'a', 'alias-b');
+const removal = (kind: StateChange['kind'], of: fc.Arbitrary<string>) =>
+  of.map((id): StateChange => ({ kind, id, record: null }));
+const serviceIds = fc.tuple(names, serviceNames).map((parts) => parts.join('/'));
+const endpointFields = fc.record({
+  service: maybe('web', 'db', 'a'),
+  shared: maybe({ aliases: ['alias-b'] }, { name: 'a', aliases: ['web'] }),
+  unready: maybe('starting' as const, 'stopped' as const),
+  checks: maybe<EndpointFact['checks']>({ web: 'passing' }, { web: 'failing' }),
+  defaultRoutes: maybe<EndpointFact['defaultRoutes']>(['ipv4']),
+  labels: maybe({ 'skein.service.check': 'tcp:80' }),
+});
+const port = fc.record({
+  protocol: fc.constant('tcp' as const),
+  port: fc.constantFrom(80, 81),
+  targetPort: fc.constant(80),
+  hosts: maybe({ role: 'edge' }),
+});
 const changes: fc.Arbitrary<StateChange> = fc.oneof(
   names.map((id) => network(id)),
   fc
-    .record({ id: names, mtu: fc.option(fc.constantFrom(1300, 1400), { nil: undefined }) })
-    .map(({ id, mtu }) => network(id, mtu === undefined ? {} : { mtu })),
-  names.map((id): StateChange => ({ kind: 'network', id, record: null })),
+    .record({
+      id: names,
+      mtu: maybe(1300, 1400),
+      services: maybe('vip' as const),
+      internal: fc.boolean(),
+    })
+    .map(({ id, ...fields }) => network(id, fields)),
+  removal('network', names),
   fc
     .record({
       id: hostNames,
       state: fc.constantFrom('up' as const, 'down' as const),
       underlayMtu: fc.constantFrom(1400, 1500),
+      labels: maybe({ role: 'edge' }),
+      features: fc.constantFrom(undefined, [], ['ports'], ['ports']),
     })
     .map(({ id, ...fields }) => host(id, fields)),
-  hostNames.map((id): StateChange => ({ kind: 'host', id, record: null })),
-  fc
-    .tuple(endpointNames, names, hostNames, fc.boolean())
-    .map(([id, net, at, sandboxed]) =>
-      endpoint(id, net, at, sandboxed ? '/run/netns/x' : undefined),
-    ),
-  endpointNames.map((id): StateChange => ({ kind: 'endpoint', id, record: null })),
+  removal('host', hostNames),
+  {
+    weight: 3,
+    arbitrary: fc
+      .tuple(endpointNames, names, hostNames, maybe('/run/netns/x'), endpointFields)
+      .map(([id, net, at, netns, fields]) =>
+        endpoint(id, net, at, netns, { ...fields, aliases: [`alias-${id}`] }),
+      ),
+  },
+  removal('endpoint', endpointNames),
+  fc.tuple(serviceIds, maybe(['10.1.0.9'])).map(([id, addresses]) => service(id, { addresses })),
+  removal('service', serviceIds),
+  fc.tuple(serviceIds, fc.array(port, { maxLength: 2 })).map(([id, all]) => ports(id, ...all)),
+  removal('ports', serviceIds),
 );
 
 describe('random histories', () => {
   it('keep every share equal to a newly derived one, by delta and by digest', () => {
     const all = ['h1', 'h2', 'h3', 'h4'];
     fc.assert(
-      fc.property(fc.array(fc.array(changes, { maxLength: 4 }), { maxLength: 25 }), (steps) => {
-        const state = new CommittedState();
-        const records = new Map<string, StateChange>();
-        const held = new Map<string, Share>(all.map((id) => [id, emptyShare()]));
-        for (const step of steps) {
-          for (const change of step) records.set(`${change.kind}/${change.id}`, change);
-          const touched = state.apply(step);
-          const scratch = new CommittedState();
-          scratch.load(records.values());
-          for (const hostId of all) {
-            const share = state.shareOf(hostId);
-            const mine = touched.get(hostId);
-            if (mine !== undefined) {
-              held.set(hostId, applyDelta(held.get(hostId)!, state.deltaOf(hostId, mine)));
+      fc.property(
+        fc.array(fc.array(changes, { maxLength: 4 }), { maxLength: 40, size: 'max' }),
+        (later) => {
+          const first = [
+            network('n1'),
+            network('n2'),
+            ...all.map((id) => host(id, { features: ['ports'] })),
+          ];
+          const steps = [first, ...later];
+          const state = new CommittedState();
+          const records = new Map<string, StateChange>();
+          const held = new Map<string, Share>(all.map((id) => [id, emptyShare()]));
+          for (const step of steps) {
+            for (const change of step) records.set(`${change.kind}/${change.id}`, change);
+            const touched = state.apply(step);
+            const scratch = new CommittedState();
+            scratch.load(records.values());
+            for (const hostId of all) {
+              const share = state.shareOf(hostId);
+              const mine = touched.get(hostId);
+              if (mine !== undefined) {
+                held.set(hostId, applyDelta(held.get(hostId)!, state.deltaOf(hostId, mine)));
+              }
+              expect(sorted(share)).toBe(sorted(scratch.shareOf(hostId)));
+              expect(sorted(held.get(hostId)!)).toBe(sorted(share));
+              expect(state.digestOf(hostId)).toBe(digestOf(share));
+              expect(scratch.digestOf(hostId)).toBe(digestOf(share));
             }
-            expect(sorted(share)).toBe(sorted(scratch.shareOf(hostId)));
-            expect(sorted(held.get(hostId)!)).toBe(sorted(share));
-            expect(state.digestOf(hostId)).toBe(digestOf(share));
-            expect(scratch.digestOf(hostId)).toBe(digestOf(share));
           }
-        }
-      }),
-      { numRuns: 300 },
+        },
+      ),
+      { numRuns: 200 },
     );
   });
 

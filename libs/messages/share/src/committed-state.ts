@@ -1,32 +1,49 @@
 // The committed state with the indices needed for shares, so that the cost of a change depends on what it affects and
 // not on the total size. Each step returns which hosts' shares it affected. Apply changes in revision order.
 
-import { addHash, canonicalJson, hashToHex, subtractHash, type Hash } from './digest';
-import type { EndpointFact, HostFact, NetworkFact, Share, ShareDelta } from './facts';
-import { emptyDelta, emptyShare } from './facts';
+import { serviceNamesOf } from './backends';
+import { addHash, canonicalJson, early, hashNetwork, hashToHex, subtractHash } from './digest';
+import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
+import type { Share, ShareDelta, SharedNetwork, SharedService } from './facts';
+import { emptyDelta, emptyShare, splitServiceId } from './facts';
 import { HostState } from './host-state';
-import { sharedEndpoint, sharedHost } from './items';
-import { NetworkState, sandboxHash } from './network-state';
+import { entryNetwork, sharedEndpoint, sharedHost } from './items';
+import { NetworkState, ownHashes } from './network-state';
+import { ServiceShares } from './service-shares';
+import { ServiceState } from './service-state';
 import { TouchedByHost, type Touched } from './touched';
 
-/** The new state of a record. Null: it was deleted. */
+/** The new state of a record. Null: it was deleted. A service and its ports have the id that `serviceId` gives. */
 export type StateChange<
   Network extends NetworkFact = NetworkFact,
   Host extends HostFact = HostFact,
   Endpoint extends EndpointFact = EndpointFact,
+  Service extends ServiceFact = ServiceFact,
+  Ports extends PortsFact = PortsFact,
 > =
   | { readonly kind: 'network'; readonly id: string; readonly record: Network | null }
   | { readonly kind: 'host'; readonly id: string; readonly record: Host | null }
-  | { readonly kind: 'endpoint'; readonly id: string; readonly record: Endpoint | null };
+  | { readonly kind: 'endpoint'; readonly id: string; readonly record: Endpoint | null }
+  | { readonly kind: 'service'; readonly id: string; readonly record: Service | null }
+  | { readonly kind: 'ports'; readonly id: string; readonly record: Ports | null };
 
 export class CommittedState<
   Network extends NetworkFact = NetworkFact,
   Host extends HostFact = HostFact,
   Endpoint extends EndpointFact = EndpointFact,
+  Service extends ServiceFact = ServiceFact,
+  Ports extends PortsFact = PortsFact,
 > {
-  readonly #networks = new Map<string, NetworkState<Network, Endpoint>>();
+  readonly #networks = new Map<string, NetworkState<Network, Endpoint, Service, Ports>>();
   readonly #hosts = new Map<string, HostState<Host>>();
   readonly #endpoints = new Map<string, Endpoint>();
+  readonly #services = new ServiceShares({
+    hostIds: () => this.#hosts.keys(),
+    host: (id) => this.#hostState(id),
+    network: (id) => this.#networkState(id),
+  });
+  /** States that may be empty at the end of this step. */
+  readonly #left = { hosts: new Set<string>(), networks: new Set<string>() };
 
   network(id: string): Network | undefined {
     return this.#networks.get(id)?.record;
@@ -70,19 +87,50 @@ export class CommittedState<
     return this.#hosts.get(hostId)?.networks ?? new Set();
   }
 
+  /** The endpoint with this name or alias. */
+  holderOf(networkId: string, name: string): Endpoint | undefined {
+    const id = this.#networks.get(networkId)?.holders.get(name);
+    return id === undefined ? undefined : this.#endpoints.get(id);
+  }
+
+  /** By name: those with a record or ports, and those that endpoints imply. */
+  servicesOf(networkId: string): ReadonlyMap<string, ServiceState<Endpoint, Service, Ports>> {
+    return this.#networks.get(networkId)?.services ?? new Map();
+  }
+
+  /** Of all networks. */
+  services(): ServiceState<Endpoint, Service, Ports>[] {
+    return [...this.#networks.values()].flatMap(({ services }) => [...services.values()]);
+  }
+
+  /** Those with a record of ports. */
+  publishedServices(): ReadonlySet<ServiceState<Endpoint, Service, Ports>> {
+    return this.#services.published as Set<ServiceState<Endpoint, Service, Ports>>;
+  }
+
+  /** The hosts that accept a published port of the network. */
+  entryHostsOf(networkId: string): ReadonlySet<string> {
+    return this.#networks.get(networkId)?.entryHosts ?? new Set();
+  }
+
   /** Applies the changes in order and returns the affected items by host. Other hosts need no update. */
-  apply(changes: Iterable<StateChange<Network, Host, Endpoint>>): ReadonlyMap<string, Touched> {
+  apply(
+    changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>,
+  ): ReadonlyMap<string, Touched> {
     const touched = new TouchedByHost();
     this.#apply(changes, touched);
     return touched.byHost;
   }
 
   /** Like `apply` without its result, which for a whole state is as large as the shares of all hosts together. */
-  load(changes: Iterable<StateChange<Network, Host, Endpoint>>): void {
+  load(changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>): void {
     this.#apply(changes);
   }
 
-  #apply(changes: Iterable<StateChange<Network, Host, Endpoint>>, touched?: TouchedByHost): void {
+  #apply(
+    changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>,
+    touched?: TouchedByHost,
+  ): void {
     for (const change of changes) {
       switch (change.kind) {
         case 'network':
@@ -94,24 +142,37 @@ export class CommittedState<
         case 'endpoint':
           this.#putEndpoint(change.id, change.record ?? undefined, touched);
           break;
+        case 'service':
+        case 'ports': {
+          const service = this.#serviceState(...splitServiceId(change.id));
+          if (change.kind === 'service') service.record = change.record ?? undefined;
+          else service.published = change.record ?? undefined;
+          this.#services[change.kind === 'service' ? 'changed' : 'portsChanged'](service);
+        }
       }
     }
+    const { hosts, networks } = this.#left;
+    for (const id of this.#services.settle(touched)) {
+      this.#refreshNetwork(id, touched);
+      networks.add(id);
+    }
+    for (const id of networks) if (this.#networks.get(id)?.isEmpty) this.#networks.delete(id);
+    for (const id of hosts) if (this.#hosts.get(id)?.isEmpty) this.#hosts.delete(id);
+    networks.clear();
+    hosts.clear();
   }
 
   shareOf(hostId: string): Share {
-    const share = emptyShare();
-    for (const id of this.#visibleHosts(hostId)) {
-      const record = this.host(id);
-      if (record !== undefined) share.hosts.push(sharedHost(record));
+    const own = this.#hosts.get(hostId);
+    if (own === undefined) return emptyShare();
+    const all = new TouchedByHost();
+    all.touchAll(hostId, 'hosts', [hostId, ...own.met.keys()]);
+    for (const id of own.networks) this.#touchNetwork(hostId, id, all);
+    all.touchAll(hostId, 'networks', own.entries.keys());
+    for (const { id, accepted } of own.entries.size === 0 ? [] : this.#services.published) {
+      if (accepted.has(hostId)) all.touch(hostId, 'services', id);
     }
-    for (const networkId of this.networksOf(hostId)) {
-      const network = this.#networkState(networkId);
-      if (network.shared !== undefined) share.networks.push(network.shared);
-      for (const endpoint of network.endpoints.values()) {
-        share.endpoints.push(sharedEndpoint(endpoint, hostId));
-      }
-    }
-    return share;
+    return this.deltaOf(hostId, all.byHost.get(hostId) as Touched).put;
   }
 
   /**
@@ -121,64 +182,95 @@ export class CommittedState<
   deltaOf(hostId: string, touched: Touched): ShareDelta {
     const delta = emptyDelta();
     const { put, removed } = delta;
-    const own = this.#hosts.get(hostId);
+    const own = this.#hosts.get(hostId) ?? new HostState<Host>(hostId);
     for (const id of touched.hosts) {
-      const record = id === hostId || own?.met.has(id) ? this.host(id) : undefined;
+      const record = id === hostId || own.met.has(id) ? this.host(id) : undefined;
       if (record === undefined) removed.hosts.push(id);
       else put.hosts.push(sharedHost(record));
     }
     for (const id of touched.networks) {
-      const shared = own?.networks.has(id) ? this.#networks.get(id)?.shared : undefined;
-      if (shared === undefined) removed.networks.push(id);
-      else put.networks.push(shared);
+      const item = this.#networkFor(own, id);
+      if (item === undefined) removed.networks.push(id);
+      else put.networks.push(item);
     }
     for (const id of touched.endpoints) {
       const record = this.#endpoints.get(id);
-      if (record === undefined || !own?.networks.has(record.networkId)) removed.endpoints.push(id);
-      else put.endpoints.push(sharedEndpoint(record, hostId));
+      const item = record && own.networks.has(record.networkId) && sharedEndpoint(record, hostId);
+      if (!item) removed.endpoints.push(id);
+      else put.endpoints.push(own.isEarly ? early('endpoint', item) : item);
+    }
+    for (const id of touched.services) {
+      const item = this.#serviceFor(own, id);
+      if (item === undefined) (removed.services ??= []).push(id);
+      else (put.services ??= []).push(item);
     }
     return delta;
   }
 
-  /** Same result as `digestOf(shareOf(hostId))`, without reading its endpoints and hosts. */
+  /** Same result as `digestOf(shareOf(hostId))`, without reading its endpoints, services and hosts. */
   digestOf(hostId: string): string {
-    const own = this.#hosts.get(hostId);
-    if (own === undefined) return hashToHex({ high: 0, low: 0 });
-    let sum: Hash = addHash(addHash(own.hash, own.metHash), own.sandboxesHash);
+    const own = this.#hosts.get(hostId) ?? new HostState<Host>(hostId);
+    const hashes = [own.hash, own.metHash, own.sandboxesHash];
+    if (!own.isEarly) hashes.push(own.laterHash);
     for (const networkId of own.networks) {
-      const network = this.#networkState(networkId);
-      sum = addHash(addHash(sum, network.networkHash), network.endpointsHash);
+      const { hash, laterHash } = this.#networkState(networkId);
+      hashes.push(...(own.isEarly ? [hash] : [hash, laterHash]));
     }
-    return hashToHex(sum);
+    for (const [networkId, { hash }] of own.entries) {
+      const item = own.networks.has(networkId) ? undefined : this.#networkFor(own, networkId);
+      if (item !== undefined) hashes.push(hash, hashNetwork(item));
+    }
+    return hashToHex(hashes.reduce(addHash));
+  }
+
+  #networkFor(host: HostState<Host>, id: string): SharedNetwork | undefined {
+    const item = this.#networks.get(id)?.shared;
+    if (item === undefined) return undefined;
+    if (host.networks.has(id)) return host.isEarly ? early('network', item) : item;
+    return host.entries.has(id) ? entryNetwork(item, host.id) : undefined;
+  }
+
+  #serviceFor(host: HostState<Host>, id: string): SharedService | undefined {
+    const [networkId, name] = splitServiceId(id);
+    const service = this.#networks.get(networkId)?.services.get(name);
+    const isNeeded = host.networks.has(networkId) || service?.accepted.has(host.id) === true;
+    return isNeeded && !host.isEarly ? service?.sharedWith(host.id) : undefined;
   }
 
   #putNetwork(id: string, record: Network | undefined, touched?: TouchedByHost): void {
-    const network = this.#networkState(id);
-    network.record = record;
+    this.#networkState(id).record = record;
     this.#refreshNetwork(id, touched);
-    if (network.isEmpty) this.#networks.delete(id);
+    this.#services.networkChanged(id);
+    this.#left.networks.add(id);
   }
 
   #putHost(id: string, record: Host | undefined, touched?: TouchedByHost): void {
     const host = this.#hostState(id);
     const before = host.record && sharedHost(host.record);
-    const hashBefore = host.hash;
+    const { hash, isEarly } = host;
     host.record = record;
     if (canonicalJson(before) !== canonicalJson(record && sharedHost(record))) {
       touched?.touch(id, 'hosts', id);
-      touched?.touchOnAll(host.met.keys(), 'hosts', id);
-      const difference = subtractHash(host.hash, hashBefore);
-      for (const otherId of host.met.keys()) {
-        const other = this.#hostState(otherId);
+      const difference = subtractHash(host.hash, hash);
+      for (const other of host.seenBy === 0 ? [] : this.#hosts.values()) {
+        if (!other.met.has(id)) continue;
         other.metHash = addHash(other.metHash, difference);
+        touched?.touch(other.id, 'hosts', id);
       }
     }
-    for (const networkId of host.networks) this.#refreshNetwork(networkId, touched);
-    if (host.isEmpty) this.#hosts.delete(id);
+    for (const networkId of [...host.networks, ...host.entries.keys()]) {
+      this.#refreshNetwork(networkId, touched);
+    }
+    if (host.isEarly !== isEarly)
+      for (const each of host.networks) this.#touchNetwork(id, each, touched);
+    this.#services.hostChanged(id);
+    this.#left.hosts.add(id);
   }
 
   #putEndpoint(id: string, record: Endpoint | undefined, touched?: TouchedByHost): void {
     const before = this.#endpoints.get(id);
+    if (before !== undefined) this.#unindex(before);
+    if (record !== undefined) this.#index(record);
     const stays = record?.host === before?.host && record?.networkId === before?.networkId;
     if (before !== undefined && record !== undefined && stays) {
       this.#replaceEndpoint(before, record, touched);
@@ -188,80 +280,113 @@ export class CommittedState<
     if (record !== undefined) this.#addEndpoint(record, touched);
   }
 
+  /** Enters it under its names, in its services and in its host's hashes. */
+  #index(endpoint: Endpoint): void {
+    const { holders, services } = this.#networkState(endpoint.networkId);
+    for (const name of [endpoint.name, ...endpoint.aliases]) {
+      holders.set(name, endpoint.id);
+      this.#services.changed(services.get(name));
+    }
+    for (const name of serviceNamesOf(endpoint)) {
+      const service = this.#serviceState(endpoint.networkId, name);
+      service.members.set(endpoint.id, endpoint);
+      this.#services.changed(service);
+    }
+    this.#countOwn(addHash, endpoint);
+  }
+
+  #unindex(endpoint: Endpoint): void {
+    const { holders, services } = this.#networkState(endpoint.networkId);
+    for (const name of [endpoint.name, ...endpoint.aliases]) {
+      // An earlier change of this step may have given the name to another endpoint.
+      if (holders.get(name) === endpoint.id) holders.delete(name);
+      this.#services.changed(services.get(name));
+    }
+    for (const name of serviceNamesOf(endpoint)) {
+      services.get(name)?.members.delete(endpoint.id);
+      this.#services.changed(services.get(name));
+    }
+    this.#countOwn(subtractHash, endpoint);
+  }
+
+  #countOwn(operation: typeof addHash, endpoint: Endpoint): void {
+    const host = this.#hostState(endpoint.host);
+    const { hash, laterHash } = ownHashes(endpoint);
+    host.sandboxesHash = operation(host.sandboxesHash, hash);
+    host.laterHash = operation(host.laterHash, laterHash);
+  }
+
   #replaceEndpoint(before: Endpoint, after: Endpoint, touched?: TouchedByHost): void {
     const network = this.#networkState(after.networkId);
     network.add(after);
     network.remove(before);
     network.endpoints.set(after.id, after);
     this.#endpoints.set(after.id, after);
-    const host = this.#hostState(after.host);
-    const without = subtractHash(host.sandboxesHash, sandboxHash(before));
-    host.sandboxesHash = addHash(without, sandboxHash(after));
     touched?.touchOnAll(network.participants.keys(), 'endpoints', after.id);
   }
 
   #addEndpoint(endpoint: Endpoint, touched?: TouchedByHost): void {
     const { id, networkId, host: hostId } = endpoint;
     const network = this.#networkState(networkId);
-    const host = this.#hostState(hostId);
     this.#endpoints.set(id, endpoint);
-    host.sandboxesHash = addHash(host.sandboxesHash, sandboxHash(endpoint));
-    if (network.add(endpoint)) this.#join(hostId, networkId, touched);
+    if (network.add(endpoint)) this.#participate('meet', hostId, networkId, touched);
     touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
   }
 
   #removeEndpoint(endpoint: Endpoint, touched?: TouchedByHost): void {
     const { id, networkId, host: hostId } = endpoint;
     const network = this.#networkState(networkId);
-    const host = this.#hostState(hostId);
     touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
     this.#endpoints.delete(id);
-    host.sandboxesHash = subtractHash(host.sandboxesHash, sandboxHash(endpoint));
-    if (network.remove(endpoint)) this.#leave(hostId, networkId, touched);
-    if (network.isEmpty) this.#networks.delete(networkId);
-    if (host.isEmpty) this.#hosts.delete(hostId);
+    if (network.remove(endpoint)) this.#participate('part', hostId, networkId, touched);
+    this.#left.networks.add(networkId);
+    this.#left.hosts.add(hostId);
   }
 
-  #join(hostId: string, networkId: string, touched?: TouchedByHost): void {
+  /** The host has got its first endpoint on the network, or lost its last one. */
+  #participate(verb: 'meet' | 'part', hostId: string, networkId: string, touched?: TouchedByHost) {
     const host = this.#hostState(hostId);
     const network = this.#networkState(networkId);
-    host.networks.add(networkId);
-    touched?.touch(hostId, 'networks', networkId);
-    touched?.touchAll(hostId, 'endpoints', network.endpoints.keys());
+    host.networks[verb === 'meet' ? 'add' : 'delete'](networkId);
+    this.#touchNetwork(hostId, networkId, touched);
     for (const other of network.participants.keys()) {
-      if (other === hostId) continue;
-      const peer = this.#hostState(other);
-      if (host.meet(other, peer.hash)) touched?.touch(hostId, 'hosts', other);
-      if (peer.meet(hostId, host.hash)) touched?.touch(other, 'hosts', hostId);
+      host[verb](this.#hostState(other), touched);
+      this.#hostState(other)[verb](host, touched);
     }
+    for (const other of network.entryHosts) host[verb](this.#hostState(other), touched);
     this.#refreshNetwork(networkId, touched);
   }
 
-  #leave(hostId: string, networkId: string, touched?: TouchedByHost): void {
-    const host = this.#hostState(hostId);
-    const network = this.#networkState(networkId);
-    host.networks.delete(networkId);
-    touched?.touch(hostId, 'networks', networkId);
-    touched?.touchAll(hostId, 'endpoints', network.endpoints.keys());
-    for (const other of network.participants.keys()) {
-      const peer = this.#hostState(other);
-      if (host.part(other, peer.hash)) touched?.touch(hostId, 'hosts', other);
-      if (peer.part(hostId, host.hash)) touched?.touch(other, 'hosts', hostId);
-    }
-    this.#refreshNetwork(networkId, touched);
+  /** With all of its items. */
+  #touchNetwork(hostId: string, networkId: string, touched?: TouchedByHost): void {
+    if (touched === undefined) return;
+    const { endpoints, services } = this.#networkState(networkId);
+    touched.touch(hostId, 'networks', networkId);
+    touched.touchAll(hostId, 'endpoints', endpoints.keys());
+    for (const { id, shared } of services.values())
+      if (shared) touched.touch(hostId, 'services', id);
   }
 
   #refreshNetwork(networkId: string, touched?: TouchedByHost): void {
     const network = this.#networkState(networkId);
     if (!network.refresh((hostId) => this.host(hostId))) return;
     touched?.touchOnAll(network.participants.keys(), 'networks', networkId);
+    touched?.touchOnAll(network.entryHosts, 'networks', networkId);
   }
 
-  #visibleHosts(hostId: string): string[] {
-    return [hostId, ...(this.#hosts.get(hostId)?.met.keys() ?? [])];
+  #serviceState(networkId: string, name: string): ServiceState<Endpoint, Service, Ports> {
+    const { services } = this.#networkState(networkId);
+    const known = services.get(name);
+    if (known !== undefined) return known;
+    const service = new ServiceState<Endpoint, Service, Ports>(networkId, name, {
+      holderOf: (held) => this.holderOf(networkId, held),
+      hostOf: (hostId) => this.host(hostId),
+    });
+    services.set(name, service);
+    return service;
   }
 
-  #networkState(id: string): NetworkState<Network, Endpoint> {
+  #networkState(id: string): NetworkState<Network, Endpoint, Service, Ports> {
     let network = this.#networks.get(id);
     if (network === undefined) this.#networks.set(id, (network = new NetworkState()));
     return network;
@@ -269,7 +394,7 @@ export class CommittedState<
 
   #hostState(id: string): HostState<Host> {
     let host = this.#hosts.get(id);
-    if (host === undefined) this.#hosts.set(id, (host = new HostState()));
+    if (host === undefined) this.#hosts.set(id, (host = new HostState(id)));
     return host;
   }
 }

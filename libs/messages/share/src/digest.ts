@@ -1,7 +1,11 @@
 // Digest of a share: the sum of its items' 64-bit hashes. The order of items doesn't matter, and changing an item
 // costs only its own hash. It detects differences between registry and agent, but not deliberate changes.
+//
+// Agents of the first releases drop the fields and items that they don't know. So those have hashes of their own, which are zero
+// without them, and such an agent gets a share without them. A new optional field counts without a change here.
 
-import type { Share, SharedEndpoint, SharedHost, SharedNetwork } from './facts';
+import type { Share, SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
+import type { SharedPort } from './published-port';
 
 /** JSON with sorted keys and without undefined members: equal values give equal text. */
 export function canonicalJson(value: unknown): string {
@@ -72,14 +76,55 @@ export function hashHost(host: SharedHost): Hash {
   return hashText(`host${canonicalJson(host)}`);
 }
 
-/** Never add a field: older agents drop them, and would refuse a share with another digest. */
+/** The fields that the first releases know or ignore. Never add one. */
+const earlyFields = {
+  network: new Set('id name vni mtu internal subnets onHostLoss multicast'.split(' ')),
+  endpoint: new Set(
+    'id networkId host name aliases service addresses mac sandbox engine given unready'.split(' '),
+  ),
+};
+
+/** The item for an agent of the first releases. */
+export function early<Item extends object>(kind: keyof typeof earlyFields, item: Item): Item {
+  if (laterFieldsOf(kind, item) === undefined) return item;
+  const fields = Object.entries(item).filter(([name]) => earlyFields[kind].has(name));
+  return Object.fromEntries(fields) as Item;
+}
+
+function laterFieldsOf(kind: keyof typeof earlyFields, item: object): object | undefined {
+  let later: Record<string, unknown> | undefined;
+  for (const name in item) {
+    if (earlyFields[kind].has(name)) continue;
+    const value = (item as Record<string, unknown>)[name];
+    if (value !== undefined) (later ??= {})[name] = value;
+  }
+  return later;
+}
+
+export function hashLaterFields(kind: keyof typeof earlyFields, item: { id: string }): Hash {
+  const later = laterFieldsOf(kind, item);
+  return later === undefined ? zeroHash : hashText(`${kind} ${item.id}${canonicalJson(later)}`);
+}
+
 export function hashNetwork(network: SharedNetwork): Hash {
-  const { id, name, vni, mtu, internal, subnets, onHostLoss, multicast } = network;
-  const released = { id, name, vni, mtu, internal, subnets, onHostLoss, multicast };
-  return hashText(`network${canonicalJson(released)}`);
+  const hash = hashText(`network${canonicalJson(early('network', network))}`);
+  return addHash(hash, hashLaterFields('network', network));
+}
+
+/** Its ports differ between hosts, so they have a hash of their own. */
+export function hashService({ ports = [], ...common }: SharedService): Hash {
+  return addHash(hashText(`service${canonicalJson(common)}`), hashPorts(common.id, ports));
+}
+
+export function hashPorts(serviceId: string, ports: readonly SharedPort[]): Hash {
+  return ports.length === 0 ? zeroHash : hashText(`ports ${serviceId}${canonicalJson(ports)}`);
 }
 
 export function hashEndpoint(endpoint: SharedEndpoint): Hash {
+  return addHash(hashEarlyFields(endpoint), hashLaterFields('endpoint', endpoint));
+}
+
+export function hashEarlyFields(endpoint: SharedEndpoint): Hash {
   const pieces = endpointPieces(endpoint);
   return pieces === null ? hashText(`endpoint${endpointJson(endpoint)}`) : hashPieces(pieces);
 }
@@ -126,5 +171,6 @@ export function digestOf(share: Share): string {
   for (const host of share.hosts) sum = addHash(sum, hashHost(host));
   for (const network of share.networks) sum = addHash(sum, hashNetwork(network));
   for (const endpoint of share.endpoints) sum = addHash(sum, hashEndpoint(endpoint));
+  for (const service of share.services ?? []) sum = addHash(sum, hashService(service));
   return hashToHex(sum);
 }

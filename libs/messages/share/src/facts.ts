@@ -2,7 +2,7 @@
 // core needs neither contracts nor store.
 
 import type { HostOptions } from './host-options';
-import type { SharedPort } from './published-port';
+import type { PublishedPort, SharedPort } from './published-port';
 import type { ServiceOptions } from './service-options';
 
 export type AddressFamily = 'ipv4' | 'ipv6';
@@ -36,6 +36,9 @@ export interface HostFact {
   readonly vtep: string;
   readonly underlayMtu: number;
   readonly state: 'up' | 'down';
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** Absent: its agent reports none. */
+  readonly features?: readonly string[] | undefined;
 }
 
 export type UnreadyFact = 'starting' | 'unhealthy' | 'paused' | 'stopping' | 'stopped';
@@ -60,6 +63,29 @@ export interface EndpointFact {
   readonly defaultRoutes?: AddressFamily[] | undefined;
   /** The results of the health checks of its services, by their names. */
   readonly checks?: Readonly<Record<string, 'passing' | 'failing'>> | undefined;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly created?: { readonly at: number } | undefined;
+}
+
+/** A committed service. */
+export interface ServiceFact {
+  readonly addresses?: string[] | undefined;
+  readonly options?: ServiceOptions | undefined;
+}
+
+/** The committed ports of a service. */
+export interface PortsFact {
+  readonly ports: readonly PublishedPort[];
+}
+
+export function serviceId(networkId: string, name: string): string {
+  return `${networkId}/${name}`;
+}
+
+/** The network's id and the name. */
+export function splitServiceId(id: string): [string, string] {
+  const at = id.indexOf('/');
+  return [id.slice(0, at), id.slice(at + 1)];
 }
 
 export interface GivenNames {

@@ -1,7 +1,9 @@
 // A share is the part of the committed state that one host needs. This library derives shares, their changes, and
 // digests with which registry and agent check that they have the same.
 
+export { serviceNamesOf, type BackendReason, type ServiceBackend } from './backends';
 export * from './facts';
+export type { ServiceState } from './service-state';
 export { labelOf, withGivenNames, withLabels } from './given-names';
 export {
   hostOptionsSchema,

@@ -1,9 +1,11 @@
 // Converts committed records to the items of a share. Only the endpoint's own host gets its sandbox and engine (P5).
 
+import type { ServiceBackend } from './backends';
 import type {
   EndpointFact,
   HostFact,
   NetworkFact,
+  SharedBackend,
   SharedEndpoint,
   SharedHost,
   SharedNetwork,
@@ -46,6 +48,19 @@ export function sharedHost(host: HostFact): SharedHost {
 export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork {
   const { id, name, vni, internal, subnets } = network;
   return { id, name, vni, mtu, internal, subnets, ...sharedOptionsOf(network) };
+}
+
+/** For a host that accepts ports of the network but has no endpoint in it. It needs no option that concerns endpoints. */
+export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetwork {
+  const { id, name, vni, mtu, internal, subnets, services } = network;
+  const options = services === undefined ? {} : { services };
+  return { id, name, vni, mtu, internal, subnets, ...options, entryHosts: [hostId] };
+}
+
+export function sharedBackend({ endpoint, state }: ServiceBackend): SharedBackend {
+  const { id: endpointId, host, mac } = endpoint;
+  const addresses = usedAddressesOf(endpoint).map((text) => text.replace(/\/.*/, ''));
+  return { endpointId, host, mac, addresses, state };
 }
 
 /** `hostId`: the host whose share contains the item. */

@@ -6,13 +6,14 @@ import {
   hashEndpoint,
   hashHost,
   hashNetwork,
+  hashService,
   hashToHex,
   subtractHash,
   zeroHash,
   type Hash,
 } from './digest';
 import { emptyShare, type Share, type ShareDelta } from './facts';
-import type { SharedEndpoint, SharedHost, SharedNetwork } from './facts';
+import type { SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
 
 interface Kept<Item> {
   readonly item: Item;
@@ -23,6 +24,7 @@ export class KeptShare {
   readonly #hosts = new Map<string, Kept<SharedHost>>();
   readonly #networks = new Map<string, Kept<SharedNetwork>>();
   readonly #endpoints = new Map<string, Kept<SharedEndpoint>>();
+  readonly #services = new Map<string, Kept<SharedService>>();
   /** Number of endpoints by network and host. */
   readonly #counts = new Map<string, number>();
   #participation = 0;
@@ -54,10 +56,15 @@ export class KeptShare {
     return this.#endpoints.get(id)?.item;
   }
 
+  service(id: string): SharedService | undefined {
+    return this.#services.get(id)?.item;
+  }
+
   replace(share: Share): void {
     this.#hosts.clear();
     this.#networks.clear();
     this.#endpoints.clear();
+    this.#services.clear();
     this.#counts.clear();
     this.#participation += 1;
     this.#sum = zeroHash;
@@ -68,20 +75,24 @@ export class KeptShare {
     for (const id of delta.removed.hosts) this.#drop(this.#hosts, id);
     for (const id of delta.removed.networks) this.#drop(this.#networks, id);
     for (const id of delta.removed.endpoints) this.#dropEndpoint(id);
+    for (const id of delta.removed.services ?? []) this.#drop(this.#services, id);
     this.#put(delta.put);
   }
 
   toShare(): Share {
+    const services = [...this.#services.values()].map((kept) => kept.item);
     return {
       hosts: [...this.#hosts.values()].map((kept) => kept.item),
       networks: [...this.#networks.values()].map((kept) => kept.item),
       endpoints: [...this.#endpoints.values()].map((kept) => kept.item),
+      ...(services.length === 0 ? {} : { services }),
     };
   }
 
   #put(share: Share): void {
     for (const item of share.hosts) this.#keep(this.#hosts, item, hashHost(item));
     for (const item of share.networks) this.#keep(this.#networks, item, hashNetwork(item));
+    for (const item of share.services ?? []) this.#keep(this.#services, item, hashService(item));
     for (const item of share.endpoints) {
       const known = this.endpoint(item.id);
       // An endpoint that stays where it is changes no participation, even if it is the only one there.

@@ -1,38 +1,54 @@
-// One network in the committed state: its record, its endpoints and the hosts on it, with hashes that are kept up to
+// One network in the committed state: its record, its endpoints, its services and the hosts on it, with hashes that are kept up to
 // date.
 
 import {
   addHash,
   canonicalJson,
-  hashEndpoint,
+  early,
+  hashEarlyFields,
+  hashLaterFields,
   hashNetwork,
   subtractHash,
   zeroHash,
+  type Hash,
 } from './digest';
-import type { Hash } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, SharedNetwork } from './facts';
+import type { PortsFact, ServiceFact } from './facts';
 import { networkMtu, sharedEndpoint, sharedNetwork } from './items';
+import type { ServiceState } from './service-state';
 
 /** No host has this id, so endpoints are converted without their sandbox. */
 const elsewhere = '';
 
-export class NetworkState<Network extends NetworkFact, Endpoint extends EndpointFact> {
+export class NetworkState<
+  Network extends NetworkFact,
+  Endpoint extends EndpointFact,
+  Service extends ServiceFact,
+  Ports extends PortsFact,
+> {
   record: Network | undefined;
   readonly endpoints = new Map<string, Endpoint>();
+  /** The id of the endpoint that holds each name and alias. */
+  readonly holders = new Map<string, string>();
+  /** By name. */
+  readonly services = new Map<string, ServiceState<Endpoint, Service, Ports>>();
+  /** The hosts that accept a published port. */
+  readonly entryHosts = new Set<string>();
   /** Number of endpoints by host. Invariant: no count is zero. */
   readonly participants = new Map<string, number>();
   /** Number of endpoints with an interface, by host. Invariant: no count is zero. */
   readonly interfaces = new Map<string, number>();
   /** The network as it appears in shares. Absent while it has no record. */
   shared: SharedNetwork | undefined;
-  networkHash: Hash = zeroHash;
-  /** Sum of all endpoints' hashes, without sandboxes. */
-  endpointsHash: Hash = zeroHash;
+  /** Sum of the hashes of the network and its endpoints, without sandboxes, as the first releases calculate them. */
+  hash: Hash = zeroHash;
+  /** Sum of the hashes of their other fields, and of the services without ports. */
+  laterHash: Hash = zeroHash;
 
   /** Returns true if this is the host's first endpoint on the network. */
   add(endpoint: Endpoint): boolean {
     this.endpoints.set(endpoint.id, endpoint);
-    this.endpointsHash = addHash(this.endpointsHash, foreignHash(endpoint));
+    this.#count(addHash, endpoint);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, 1);
     return add(this.participants, endpoint.host, 1) === 1;
   }
@@ -40,7 +56,7 @@ export class NetworkState<Network extends NetworkFact, Endpoint extends Endpoint
   /** Returns true if it was the host's last endpoint on the network. */
   remove(endpoint: Endpoint): boolean {
     this.endpoints.delete(endpoint.id);
-    this.endpointsHash = subtractHash(this.endpointsHash, foreignHash(endpoint));
+    this.#count(subtractHash, endpoint);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, -1);
     return add(this.participants, endpoint.host, -1) === 0;
   }
@@ -48,19 +64,34 @@ export class NetworkState<Network extends NetworkFact, Endpoint extends Endpoint
   /** Updates the shared item. Returns true if it has changed. */
   refresh(hostOf: (hostId: string) => HostFact | undefined): boolean {
     const hosts: HostFact[] = [];
-    for (const hostId of this.participants.keys()) {
+    for (const hostId of [...this.participants.keys(), ...this.entryHosts]) {
       const host = hostOf(hostId);
       if (host !== undefined) hosts.push(host);
     }
     const before = this.shared;
     this.shared = this.record && sharedNetwork(this.record, networkMtu(this.record, hosts));
+    if (this.shared && this.entryHosts.size > 0)
+      this.shared.entryHosts = [...this.entryHosts].sort();
     if (canonicalJson(before) === canonicalJson(this.shared)) return false;
-    this.networkHash = this.shared === undefined ? zeroHash : hashNetwork(this.shared);
+    for (const [item, operation] of [
+      [before, subtractHash],
+      [this.shared, addHash],
+    ] as const) {
+      if (item === undefined) continue;
+      this.hash = operation(this.hash, hashNetwork(early('network', item)));
+      this.laterHash = operation(this.laterHash, hashLaterFields('network', item));
+    }
     return true;
   }
 
   get isEmpty(): boolean {
-    return this.record === undefined && this.endpoints.size === 0;
+    return this.record === undefined && this.endpoints.size === 0 && this.services.size === 0;
+  }
+
+  #count(operation: typeof addHash, endpoint: Endpoint): void {
+    const item = sharedEndpoint(endpoint, elsewhere);
+    this.hash = operation(this.hash, hashEarlyFields(item));
+    this.laterHash = operation(this.laterHash, hashLaterFields('endpoint', item));
   }
 }
 
@@ -76,12 +107,14 @@ function add(counts: Map<string, number>, hostId: string, by: 1 | -1): number {
   return count;
 }
 
-export function foreignHash(endpoint: EndpointFact): Hash {
-  return hashEndpoint(sharedEndpoint(endpoint, elsewhere));
-}
-
-/** Added to the digest of the endpoint's own host, which also knows the sandbox. */
-export function sandboxHash(endpoint: EndpointFact): Hash {
-  if (endpoint.sandbox === undefined && endpoint.engine === undefined) return zeroHash;
-  return subtractHash(hashEndpoint(sharedEndpoint(endpoint, endpoint.host)), foreignHash(endpoint));
+/** What the endpoint's own host adds to its digest, since it also knows the sandbox. */
+export function ownHashes(endpoint: EndpointFact): { hash: Hash; laterHash: Hash } {
+  const own = sharedEndpoint(endpoint, endpoint.host);
+  const foreign = sharedEndpoint(endpoint, elsewhere);
+  return {
+    hash: hasInterface(endpoint)
+      ? subtractHash(hashEarlyFields(own), hashEarlyFields(foreign))
+      : zeroHash,
+    laterHash: subtractHash(hashLaterFields('endpoint', own), hashLaterFields('endpoint', foreign)),
+  };
 }

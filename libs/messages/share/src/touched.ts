@@ -4,14 +4,16 @@ export interface Touched {
   readonly hosts: Set<string>;
   readonly networks: Set<string>;
   readonly endpoints: Set<string>;
+  readonly services: Set<string>;
 }
 
 export function nothingTouched(): Touched {
-  return { hosts: new Set(), networks: new Set(), endpoints: new Set() };
+  return { hosts: new Set(), networks: new Set(), endpoints: new Set(), services: new Set() };
 }
 
 export function isUntouched(touched: Touched): boolean {
-  return touched.hosts.size === 0 && touched.networks.size === 0 && touched.endpoints.size === 0;
+  const { hosts, networks, endpoints, services } = touched;
+  return hosts.size + networks.size + endpoints.size + services.size === 0;
 }
 
 /** Adds `from` to `into`. */
@@ -19,6 +21,7 @@ export function mergeTouched(into: Touched, from: Touched): void {
   for (const id of from.hosts) into.hosts.add(id);
   for (const id of from.networks) into.networks.add(id);
   for (const id of from.endpoints) into.endpoints.add(id);
+  for (const id of from.services) into.services.add(id);
 }
 
 /** Collects the affected items of every host during one step. */

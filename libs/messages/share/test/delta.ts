@@ -7,20 +7,23 @@ export function diff(before: Share, after: Share): ShareDelta {
     const known = new Set(old.map((item) => canonicalJson(item)));
     return items.filter((item) => !known.has(canonicalJson(item)));
   };
-  const removed = (kind: 'hosts' | 'networks' | 'endpoints'): string[] => {
-    const kept = new Set(after[kind].map(({ id }) => id));
-    return before[kind].map(({ id }) => id).filter((id) => !kept.has(id));
+  const removed = (kind: keyof Share): string[] => {
+    const kept = new Set(after[kind]?.map(({ id }) => id));
+    return (before[kind] ?? []).map(({ id }) => id).filter((id) => !kept.has(id));
   };
+  const hasServices = (before.services ?? after.services) !== undefined;
   return {
     put: {
       hosts: changed(before.hosts, after.hosts),
       networks: changed(before.networks, after.networks),
       endpoints: changed(before.endpoints, after.endpoints),
+      ...(hasServices && { services: changed(before.services ?? [], after.services ?? []) }),
     },
     removed: {
       hosts: removed('hosts'),
       networks: removed('networks'),
       endpoints: removed('endpoints'),
+      ...(hasServices && { services: removed('services') }),
     },
   };
 }

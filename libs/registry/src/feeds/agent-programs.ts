@@ -137,9 +137,12 @@ function* itemsOf(push: ProgramRequest): Generator<Item> {
   for (const item of put.endpoints) {
     yield { item, addTo: (delta) => delta.put.endpoints.push(item) };
   }
-  for (const kind of ['hosts', 'networks', 'endpoints'] as const) {
-    for (const item of removed[kind]) {
-      yield { item, addTo: (delta) => delta.removed[kind].push(item) };
+  for (const item of put.services ?? []) {
+    yield { item, addTo: (delta) => (delta.put.services ??= []).push(item) };
+  }
+  for (const kind of ['hosts', 'networks', 'endpoints', 'services'] as const) {
+    for (const item of removed[kind] ?? []) {
+      yield { item, addTo: (delta) => (delta.removed[kind] ??= []).push(item) };
     }
   }
 }

@@ -4,14 +4,14 @@ import { describe, expect, it } from '@jest/globals';
 import { silentLogger } from '@skein/messaging';
 import { CommittedState, digestOf, emptyShare, type Share, type ShareDelta } from '@skein/share';
 import { applyDelta } from '../../../messages/share/test/delta';
-import type { EndpointEntry, EntryChange, HostEntry, NetworkEntry } from '../state/entries';
+import type { EntryChange, EntryState } from '../state/entries';
 import { endpointRecord, hostRecord, networkRecord, settled } from '../../test/records';
 import type { ProgramReply, ProgramRequest } from './agent-programs';
 import { HostFeed } from './host-feed';
 import { PushPacer } from './push-pacer';
 
 class Stage {
-  readonly state = new CommittedState<NetworkEntry, HostEntry, EndpointEntry>();
+  readonly state = new CommittedState() as EntryState;
   revision = 0;
   readonly requests: ProgramRequest[] = [];
   readonly timers: { ms: number; action: () => void }[] = [];

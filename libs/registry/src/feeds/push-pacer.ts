@@ -4,7 +4,7 @@
 import type { Time } from '@skein/basics';
 import type { ProgramRequest } from './agent-programs';
 
-/** Hosts, networks and endpoints that are sent before other work gets a turn: 10 to 20 ms. */
+/** Hosts, networks, endpoints, services and backends that are sent before other work gets a turn: 10 to 20 ms. */
 const itemsPerTurn = 5_000;
 /** A request without items costs as much as this many. */
 const itemsPerRequest = 25;
@@ -33,6 +33,8 @@ export class PushPacer {
     for (const { hosts, networks, endpoints } of lists) {
       this.#items += hosts.length + networks.length + endpoints.length;
     }
+    const { services = [] } = request.kind === 'snapshot' ? request.share : request.delta.put;
+    for (const { backends } of services) this.#items += 1 + backends.length;
     if (this.#items >= itemsPerTurn) this.#time.soon(() => this.#nextTurn());
   }
 

@@ -21,13 +21,14 @@ import {
   type withdrawServiceContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
+import type { ServiceBackend } from '@skein/share';
 import { readAll, type Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { Repeats } from '../endpoints/attachments';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { backendOf, backendsByService } from './backends';
+import { backendOf } from './backends';
 
 export interface ServiceCatalogOptions {
   readonly store: Store;
@@ -53,10 +54,9 @@ export class ServiceCatalog {
     const network = await view.findNetwork(reference, context.deadline);
     const { kvs } = await readAll(store, { prefix: keys.services(network.id) }, { context });
     const declared = new Map(kvs.map(declaredOf).map((each) => [each.name, each]));
-    const backends = this.#backendsOf(network);
-    const names = new Set([...declared.keys(), ...backends.keys()]);
+    const names = new Set([...declared.keys(), ...view.state.servicesOf(network.id).keys()]);
     const viewOf = (name: string) =>
-      this.#view(network, name, declared.get(name), backends.get(name) ?? []);
+      this.#view(network, name, declared.get(name), this.#backendsOf(network, name));
     const { items: services, ...rest } = pageOf(names, (name) => name, page, viewOf);
     return { services, ...rest, revision: view.revision };
   }
@@ -92,7 +92,7 @@ export class ServiceCatalog {
       { kind: 'declareService', record, cause: created },
       context,
     );
-    const backends = this.#backendsOf(network).get(name) ?? [];
+    const backends = this.#backendsOf(network, name);
     return this.#view(network, name, { ...record, revision }, backends);
   }
 
@@ -124,20 +124,20 @@ export class ServiceCatalog {
   async #check(network: NetworkEntry, name: string, context: RequestContext) {
     const kv = await this.#options.store.get(keys.service(network.id, name), { context });
     const declared = kv === undefined ? undefined : declaredOf(kv);
-    return { declared, backends: this.#backendsOf(network).get(name) ?? [] };
+    return { declared, backends: this.#backendsOf(network, name) };
   }
 
-  #backendsOf({ id }: NetworkEntry): Map<string, EndpointEntry[]> {
-    return backendsByService(this.#options.view, id);
+  #backendsOf({ id }: NetworkEntry, name: string): ServiceBackend<EndpointEntry>[] {
+    return this.#options.view.state.servicesOf(id).get(name)?.describe().backends ?? [];
   }
 
   #view(
     network: NetworkEntry,
     name: string,
     declared: Declared | undefined,
-    endpoints: readonly EndpointEntry[],
+    backends: readonly ServiceBackend<EndpointEntry>[],
   ): ServiceView {
-    const all = endpoints.map((endpoint) => backendOf(this.#options.view, endpoint));
+    const all = backends.map(backendOf);
     all.sort((a, b) => (a.name < b.name ? -1 : 1));
     const live = all.filter((each) => each.state === 'live').length;
     return {
@@ -148,8 +148,8 @@ export class ServiceCatalog {
       live,
       suspended: all.length - live,
       backends: all.slice(0, maxListedBackends),
-      revision: endpoints.reduce(
-        (latest, { revision }) => Math.max(latest, revision),
+      revision: backends.reduce(
+        (latest, { endpoint }) => Math.max(latest, endpoint.revision),
         declared?.revision ?? 0,
       ),
     };
@@ -171,8 +171,8 @@ function notFound({ name: network }: NetworkEntry, service: string): SkeinError 
   );
 }
 
-function inUse(service: string, backends: readonly EndpointEntry[]): SkeinError {
-  const names = backends.slice(0, 5).map(({ name }) => name);
+function inUse(service: string, backends: readonly ServiceBackend[]): SkeinError {
+  const names = backends.slice(0, 5).map(({ endpoint }) => endpoint.name);
   const message = `Service '${service}' has ${backends.length} backend(s): ${names.join(', ')}`;
   const facts = { backends: backends.length, names };
   return new SkeinError('service_in_use', message, { field: 'service', facts });

@@ -2,7 +2,12 @@
 
 import {
   hostRecordSchema,
+  keys,
   networkRecordSchema,
+  portsRecordSchema,
+  storedServiceSchema,
+  type PortsRecord,
+  type ServiceRecord,
   parseStateKey,
   storedEndpointSchema,
   type EndpointRecord,
@@ -10,7 +15,7 @@ import {
   type KeyValue,
   type NetworkRecord,
 } from '@skein/contracts';
-import type { StateChange } from '@skein/share';
+import type { CommittedState, ServiceState, StateChange } from '@skein/share';
 
 interface Written {
   /** The record's modRevision in the store. */
@@ -20,7 +25,24 @@ interface Written {
 export type NetworkEntry = NetworkRecord & Written;
 export type HostEntry = HostRecord & Written;
 export type EndpointEntry = EndpointRecord & Written;
-export type EntryChange = StateChange<NetworkEntry, HostEntry, EndpointEntry>;
+export type ServiceEntry = ServiceRecord & Written;
+export type PortsEntry = PortsRecord & Written;
+export type EntryChange = StateChange<
+  NetworkEntry,
+  HostEntry,
+  EndpointEntry,
+  ServiceEntry,
+  PortsEntry
+>;
+export type EntryState = CommittedState<
+  NetworkEntry,
+  HostEntry,
+  EndpointEntry,
+  ServiceEntry,
+  PortsEntry
+>;
+/** A service with its records and its backends. */
+export type KnownService = ServiceState<EndpointEntry, ServiceEntry, PortsEntry>;
 
 const puts = new WeakMap<KeyValue, EntryChange | null>();
 
@@ -36,6 +58,14 @@ function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
   const key = parseStateKey(kv.key);
   const gone = type === 'delete';
   const revision = kv.modRevision;
+  if (kv.key.startsWith(keys.allServices)) {
+    const record = gone ? null : { ...storedServiceSchema.parse(JSON.parse(kv.value)), revision };
+    return { kind: 'service', id: kv.key.slice(keys.allServices.length), record };
+  }
+  if (kv.key.startsWith(keys.allPorts)) {
+    const record = gone ? null : { ...portsRecordSchema.parse(JSON.parse(kv.value)), revision };
+    return { kind: 'ports', id: kv.key.slice(keys.allPorts.length), record };
+  }
   switch (key.kind) {
     case 'network': {
       const record = gone ? null : { ...networkRecordSchema.parse(JSON.parse(kv.value)), revision };

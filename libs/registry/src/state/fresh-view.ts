@@ -18,6 +18,7 @@ import {
   changeOf,
   type EndpointEntry,
   type EntryChange,
+  type EntryState,
   type HostEntry,
   type NetworkEntry,
 } from './entries';
@@ -47,7 +48,7 @@ const unseenWithinMs = 1_000;
 export class FreshView {
   /** Ids without an endpoint that may still hold addresses: detached, reserved or refused. */
   readonly detachments = new Map<string, DetachmentEntry>();
-  readonly state = new CommittedState<NetworkEntry, HostEntry, EndpointEntry>();
+  readonly state: EntryState = new CommittedState();
   readonly #names = new NameIndex();
   readonly #store: Store;
   readonly #logger: Logger;
@@ -92,15 +93,14 @@ export class FreshView {
   endpoint(networkId: string, reference: string): EndpointEntry | undefined {
     const endpoints = this.state.endpointsOf(networkId);
     const name = reference.toLowerCase();
-    const id =
-      this.#names.endpoint(networkId, name) ?? this.#names.endpointByLabel(networkId, name);
-    return endpoints.get(reference) ?? (id === undefined ? undefined : endpoints.get(id));
+    const id = this.#names.endpointByLabel(networkId, name);
+    const named = this.endpointNamed(networkId, name);
+    return endpoints.get(reference) ?? named ?? (id === undefined ? undefined : endpoints.get(id));
   }
 
   /** The endpoint with this name or alias on the network. */
   endpointNamed(networkId: string, name: string): EndpointEntry | undefined {
-    const id = this.#names.endpoint(networkId, name);
-    return id === undefined ? undefined : this.state.endpoint(id);
+    return this.state.holderOf(networkId, name);
   }
 
   endpointsWithSharedNames(): EndpointEntry[] {
@@ -260,6 +260,12 @@ export class FreshView {
     const { state } = this;
     return [
       ...[...state.endpoints()].map(({ id }): EntryChange => ({ kind: 'endpoint', id, ...gone })),
+      ...state
+        .services()
+        .flatMap(({ id, record, published }): EntryChange[] => [
+          ...(record === undefined ? [] : [{ kind: 'service', id, ...gone } as const]),
+          ...(published === undefined ? [] : [{ kind: 'ports', id, ...gone } as const]),
+        ]),
       ...state.networks().map(({ id }): EntryChange => ({ kind: 'network', id, ...gone })),
       ...state.hosts().map(({ id }): EntryChange => ({ kind: 'host', id, ...gone })),
     ];

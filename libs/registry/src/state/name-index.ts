@@ -1,14 +1,13 @@
-// Index from names of networks, hosts and endpoints to their ids, updated with each change of a record.
+// Index from names of networks and hosts, and from other spellings of endpoints' names, to their ids, updated with each change of a record.
 
-import { labelOf, type CommittedState } from '@skein/share';
-import type { EndpointEntry, EntryChange, HostEntry, NetworkEntry } from './entries';
+import { labelOf } from '@skein/share';
+import type { EndpointEntry, EntryChange, EntryState as State } from './entries';
 
-type State = CommittedState<NetworkEntry, HostEntry, EndpointEntry>;
+type Named = Exclude<EntryChange, { kind: 'service' | 'ports' }>;
 
 export class NameIndex {
   readonly #networks = new Map<string, string>();
   readonly #hosts = new Map<string, string>();
-  readonly #endpoints = new NamesOfNetworks();
   /** Endpoint names that are not DNS labels, such as `my_db`, by the label `my-db` under which earlier releases listed them. */
   readonly #labels = new NamesOfNetworks();
   readonly #sharing = new Set<string>();
@@ -26,18 +25,15 @@ export class NameIndex {
     return this.#hosts.get(name);
   }
 
-  endpoint(networkId: string, name: string): string | undefined {
-    return this.#endpoints.get(networkId, name);
-  }
-
   endpointByLabel(networkId: string, label: string): string | undefined {
     return this.#labels.get(networkId, label);
   }
 
   /** Must be called before the state applies the changes, because it reads the replaced names from `before`. */
   apply(changes: readonly EntryChange[], before: State): void {
-    const latest = new Map<string, EntryChange>();
+    const latest = new Map<string, Named>();
     for (const change of changes) {
+      if (change.kind === 'service' || change.kind === 'ports') continue;
       const key = `${change.kind}/${change.id}`;
       const known = latest.get(key)?.record ?? this.#recordOf(change, before);
       latest.set(key, change);
@@ -45,13 +41,13 @@ export class NameIndex {
     }
   }
 
-  #recordOf(change: EntryChange, before: State): EntryChange['record'] {
+  #recordOf(change: Named, before: State): Named['record'] {
     if (change.kind === 'network') return before.network(change.id) ?? null;
     if (change.kind === 'host') return before.host(change.id) ?? null;
     return before.endpoint(change.id) ?? null;
   }
 
-  #replace(change: EntryChange, known: EntryChange['record']): void {
+  #replace(change: Named, known: Named['record']): void {
     switch (change.kind) {
       case 'network':
         return move(this.#networks, change.id, known?.name, change.record?.name);
@@ -66,11 +62,9 @@ export class NameIndex {
     if (record?.shared === undefined) this.#sharing.delete(id);
     else this.#sharing.add(id);
     if (known !== null) {
-      this.#endpoints.delete(known.networkId, namesOf(known), id);
       this.#labels.delete(known.networkId, labelsOf(known), id);
     }
     if (record !== null) {
-      this.#endpoints.set(record.networkId, namesOf(record), id);
       this.#labels.set(record.networkId, labelsOf(record), id);
     }
   }

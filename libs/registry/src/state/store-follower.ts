@@ -7,7 +7,7 @@ import { readAll, type Store, type Watch } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 
 export interface Following {
-  /** Called with the records of networks, hosts, endpoints and detachments at `revision`. */
+  /** Called with the records of networks, hosts, endpoints, services, ports and detachments at `revision`. */
   readonly onState: (revision: number, kvs: KeyValue[]) => void;
   readonly onEvents: (revisions: RevisionEvents[]) => void;
   readonly onProgress: (revision: number) => void;
@@ -114,8 +114,17 @@ export class StoreFollower {
   async #readState(): Promise<{ revision: number; kvs: KeyValue[] }> {
     const { revision } = await this.#store.range({ key: stateRoot, prefix: true, countOnly: true });
     const kvs: KeyValue[][] = [];
-    const { networks, hosts, allEndpoints, allDetachments, restored } = keys;
-    for (const prefix of [networks, hosts, allEndpoints, allDetachments, restored]) {
+    const { networks, hosts, allEndpoints, allServices, allPorts, allDetachments, restored } = keys;
+    const prefixes = [
+      networks,
+      hosts,
+      allEndpoints,
+      allServices,
+      allPorts,
+      allDetachments,
+      restored,
+    ];
+    for (const prefix of prefixes) {
       kvs.push(await this.#readPrefix(prefix, revision));
     }
     return { revision, kvs: kvs.flat() };
