@@ -53,6 +53,7 @@ beforeEach(() => {
     messenger: { request },
     share: () => ({ endpoints, networks: [] }) as unknown as Share,
     isShareKnown: () => true,
+    committed: () => undefined,
   };
   const options = { hostId: 'h1', time: systemTime, logger: silentLogger };
   const hostEndpoints = new HostEndpoints(options);

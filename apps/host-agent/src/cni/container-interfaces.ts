@@ -167,13 +167,18 @@ export class ContainerInterfaces {
       const message = `${netns} already has an interface ${ifname}: choose another name`;
       throw new SkeinError('invalid_request', message, { field: 'interface' });
     }
+    const { ofInterface } = idPrefixes(spec);
+    const former = this.#options.endpoints.former
+      .list()
+      .find(({ id }) => id.startsWith(ofInterface));
+    const preferred = former === undefined ? {} : { preferredAddresses: [...former.addresses] };
     const request = {
       network,
       waitMs: programWaitMs,
       container: { runtime, id: containerId },
       sandbox: { netns, interface: ifname },
       labels: { ...skeinLabels(spec.labels ?? {}), ...portLabels(spec.ports) },
-      ...(addresses.length === 0 ? {} : { addresses: [...addresses] }),
+      ...(addresses.length === 0 ? preferred : { addresses: [...addresses] }),
       ...(mac === undefined ? {} : { mac: mac.toLowerCase() }),
     };
     const ask = (more: { endpointId: string; name?: string; aliases?: string[] }) =>

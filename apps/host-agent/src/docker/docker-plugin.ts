@@ -138,6 +138,7 @@ export class DockerPlugin implements RuntimePlugin {
     return new EngineLink({
       ...{ hostId, socket, messenger, logger, enrolment, committed },
       pluginState: this.#plugin.pluginState,
+      former: this.#options.endpoints.former,
       share: () => (isShareKnown() ? share() : undefined),
       release: (id, network) => this.#detach(id, network),
       save: () => {
@@ -269,13 +270,15 @@ export class DockerPlugin implements RuntimePlugin {
     deadline: Deadline,
   ): Promise<Attached> {
     const { endpoints } = this.#options;
-    await this.#demandCluster();
+    const { engine } = await this.#demandCluster();
     // Repeating a detach only waits until the addresses are free.
     const free = (endpointId: string): Promise<void> =>
       endpoints.detach({ endpointId, network, waitMs: programWaitMs }, deadline);
     if (instead !== undefined) await free(instead);
-    if (addresses !== undefined) await this.#released.waitUntilFree(network, addresses, free);
+    const former = addresses === undefined ? await engine?.restarts.find(network) : undefined;
+    await this.#released.waitUntilFree(network, addresses ?? former?.addresses ?? [], free);
     const more = {
+      ...(former === undefined ? {} : { preferredAddresses: [...former.addresses] }),
       ...(mac === undefined ? {} : { mac }),
       ...(addresses === undefined ? {} : { addresses: [...addresses] }),
       ...(ranges === undefined ? {} : { ranges: [...ranges] }),

@@ -160,12 +160,12 @@ export type EngineEvent = z.output<typeof eventSchema>;
 
 const callTimeoutMs = 10_000;
 const maxEventBytes = 1_048_576;
-const connections = 4;
 
 export class EngineApi {
   readonly #pool: Pool;
 
-  constructor(socketPath: string) {
+  /** `connections`: null for as many as there are requests. */
+  constructor(socketPath: string, connections: number | null = 4) {
     this.#pool = new Pool('http://docker', { socketPath, connections });
   }
 
@@ -191,6 +191,17 @@ export class EngineApi {
       .parse(await this.#call('GET', `/containers/json?${query}`));
   }
 
+  /** Containers in any state, the newest first. The engine lists them without their locks. */
+  async listed(
+    by: Readonly<Record<string, readonly string[]>>,
+    timeoutMs: number,
+  ): Promise<ContainerSummary[]> {
+    const signal = AbortSignal.timeout(timeoutMs);
+    return z
+      .array(containerSummarySchema)
+      .parse(await this.#call('GET', `/containers/json?all=1&${filters(by)}`, { signal }));
+  }
+
   /** Null if it does not exist. */
   async container(id: string): Promise<Container | null> {
     const found = await this.#call('GET', `/containers/${encodeURIComponent(id)}/json`, {
@@ -200,8 +211,8 @@ export class EngineApi {
   }
 
   /** Null if the container does not exist. */
-  async lastStart(id: string): Promise<LastStart | null> {
-    const found = await this.#call('GET', `/containers/${id}/json`, { or404: true });
+  async lastStart(id: string, signal?: AbortSignal): Promise<LastStart | null> {
+    const found = await this.#call('GET', `/containers/${id}/json`, { or404: true, signal });
     return found === null ? null : lastStartSchema.parse(found);
   }
 
@@ -261,11 +272,16 @@ export class EngineApi {
   async #call(
     method: Dispatcher.HttpMethod,
     path: string,
-    { body, or404 = false }: { body?: object; or404?: boolean } = {},
+    {
+      body,
+      or404 = false,
+      signal,
+    }: { body?: object; or404?: boolean; signal?: AbortSignal | undefined } = {},
   ): Promise<unknown> {
     const answer = await this.#pool.request({
       method,
       path,
+      signal,
       headersTimeout: callTimeoutMs,
       bodyTimeout: callTimeoutMs,
       ...(body === undefined

@@ -8,6 +8,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { SkeinError, type Share, type ShareEndpoint } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
+import { systemTime } from '@skein/machine';
+import { FormerAddresses } from '../runtimes/former-addresses';
 import { EngineLink } from './engine-link';
 import type { Enrolment } from './enrolment';
 import { PluginState } from './plugin-core';
@@ -84,6 +86,7 @@ beforeEach(async () => {
   const find = (id: string) => (id === '' ? undefined : { id, internal: id === 'vault' });
   link = new EngineLink({
     ...{ hostId: 'h1', socket, pluginState, logger: silentLogger },
+    former: new FormerAddresses(systemTime),
     messenger: {
       request: async (_contract: unknown, body: Record<string, unknown>) => {
         if (isRegistryOld && 'readiness' in body)

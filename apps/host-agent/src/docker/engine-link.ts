@@ -4,6 +4,7 @@
 import { swarmDriver, type Share, type ShareEndpoint } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
+import type { FormerAddresses } from '../runtimes/former-addresses';
 import { ContainerReporter } from './container-reporter';
 import {
   EngineApi,
@@ -22,6 +23,7 @@ import {
   type PluginState,
   type Hold,
 } from './plugin-core';
+import { Restarts } from './restarts';
 import { restoreSwarmPlugin } from './swarm-plugin';
 
 export interface EngineLinkOptions {
@@ -30,6 +32,7 @@ export interface EngineLinkOptions {
   readonly messenger: Messenger;
   readonly enrolment: Enrolment;
   readonly pluginState: PluginState;
+  readonly former: FormerAddresses;
   /** Undefined until the registry has sent this host its share. */
   readonly share: () => Share | undefined;
   readonly committed: (endpointId: string) => ShareEndpoint | undefined;
@@ -51,8 +54,11 @@ const reconnectMs = 1_000;
 const orphanGraceMs = 30_000;
 
 export class EngineLink {
+  readonly restarts: Restarts;
   readonly #options: EngineLinkOptions;
   readonly #api: EngineApi;
+  /** For requests that must not wait for others. */
+  readonly #promptApi: EngineApi;
   readonly #reporter: ContainerReporter;
   readonly #stopped = new AbortController();
   readonly #orphans = new OrphanWatch(orphanGraceMs);
@@ -67,10 +73,16 @@ export class EngineLink {
   constructor(options: EngineLinkOptions) {
     this.#options = options;
     this.#api = new EngineApi(options.socket);
+    this.#promptApi = new EngineApi(options.socket, null);
+    this.restarts = new Restarts({
+      api: this.#promptApi,
+      former: options.former,
+      time: systemTime,
+    });
     this.#reporter = new ContainerReporter({
       ...options,
       api: this.#api,
-      onRunning: (container) => this.#noteSandbox(container),
+      onRunning: (container) => this.#noteRunning(container),
       onFault: (thrown) => this.#fault('names', thrown),
     });
   }
@@ -84,7 +96,7 @@ export class EngineLink {
     clearInterval(this.#timer);
     this.#reporter.stop();
     this.#stopped.abort();
-    await this.#api.close();
+    await Promise.all([this.#api.close(), this.#promptApi.close()]);
     await this.#comparing;
   }
 
@@ -134,7 +146,8 @@ export class EngineLink {
       if (attributes['name'] === swarmDriver) this.compare();
     } else if (type === 'network' && (action === 'create' || action === 'destroy')) {
       if (attributes['type'] === driverName) this.compare();
-    } else this.#reporter.handle(event);
+    } else if (action === 'destroy') this.restarts.forgetContainer(event.Actor.ID);
+    else this.#reporter.handle(event);
   }
 
   async #compareOnce(): Promise<void> {
@@ -154,6 +167,7 @@ export class EngineLink {
       pluginState.bindings.set(object.id, { network: network.id, claims });
     }
     this.#adopt(containers);
+    this.restarts.keepOnly((id) => pluginState.holds.has(id));
     save();
     await this.#updateObjects(networks, engine);
     await this.#release(containers);
@@ -233,11 +247,14 @@ export class EngineLink {
     save();
   }
 
-  /** Adopted endpoints lack their sandbox, which the resolver needs. */
-  #noteSandbox({ NetworkSettings: { SandboxKey: sandbox, Networks: attachments } }: Container) {
+  #noteRunning({ Id: containerId, NetworkSettings: settings }: Container): void {
+    const { SandboxKey: sandbox, Networks: attachments } = settings;
     for (const { EndpointID: engineId } of attachments) {
       const hold = this.#options.pluginState.byEngineId(engineId);
-      if (hold === undefined || hold.sandbox !== undefined) continue;
+      if (hold === undefined) continue;
+      this.restarts.note(hold.id, containerId);
+      // Adopted endpoints lack their sandbox, which the resolver needs.
+      if (hold.sandbox !== undefined) continue;
       this.#options.pluginState.put({ ...hold, sandbox });
       this.#options.save();
     }

@@ -18,6 +18,7 @@ import {
 } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { elapsed, type Time } from '@skein/basics';
+import { FormerAddresses } from './former-addresses';
 import type { ClusterSide } from './runtime-plugin';
 
 export type AttachRequest = Omit<RequestOf<typeof attachOwnContract>, 'host'>;
@@ -48,6 +49,7 @@ const sharePollMs = 200;
 const busyPauseMs = 200;
 
 export class HostEndpoints {
+  readonly former: FormerAddresses;
   readonly #options: HostEndpointsOptions;
   readonly #reached: Promise<ClusterSide>;
   #resolveReached: (cluster: ClusterSide) => void = () => undefined;
@@ -61,6 +63,7 @@ export class HostEndpoints {
 
   constructor(options: HostEndpointsOptions) {
     this.#options = options;
+    this.former = new FormerAddresses(options.time);
     this.#answeredAt = options.time.monotonicMs();
     this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
   }
@@ -141,6 +144,7 @@ export class HostEndpoints {
     );
     try {
       const endpoint = await Promise.race([answer.then((reply) => reply.endpoint), committed]);
+      if (request.addresses !== undefined) this.former.noteFixed(endpointId);
       this.#answers.set(
         endpointId,
         answer.catch(() => undefined),
@@ -186,7 +190,9 @@ export class HostEndpoints {
   async detach(request: DetachRequest, limit?: TimeLimit): Promise<void> {
     const body = { host: this.#options.hostId, ...request };
     this.#answers.delete(request.endpointId);
-    (await this.#reached).onDetach?.(request.endpointId);
+    const cluster = await this.#reached;
+    cluster.onDetach?.(request.endpointId);
+    this.former.noteDetached(request.endpointId, cluster.committed(request.endpointId));
     await this.ask(
       ({ messenger }, timeoutMs) => messenger.request(detachOwnContract, body, { timeoutMs }),
       limit,
@@ -234,7 +240,11 @@ export class HostEndpoints {
         return await messenger.request(attachOwnContract, body, { timeoutMs });
       } catch (thrown) {
         if (leavesOpen(SkeinError.from(thrown))) onUnknownOutcome?.();
-        throw thrown;
+        const { preferredAddresses, ...older } = body;
+        // Older registries refuse the field.
+        if (preferredAddresses === undefined || SkeinError.from(thrown).code !== 'invalid_request')
+          throw thrown;
+        return this.#askAttach(older, limit, onUnknownOutcome);
       }
     }, limit);
   }

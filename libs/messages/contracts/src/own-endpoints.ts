@@ -84,6 +84,8 @@ export const attachOwnContract = defineContract({
     name: newEndpointNameSchema.optional(),
     aliases: z.array(newEndpointNameSchema).max(16).optional(),
     addresses: z.array(addressSchema).max(8).optional(),
+    /** Without `addresses`: the endpoint gets these if all are free and within `ranges`, and otherwise others. */
+    preferredAddresses: z.array(addressSchema).min(1).max(8).optional(),
     families: z
       .array(z.enum(['ipv4', 'ipv6']))
       .min(1)

@@ -33,6 +33,20 @@ const enrolled = async (host: string) =>
   (await world.domain.enrolments.of(host, Deadline.after(1_000))).networks.map(({ name }) => name);
 
 describe('attach', () => {
+  it('gives preferred addresses only if they are free and within the range', async () => {
+    const prefer = async (endpointId: string, preferredAddresses: string[], more = {}) => {
+      const request = { host: 'h1', network: 'web', endpointId, waitMs: 300, preferredAddresses };
+      const { endpoint } = await own().attach({ ...request, ...more }, context());
+      return endpoint.addresses.map((text) => text.replace('/24', ''));
+    };
+    const first = await prefer('d1', ['192.0.2.1']);
+    expect(await prefer('d2', first)).not.toEqual(first);
+    await detach('h1', 'd1');
+    const ranges = [first.join().replace(/\d+$/, '128/25')];
+    expect(await prefer('d3', first, { ranges })).not.toEqual(first);
+    expect(await prefer('d4', first)).toEqual(first);
+  });
+
   it('returns the same endpoint when repeated', async () => {
     const first = await attach('h1', 'd1');
     const again = await attach('h1', 'd1');

@@ -10,6 +10,7 @@ import {
   type EndpointRecord,
   type ParsedRequestOf,
 } from '@skein/contracts';
+import { cidr, contains, parseAddress } from '@skein/ip';
 import { within, type RequestContext } from '@skein/messaging';
 import { canonicalJson } from '@skein/share';
 import { atMost, type Time } from '@skein/basics';
@@ -67,6 +68,7 @@ export class OwnEndpoints {
       waitMs: _,
       network: reference,
       ranges,
+      preferredAddresses: __,
       ...spec
     } = request;
     const { deadline } = context;
@@ -90,7 +92,14 @@ export class OwnEndpoints {
     };
     const repeats = new Repeats(context);
     try {
-      const [made] = await attachments.attach(network, [plan], repeats.context);
+      const attach = (wanted: Planned) => attachments.attach(network, [wanted], repeats.context);
+      const addresses = preferredOf(request);
+      const [made] = await (addresses === undefined
+        ? attach(plan)
+        : attach({ ...plan, spec: { ...plan.spec, addresses } }).catch((thrown: unknown) => {
+            if (!isRefusal(thrown)) throw thrown;
+            return attach(plan);
+          }));
       if (made === undefined) throw new Error('An attach returned no endpoint');
       return await settled(made);
     } catch (thrown) {
@@ -176,6 +185,20 @@ export class OwnEndpoints {
     const message = `Endpoint ${id} does not belong to host ${asked.host} on this network`;
     throw new SkeinError('host_mismatch', message, { field: 'endpointId', facts: { id } });
   }
+}
+
+function preferredOf({ addresses, preferredAddresses, ranges = [] }: Attach): string[] | undefined {
+  const fits = (text: string): boolean => {
+    const read = parseAddress(text);
+    if (!read.ok) return false;
+    const ofFamily = ranges
+      .map((range) => cidr(range))
+      .filter(({ family }) => family === read.value.family);
+    return ofFamily.every((range) => contains(range, read.value));
+  };
+  return addresses === undefined && preferredAddresses?.every(fits)
+    ? preferredAddresses
+    : undefined;
 }
 
 /** Agents repeat a request that no replica answered. They do not know that only one replica is active. */
