@@ -100,7 +100,7 @@ export class SimulatedRegistry {
       case 'declare':
         this.networks.push({
           id: `declared-${action.network.name}`,
-          ...{ name: action.network.name, internal: action.network.internal },
+          ...action.network,
           subnets: action.network.subnets.map(({ cidr, gateway = cidr, reserved = {} }) => ({
             ...{ cidr, gateway, reserved },
           })),

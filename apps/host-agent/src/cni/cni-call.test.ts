@@ -108,6 +108,7 @@ it('keeps a configured interface in GC, and collects no others of the chain', ()
 describe('resultOf', () => {
   const attached = {
     ...{ addresses: ['10.1.0.5/24', 'fd00::5/64'], mac: '02:42:0a:01:00:05', mtu: 1_450 },
+    defaultGateways: [],
     gateways: ['10.1.0.1', undefined],
     dns: { nameservers: ['169.254.83.107'], search: ['skein.internal'] },
   };
@@ -137,6 +138,15 @@ describe('resultOf', () => {
     });
     const check = readCall(textOf({ ...web, prevResult: result }, ['CHECK', ...env.slice(1)]));
     expect(addressesIn(check)).toEqual(attached.addresses);
+  });
+
+  it('has the default routes that earlier plugins have not set', () => {
+    const call = readCall(textOf({ ...web, prevResult: { routes: [{ dst: '0.0.0.0/0' }] } }));
+    expect(resultOf(call, { ...attached, defaultGateways: ['10.1.0.1', 'fd00::1'] })).toMatchObject(
+      {
+        routes: [{ dst: '0.0.0.0/0' }, { dst: '::/0', gw: 'fd00::1' }],
+      },
+    );
   });
 
   it('adds its resolver if earlier plugins have none', () => {

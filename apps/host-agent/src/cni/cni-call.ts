@@ -90,7 +90,7 @@ const configSchema = z.looseObject({
 const unsupportedFields: Readonly<Record<string, string>> = {
   ipam: 'Skein allocates the addresses: set the subnets with skein network create',
   mtu: 'set it with skein network create --mtu',
-  ipMasq: 'chain Skein after the bridge plugin',
+  ipMasq: 'use skein network create --outbound',
   routes: 'Skein adds routes only to the subnets of its network',
   dns: "containers use Skein's resolver, which forwards other names",
 };
@@ -214,7 +214,7 @@ function badEnvironment(name: string): CniError {
 
 /** The result of ADD: what earlier plugins of the chain have returned, and the new interface. */
 export function resultOf(call: CniCall, attached: AttachedInterface): object {
-  const { addresses, gateways, mac, mtu, dns: ownDns } = attached;
+  const { addresses, gateways, defaultGateways, mac, mtu, dns: ownDns } = attached;
   const { version, previous = {}, ifname: name, netns: sandbox } = call;
   const { interfaces = [], ips = [], routes = [] } = previous as Record<string, unknown[]>;
   const { dns } = previous as { dns?: { nameservers?: string[]; search?: string[] } };
@@ -225,11 +225,15 @@ export function resultOf(call: CniCall, attached: AttachedInterface): object {
     address,
     ...(gateways[at] === undefined ? {} : { gateway: gateways[at] }),
   }));
+  // An earlier plugin's default route has the lower metric.
+  const defaults = defaultGateways
+    .map((gw) => ({ dst: gw.includes(':') ? '::/0' : '0.0.0.0/0', gw }))
+    .filter(({ dst }) => !routes.some((route) => (route as { dst?: string }).dst === dst));
   return {
     cniVersion: version,
     interfaces: [...interfaces, { name, mac, sandbox, ...(version === '1.1.0' ? { mtu } : {}) }],
     ips: [...ips, ...own],
-    routes,
+    routes: [...routes, ...defaults],
     // Other plugins may return an empty object.
     dns: dns?.nameservers?.length
       ? dns

@@ -14,6 +14,7 @@ import type { Logger } from '@skein/messaging';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
 import type { Time } from '@skein/basics';
 import { skeinLabels } from '../runtimes/container-labels';
+import { routesField } from '../runtimes/default-routes';
 import {
   noLimit,
   type AttachRequest,
@@ -52,6 +53,8 @@ export interface AttachedInterface {
   readonly addresses: readonly string[];
   /** The gateway of each address's subnet. */
   readonly gateways: readonly (string | undefined)[];
+  /** The gateways of its default routes. */
+  readonly defaultGateways: readonly string[];
   readonly mac: string;
   readonly mtu: number;
   readonly dns: { readonly nameservers: readonly string[]; readonly search: readonly string[] };
@@ -192,6 +195,7 @@ export class ContainerInterfaces {
             return ask({ endpointId: ids.unnamed });
           }));
       if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed, isWanted);
+      await this.#reportRoutes(endpoint, netns);
       return this.#describe(endpoint, runtime);
     } catch (thrown) {
       await detachOwn().catch(() => undefined);
@@ -217,6 +221,20 @@ export class ContainerInterfaces {
     logger.warn(facts, 'another endpoint has the name of a container too');
   }
 
+  /** Before the container starts, so that its first connections show their clients. After a failure, `DefaultRoutes` reports them. */
+  async #reportRoutes(
+    { id: endpointId, networkId: network, mac }: CommittedEndpoint,
+    netns: string,
+  ): Promise<void> {
+    const { hostId: host, endpoints } = this.#options;
+    const { defaultRoutes = [] } = await routesField(endpoints.network(network), netns, mac);
+    if (defaultRoutes.length === 0) return;
+    const request = { host, network, endpointId, defaultRoutes };
+    await endpoints
+      .ask(({ messenger }) => messenger.request(describeOwnContract, request))
+      .catch(() => undefined);
+  }
+
   #describe(
     { networkId, addresses, mac }: CommittedEndpoint,
     runtime: InterfaceSpec['runtime'],
@@ -232,7 +250,8 @@ export class ContainerInterfaces {
     // With netavark, Podman leaves out the host's search domains if a network has one.
     const ofHost = runtime === 'podman' ? (this.#options.searchDomains?.() ?? []) : [];
     const dns = { nameservers: nameserversFor(gateway), search: [searchDomain, ...ofHost] };
-    return { addresses, gateways, mac, mtu: network?.mtu ?? 0, dns };
+    const defaultGateways = network?.outbound === true && !network.internal ? own : [];
+    return { addresses, gateways, defaultGateways, mac, mtu: network?.mtu ?? 0, dns };
   }
 
   async #plug(request: AttachRequest, isWanted: () => boolean): Promise<CommittedEndpoint> {

@@ -73,7 +73,13 @@ it('reads the container, and reports its interface', () => {
     ],
   });
   const mac = '02:42:0a:01:00:09';
-  const attached = { addresses: ['10.1.0.9/24'], gateways: ['10.1.0.1'], mac, mtu: 1_450 };
+  const attached = {
+    addresses: ['10.1.0.9/24'],
+    defaultGateways: [],
+    gateways: ['10.1.0.1'],
+    mac,
+    mtu: 1_450,
+  };
   const dns = { nameservers: ['169.254.83.107'], search: ['skein.internal'] };
   expect(statusOf(spec, { ...attached, dns })).toEqual({
     interfaces: {

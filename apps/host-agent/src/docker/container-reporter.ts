@@ -1,11 +1,18 @@
 // Reports the engine's containers to the registry: their names, their sandboxes, and whether they can serve. An event only says which
 // container to inspect, and `EngineLink` regularly asks for all of them, so a missed event is corrected.
 
-import { asksForRetry, SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
+import {
+  asksForRetry,
+  SkeinError,
+  type Readiness,
+  type Share,
+  type ShareEndpoint,
+} from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { isNamespace } from '@skein/netlink';
 import { containerReadiness } from '../runtimes/container-readiness';
+import { routesField } from '../runtimes/default-routes';
 import { describeEndpoint, isCommitted, type Description } from '../runtimes/describe-endpoint';
 import { portLabels } from '../runtimes/published-ports';
 import type { Container, ContainerSummary, EngineApi, EngineEvent } from './engine-api';
@@ -17,6 +24,7 @@ export interface ContainerReporterOptions {
   readonly api: EngineApi;
   readonly messenger: Pick<Messenger, 'request'>;
   readonly pluginState: PluginState;
+  readonly share: () => Share | undefined;
   /** An endpoint of this host's share. */
   readonly committed: (endpointId: string) => ShareEndpoint | undefined;
   /** Called with each running container that was inspected. */
@@ -153,10 +161,11 @@ export class ContainerReporter {
   }
 
   async #describe(hold: Hold, container: Container, aliases: readonly string[]): Promise<void> {
-    const { hostId: host, messenger, committed } = this.#options;
+    const { hostId: host, messenger, committed, share } = this.#options;
     const { Id: id, Name: name, Config: config } = container;
     const { names, refused } = endpointNames({ name, aliases, labels: config.Labels });
     const netns = sandboxPath(container);
+    const network = share()?.networks.find((each) => each.id === hold.network);
     const description: Description = {
       ...{ host, network: hold.network, endpointId: hold.id, ...names },
       // Otherwise a container that gets an unusable name would keep its former one.
@@ -164,6 +173,8 @@ export class ContainerReporter {
       labels: { ...names.labels, ...portLabels(container.NetworkSettings.Ports) },
       container: { runtime: 'docker', id },
       ...(netns === null ? {} : { sandbox: { netns } }),
+      // With the names, so that a backend's first connections show their clients.
+      ...(await routesField(network, netns, hold.mac)),
       readiness: this.#readinessOf(container, hold),
     };
     const text = JSON.stringify(description);

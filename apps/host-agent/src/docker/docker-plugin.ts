@@ -309,11 +309,10 @@ export class DockerPlugin implements RuntimePlugin {
     else if (await endpoints.tryDetach(id, network)) this.#plugin.detached(id);
   }
 
-  async #declare({ name, internal, subnets }: Declaration, deadline: Deadline): Promise<void> {
+  async #declare({ subnets, ...declared }: Declaration, deadline: Deadline): Promise<void> {
     const { hostId: host } = this.#options;
     const network = {
-      name,
-      internal,
+      ...declared,
       subnets: subnets.map(({ reserved, ...rest }) => ({
         ...rest,
         ...(reserved === undefined ? {} : { reserved: { ...reserved } }),

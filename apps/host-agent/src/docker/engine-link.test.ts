@@ -96,7 +96,7 @@ beforeEach(async () => {
       },
     } as unknown as Messenger,
     enrolment: { networks: null, find } as unknown as Enrolment,
-    share: () => ({ endpoints: committed }) as unknown as Share,
+    share: () => ({ endpoints: committed, networks: [] }) as unknown as Share,
     committed: (id) => (id === 'own-vault' ? (stored as ShareEndpoint) : undefined),
     release: async (id) => void released.push(id),
     save: () => undefined,

@@ -161,10 +161,15 @@ export class EngineLink {
     for (const id of before) if (!ids.has(id)) pluginState.bindings.delete(id);
     for (const object of networks) {
       const network = enrolment.find(namedNetwork(object) ?? '');
-      if (network === undefined || object.configOnly || pluginState.bindings.has(object.id))
-        continue;
+      if (network === undefined || object.configOnly) continue;
       const claims = object.addressDriver !== driverName;
-      pluginState.bindings.set(object.id, { network: network.id, claims });
+      const binding = pluginState.bindings.get(object.id) ?? { network: network.id, claims };
+      // Earlier releases have not saved it.
+      const isNewlyInternal = object.internal && binding.isInternal === undefined;
+      pluginState.bindings.set(
+        object.id,
+        isNewlyInternal ? { ...binding, isInternal: true } : binding,
+      );
     }
     this.#adopt(containers);
     this.restarts.keepOnly((id) => pluginState.holds.has(id));

@@ -39,7 +39,8 @@ export class Enrolment {
   find(reference: string): KnownNetwork | undefined {
     const fits = ({ id, name }: KnownNetwork): boolean =>
       id === reference || name === reference.toLowerCase();
-    return this.#networks?.find(fits) ?? this.#options.joined().find(fits);
+    // The share learns of changed options first.
+    return this.#options.joined().find(fits) ?? this.#networks?.find(fits);
   }
 
   /** Fetches the list. Concurrent calls share a request. Rejects if the registry does not answer. */

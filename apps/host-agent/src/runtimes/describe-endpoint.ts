@@ -11,7 +11,7 @@ import type { Messenger } from '@skein/messaging';
 
 export type Description = RequestOf<typeof describeOwnContract>;
 
-/** Older registries refuse the readiness. They still get the names. */
+/** Older registries refuse readiness and default routes. They still get the names. */
 export async function describeEndpoint(
   messenger: Pick<Messenger, 'request'>,
   description: Description,
@@ -19,7 +19,7 @@ export async function describeEndpoint(
   try {
     return await messenger.request(describeOwnContract, description);
   } catch (thrown) {
-    const { readiness, ...older } = description;
+    const { readiness, defaultRoutes: _, ...older } = description;
     if (readiness === undefined || SkeinError.from(thrown).code !== 'invalid_request') throw thrown;
     return messenger.request(describeOwnContract, older);
   }

@@ -8,6 +8,8 @@ export interface RuntimePlugin {
   /** Called once, when the registry has registered or refused this boot of the host. */
   connect(side: ClusterSide): Promise<void> | void;
   stop(): Promise<void> | void;
+  /** Called when the share has changed, before the change is programmed. */
+  shareChanged?(): void;
   /** Called when the registry answers again after an outage. */
   resume?(): void;
   /** Called after a restore of the store, which may lack what the plugin has sent. */

@@ -1,14 +1,18 @@
 // The table of plugins for container runtimes. Starts, connects and stops those that this host is configured for.
 
+import { join } from 'node:path';
 import type { ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
+import { runCheck } from '../checks/run-check';
+import { ServiceChecks } from '../checks/service-checks';
 import { openCniPlugin } from '../cni/cni-plugin';
 import { idStart } from '../cni/container-interfaces';
 import { openPodmanReporter } from '../cni/podman-reporter';
 import { openDockerPlugin } from '../docker/open-docker-plugin';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { NameFeed } from '../names/name-feed';
+import { DefaultRoutes } from './default-routes';
 import { DisabledIpv6 } from './disabled-ipv6';
 import { HostEndpoints } from './host-endpoints';
 import type { ClusterSide, RuntimePlugin } from './runtime-plugin';
@@ -26,6 +30,11 @@ const pluginTable: readonly OpenPlugin[] = [
   openCniPlugin, // CNI runtimes, and Podman with netavark
   openPodmanReporter,
   ({ hostId }, _, logger) => new DisabledIpv6({ hostId, logger, time: systemTime }), // all runtimes
+  ({ hostId }, _, logger) => new DefaultRoutes({ hostId, logger, time: systemTime }),
+  ({ hostId, netnsDir, netnsPrefix }, _, logger) => {
+    const namespaceOf = (vni: number): string => join(netnsDir, `${netnsPrefix}${vni}`);
+    return new ServiceChecks({ hostId, namespaceOf, run: runCheck, logger, time: systemTime });
+  },
 ];
 
 /** Whether one of the plugins has attached the endpoint. */
@@ -72,6 +81,7 @@ export class Runtimes {
 
   /** Returns true if a call of a runtime has waited for this change. */
   shareChanged(): boolean {
+    for (const plugin of this.plugins) plugin.shareChanged?.();
     return this.endpoints.shareChanged();
   }
 

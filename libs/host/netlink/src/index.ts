@@ -1,6 +1,7 @@
 // Reads and changes the Linux kernel's network state by netlink and libnftables, without other programs (ADR 7).
 
 export { attribute, be32, nested, NLM_F, text, type Request } from './codec';
+export { defaultRoutesOf } from './default-routes';
 export { changeLoopbackAddress, hostRoutes, interfacesOf, type SandboxInterface } from './inspect';
 export { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from './libc';
 export { isNamespace, type KernelSettings } from './namespace-files';

@@ -2,6 +2,7 @@
 // container engine. The host's credential allows these requests only for the host itself.
 
 import * as z from 'zod';
+import { sharedOptionsShape } from '@skein/share';
 import { defineContract } from './contract';
 import { endpointFaultSchema, networkFaultSchema } from './faults';
 import { networkSpecSchema } from './ipam';
@@ -36,7 +37,7 @@ const speaker = 'host';
 const waitMs = z.int().min(0).max(8_000).default(3_000);
 
 /**
- * What a host is told of a network before it has an endpoint there: name, subnets and labels, but no other endpoints
+ * What a host is told of a network before it has an endpoint there: name, subnets, options and labels, but no other endpoints
  * (P5).
  */
 export const enrolledNetworkSchema = z.object({
@@ -44,6 +45,7 @@ export const enrolledNetworkSchema = z.object({
   name: nameSchema,
   subnets: z.array(subnetRecordSchema),
   internal: z.boolean(),
+  ...sharedOptionsShape,
   labels: labelsSchema,
 });
 export type EnrolledNetwork = z.output<typeof enrolledNetworkSchema>;

@@ -18,7 +18,7 @@ const readers: Readonly<Record<string, (value: string) => ServiceOptions>> = {
   'skein.service.affinity': (value) =>
     oneOf(value, ['client', 'none']) === 'client' ? { affinity: 'client' } : {},
   'skein.service.prefer-local': (value) => ({
-    prefersLocal: booleans.get(wordOf(value)) ?? fail('expected true or false'),
+    prefersLocal: parseSwitch(value) ?? fail('expected true or false'),
   }),
   'skein.service.check': (value) =>
     wordOf(value) === 'none' ? {} : { check: parseServiceCheck(value) },
@@ -37,6 +37,11 @@ export function optionsOfLabels(labels: Labels): ServiceOptions | undefined {
 /** A sentence for each label `skein.*` that is unknown or has a wrong value. */
 export function faultsOfLabels(labels: Labels): string[] {
   return read(labels).faults;
+}
+
+/** Undefined if the text is neither on nor off. A switch without a value is on. */
+export function parseSwitch(text: string): boolean | undefined {
+  return booleans.get(wordOf(text));
 }
 
 function read(labels: Labels): { options: ServiceOptions; faults: string[] } {

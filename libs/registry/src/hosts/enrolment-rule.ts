@@ -1,6 +1,7 @@
 // Decides which networks a host's container engine may use: attachable ones whose label `hosts` matches the host's labels. Pure.
 
 import type { EnrolledNetwork, HostRecord, NetworkRecord } from '@skein/contracts';
+import { sharedOptionsOf } from '@skein/share';
 
 /** Label of a network that selects hosts: `key=value` or `key`, separated by commas. All must match. */
 export const hostsLabel = 'hosts';
@@ -20,5 +21,5 @@ export function isChosen(
 
 export function enrolledNetwork(network: NetworkRecord): EnrolledNetwork {
   const { id, name, subnets, internal, labels } = network;
-  return { id, name, subnets, internal, labels };
+  return { id, name, subnets, internal, labels, ...sharedOptionsOf(network) };
 }

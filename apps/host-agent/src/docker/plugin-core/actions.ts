@@ -1,6 +1,7 @@
 // The actions that the plugin core returns for a call: reply, or first do something at the registry. `DockerPlugin` executes them and
 // passes the outcome to the core.
 
+import type { HostOptions } from '@skein/share';
 import type { Refusal } from './plugin-state';
 
 /** An endpoint to attach. */
@@ -21,7 +22,7 @@ export interface AttachOrder {
 }
 
 /** A network that was declared in the engine and does not exist yet. */
-export interface Declaration {
+export interface Declaration extends Readonly<HostOptions> {
   readonly name: string;
   readonly internal: boolean;
   readonly subnets: readonly {

@@ -9,12 +9,13 @@ import { reply, type Action } from './actions';
 import { attach } from './address-calls';
 import type { CallContext } from './call-context';
 import { refuse, type Hold } from './plugin-state';
-import { bare, unsupportedOption, type KnownNetwork } from './networks';
+import { bare, isInside, unsupportedOption, type KnownNetwork } from './networks';
 import type { CallOf } from './protocol';
 
 /** Interfaces are called `eth0`, `eth1`, … inside. */
 const interfacePrefix = 'eth';
 const connected = 1;
+const portMapOption = 'com.docker.network.portmap';
 /** Refused, because engines ignore it for interfaces of plugins. */
 const interfaceNameOption = 'com.docker.network.endpoint.ifname';
 const isOfEngine = (name: string): boolean =>
@@ -106,9 +107,28 @@ export function join(body: CallOf<'NetworkDriver.Join'>, known: CallContext): Ac
   return reply({
     InterfaceName: { SrcName: sourceName(hold.id), DstPrefix: interfacePrefix },
     StaticRoutes: routesOf(hold, network, nth),
-    // The engine adds its own bridge as the gateway of a network without one. An internal network must not get a gateway.
-    ...(network?.internal === true ? { DisableGatewayService: true } : {}),
+    ...gatewaysOf(body, hold, network, known),
   });
+}
+
+/** The engine adds its own bridge as the gateway of a network without one. It publishes ports only on that bridge. */
+function gatewaysOf(
+  { NetworkID, Options }: CallOf<'NetworkDriver.Join'>,
+  { addresses }: Hold,
+  network: KnownNetwork | undefined,
+  { pluginState }: CallContext,
+): object {
+  if (network?.internal === true) return { DisableGatewayService: true };
+  const ports = Options[portMapOption];
+  if (network?.outbound !== true || (Array.isArray(ports) && ports.length > 0)) return {};
+  if (pluginState.bindings.get(NetworkID)?.isInternal === true) return {};
+  const gateways = addresses.flatMap((text) => {
+    const subnet = network.subnets.find((each) => isInside(each, bare(text) ?? ''));
+    return subnet === undefined
+      ? []
+      : [[text.includes(':') ? 'GatewayIPv6' : 'Gateway', subnet.gateway]];
+  });
+  return Object.fromEntries(gateways);
 }
 
 /** Refuses networks with overlapping subnets in one container, whose routes would conflict. */

@@ -5,14 +5,8 @@ import { reply, type Action, type Declaration } from './actions';
 import { notKnown } from './address-calls';
 import type { CallContext } from './call-context';
 import { refuse } from './plugin-state';
-import {
-  bare,
-  differenceOf,
-  genericOptions,
-  isOwnPool,
-  referenceIn,
-  unsupportedOption,
-} from './networks';
+import { differingOption, readOptions } from './network-options';
+import { bare, differenceOf, genericOptions, isOwnPool, referenceIn } from './networks';
 import type { CallOf } from './protocol';
 
 type Create = CallOf<'NetworkDriver.CreateNetwork'>;
@@ -26,24 +20,27 @@ export function createNetwork(body: Create, known: CallContext): Action {
   if (reference === undefined) {
     return refuse('invalid_request', 'missing network name: use -o skein.network=NAME');
   }
-  const unsupported = unsupportedOption(options, () => false);
-  if (unsupported !== undefined) {
-    const message = `unsupported option -o ${unsupported}: configure the network with \`skein network create\``;
-    return refuse('invalid_request', message);
-  }
+  const read = readOptions(options);
+  if ('kind' in read) return read;
   const data = [...IPv4Data, ...IPv6Data];
   const network = known.find(reference);
   if (network === undefined) {
     if (!known.isFresh) return { kind: 'ask' };
     // If the object used our address driver, the request for its pool would have found the network.
     if (data.length === 0 || data.some(isOwnPool)) return notKnown(reference, known);
-    return { kind: 'declare', network: declarationOf(reference, body) };
+    return { kind: 'declare', network: { ...read.options, ...declarationOf(reference, body) } };
   }
   const difference = differenceOf(network, data);
   if (difference !== null) return refuse('network_differs', difference.message);
+  const flag = differingOption(network, read.options);
+  if (flag !== undefined) {
+    const message = `Network ${network.name} has another value of ${flag}: leave out -o ${flag}, or use \`skein network update\``;
+    return refuse('network_differs', message);
+  }
   known.pluginState.bindings.set(engineId, {
     network: network.id,
     claims: !data.every(isOwnPool),
+    ...(body.Options[internalOption] === true && { isInternal: true }),
   });
   return reply();
 }

@@ -12,11 +12,12 @@ import {
   parsePrefixedAddress,
   type Cidr,
 } from '@skein/ip';
+import type { HostOptions } from '@skein/share';
 import { refuse, type Refusal } from './plugin-state';
 import { addressSpace } from './fixed-replies';
 import type { CallOf, PoolData } from './protocol';
 
-export interface KnownNetwork {
+export interface KnownNetwork extends Readonly<HostOptions> {
   readonly id: string;
   readonly name: string;
   readonly subnets: readonly {

@@ -210,6 +210,13 @@ describe('a network object', () => {
       [own],
       'invalid_request: unsupported option -o com.docker.network.driver.mtu',
     ],
+    ['has a wrong value', { net: 'web', services: 'ipvs' }, [own], 'expected dns or vip'],
+    [
+      'has an option that the network lacks',
+      { net: 'web', outbound: 'yes' },
+      [own],
+      'network_differs: Network web has another value of outbound',
+    ],
     [
       'reserves an address that the network does not',
       { net: 'web' },
@@ -220,6 +227,18 @@ describe('a network object', () => {
     const body = { NetworkID: 'x', Options: { 'com.docker.network.generic': generic }, IPv4Data };
     expect(call('NetworkDriver.CreateNetwork', body)).toContain(code);
     expect(registry.plugin.pluginState.bindings.has('x')).toBe(false);
+  });
+
+  it('declares a network with its options, as people type them', () => {
+    const generic = { net: 'new', 'skein.Services': ' VIP', host_access: '', outbound: 'off' };
+    const IPv4Data = [{ AddressSpace: 'LocalDefault', Pool: '10.5.0.0/24' }];
+    const Options = { 'com.docker.network.generic': generic };
+    expect(call('NetworkDriver.CreateNetwork', { NetworkID: 'x', Options, IPv4Data })).toEqual({});
+    expect(registry.find('new')).toMatchObject({
+      services: 'vip',
+      hostAccess: true,
+      outbound: false,
+    });
   });
 
   it('with addresses of another driver declares a new network', () => {
@@ -269,6 +288,23 @@ describe('an endpoint', () => {
       InterfaceName: { SrcName: expect.stringMatching(/^s[0-9a-f]{12}$/), DstPrefix: 'eth' },
       StaticRoutes: [{ Destination: '169.254.83.107/32', RouteType: 1 }],
     });
+  });
+
+  it.each([
+    ['its gateway', null, false, '10.1.0.1'],
+    ['no gateway if the engine must publish ports', [{ Port: 80 }], false, undefined],
+    ['no gateway through an internal object', [], true, undefined],
+  ])('of an outbound network gets %s', (_, ports, isInternal, gateway) => {
+    registry.networks[0] = { ...web, outbound: true };
+    const Options = {
+      'com.docker.network.generic': { net: 'web' },
+      'com.docker.network.internal': isInternal,
+    };
+    call('NetworkDriver.CreateNetwork', { NetworkID: 'net', Options, IPv4Data: [own] });
+    createEndpoint('one', '10.1.0.2/24');
+    const body = { ...endpoint('one'), Options: { 'com.docker.network.portmap': ports } };
+    const { Gateway, InterfaceName } = call('NetworkDriver.Join', body) as Record<string, unknown>;
+    expect([Gateway, InterfaceName]).toEqual([gateway, expect.anything()]);
   });
 
   it('is not joined before the host has its interface', () => {

@@ -10,6 +10,8 @@ export const bindingSchema = z.object({
   network: z.string(),
   /** Another driver chooses its addresses. Each is attached at the registry when an endpoint is created with it. */
   claims: z.boolean(),
+  /** The object was created with `--internal`, whatever its network allows. */
+  isInternal: z.literal(true).optional(),
 });
 export type Binding = z.output<typeof bindingSchema>;
 

@@ -57,7 +57,11 @@ export const requestSchemas = {
   }),
   'NetworkDriver.EndpointOperInfo': z.looseObject(endpoint),
   'NetworkDriver.DeleteEndpoint': z.looseObject(endpoint),
-  'NetworkDriver.Join': z.looseObject({ ...endpoint, SandboxKey: text.default('') }),
+  'NetworkDriver.Join': z.looseObject({
+    ...endpoint,
+    SandboxKey: text.default(''),
+    Options: options,
+  }),
   'NetworkDriver.Leave': z.looseObject(endpoint),
   'NetworkDriver.ProgramExternalConnectivity': z.looseObject(endpoint),
   'NetworkDriver.RevokeExternalConnectivity': z.looseObject(endpoint),

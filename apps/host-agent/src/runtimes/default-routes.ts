@@ -1,0 +1,133 @@
+// Reports in which families the default route of a sandbox uses its endpoint. Only then can the endpoint answer clients outside its
+// network at their own addresses. Any program may change the route, so it is read again and again, but only in networks with such clients.
+
+import { describeOwnContract, type ShareEndpoint, type ShareNetwork } from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import { defaultRoutesOf } from '@skein/netlink';
+import { every, type Time } from '@skein/basics';
+import type { ClusterSide, RuntimePlugin } from './runtime-plugin';
+
+export interface DefaultRoutesOptions {
+  readonly hostId: string;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+const tickMs = 250;
+/** A runtime connects the other networks of a new container within this time. Its route is read at each tick meanwhile. */
+const youngMs = 5_000;
+/** How many of the other sandboxes are read at a tick. One takes about 0.2 ms. */
+const readsPerTick = 25;
+const leastRoundMs = 1_000;
+
+function hasOutsideClients(network: ShareNetwork | undefined): boolean {
+  return network?.hostAccess === true || network?.entryHosts !== undefined;
+}
+
+/** The field for a description of the endpoint. Empty if its network does not need it, or its sandbox is gone. */
+export async function routesField(
+  network: ShareNetwork | undefined,
+  netns: string | null | undefined,
+  mac: string,
+): Promise<{ defaultRoutes?: ('ipv4' | 'ipv6')[] }> {
+  if (!hasOutsideClients(network) || !netns) return {};
+  const defaultRoutes = await defaultRoutesOf(netns, mac).catch(() => null);
+  return defaultRoutes === null ? {} : { defaultRoutes };
+}
+
+export class DefaultRoutes implements RuntimePlugin {
+  /** When each endpoint was first seen and last read. */
+  #watched = new Map<string, { readonly sinceMs: number; readAtMs: number }>();
+  readonly #reporting = new Set<string>();
+  #cluster: ClusterSide | undefined;
+  #isShareNew = true;
+  #cancel: (() => void) | undefined;
+
+  constructor(private readonly options: DefaultRoutesOptions) {}
+
+  connect(cluster: ClusterSide): void {
+    this.#cluster = cluster;
+    this.shareChanged();
+  }
+
+  stop(): void {
+    this.#cluster = undefined;
+    this.#cancel?.();
+  }
+
+  shareChanged(): void {
+    const cluster = this.#cluster;
+    this.#isShareNew = true;
+    if (cluster !== undefined)
+      this.#cancel ??= every(this.options.time, tickMs, () => this.#tick(cluster));
+  }
+
+  #tick(cluster: ClusterSide): void {
+    const nowMs = this.options.time.monotonicMs();
+    if (this.#isShareNew) this.#readShare(cluster, nowMs);
+    if (this.#watched.size === 0) {
+      this.#cancel?.();
+      this.#cancel = undefined;
+    }
+    const oldestFirst = [...this.#watched].sort(
+      ([, one], [, other]) => one.readAtMs - other.readAtMs,
+    );
+    for (const [at, [id, watched]] of oldestFirst.entries()) {
+      const isDue = at < readsPerTick && nowMs - watched.readAtMs >= leastRoundMs;
+      const endpoint = cluster.committed(id);
+      if (endpoint === undefined || !(isDue || nowMs - watched.sinceMs < youngMs)) continue;
+      watched.readAtMs = nowMs;
+      void this.#report(cluster, endpoint);
+    }
+  }
+
+  #readShare(cluster: ClusterSide, nowMs: number): void {
+    this.#isShareNew = false;
+    const networks = new Set(
+      cluster
+        .share()
+        .networks.filter(hasOutsideClients)
+        .map(({ id }) => id),
+    );
+    const own = (networks.size === 0 ? [] : cluster.share().endpoints).filter(
+      ({ networkId, sandbox }) => sandbox !== undefined && networks.has(networkId),
+    );
+    this.#watched = new Map(
+      own.map(({ id }) => [id, this.#watched.get(id) ?? { sinceMs: nowMs, readAtMs: 0 }]),
+    );
+  }
+
+  async #report(cluster: ClusterSide, endpoint: ShareEndpoint): Promise<void> {
+    const { hostId: host, logger } = this.options;
+    const {
+      id: endpointId,
+      networkId: network,
+      sandbox,
+      mac,
+      defaultRoutes: known = [],
+    } = endpoint;
+    if (this.#reporting.has(endpointId)) return;
+    this.#reporting.add(endpointId);
+    try {
+      const { defaultRoutes = known } = await routesField(
+        cluster.share().networks.find(({ id }) => id === network),
+        sandbox?.netns,
+        mac,
+      );
+      if (defaultRoutes.join() === known.join()) return;
+      await cluster.messenger.request(describeOwnContract, {
+        host,
+        network,
+        endpointId,
+        defaultRoutes,
+      });
+    } catch (thrown) {
+      logger.debug(
+        { endpoint: endpointId, fault: String(thrown) },
+        'failed to report a default route',
+      );
+    } finally {
+      this.#reporting.delete(endpointId);
+    }
+  }
+}
