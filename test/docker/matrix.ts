@@ -12,6 +12,7 @@ import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
 import { endpointDifferences, hundredRuns, unreachable } from './hundred-runs';
 import { whyKept } from './kept-network';
+import { keepAddressesOfDocker } from './restarts';
 import { chosenEngine, type TestedEngine } from './tested-engine';
 import { capture } from './wire';
 
@@ -68,6 +69,12 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       expect(await docker.unreached('h2', 'two', one)).toEqual([]);
       expect((await docker.addresses('web')).toSorted()).toEqual([one, two].toSorted());
     },
+    timeoutMs,
+  );
+
+  it(
+    'a container that restarts keeps its address while that is free',
+    () => keepAddressesOfDocker(docker),
     timeoutMs,
   );
 

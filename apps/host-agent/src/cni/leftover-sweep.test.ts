@@ -26,6 +26,7 @@ beforeEach(() => {
     messenger: { request },
     share: () => ({ endpoints: committed }),
     isShareKnown: () => true,
+    committed: () => undefined,
     faults: () => lost.map((endpointId) => ({ endpointId, code: 'sandbox_not_found' })),
   } as unknown as ClusterSide;
   const endpoints = new HostEndpoints({ hostId: 'h1', time, logger: silentLogger });

@@ -18,7 +18,7 @@ it.each([
 it.each([
   ['skein.service.affinity', 'cookie', 'expected client or none'],
   ['skein.service.prefer-local', 'maybe', 'expected true or false'],
-  ['skein.service.check', 'tcp', 'needs a port'],
+  ['skein.service.check', 'tcp', 'expected tcp:PORT'],
   ['skein.health', 'off', 'expected ignore'],
   ['skein.pubish', '80', 'not one of skein.service.affinity'],
 ])('names the fault of %s=%s, and still reads the other labels', (key, value, reason) => {

@@ -37,7 +37,7 @@ describe('attach', () => {
     const prefer = async (endpointId: string, preferredAddresses: string[], more = {}) => {
       const request = { host: 'h1', network: 'web', endpointId, waitMs: 300, preferredAddresses };
       const { endpoint } = await own().attach({ ...request, ...more }, context());
-      return endpoint.addresses.map((text) => text.replace('/24', ''));
+      return endpoint.addresses.map((text) => text.replace(/\/\d+$/, ''));
     };
     const first = await prefer('d1', ['192.0.2.1']);
     expect(await prefer('d2', first)).not.toEqual(first);
