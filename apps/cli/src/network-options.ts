@@ -46,6 +46,13 @@ function oneOf(values: readonly string[]): (text: string) => string {
   };
 }
 
+export function mtuOrAuto(text: string): number | 'auto' {
+  const value = text.trim().toLowerCase();
+  if (value === 'auto') return value;
+  if (/^\d{1,15}$/.test(value)) return Number(value);
+  throw new InvalidArgumentError('Expected a number of bytes, or auto.');
+}
+
 export function withNetworkOptions(command: SkeinCommand): SkeinCommand {
   for (const { flag, help, values } of Object.values(networkOptions)) {
     if (values === undefined) {

@@ -4,6 +4,7 @@ import { commandName, homeFolder } from '@skein/machine';
 import { Argument, Option } from 'commander';
 import type { RestoreOptions } from './commands/restore';
 import { count, repeat, seconds, type Options } from './command-options';
+import { withNetworkOptions } from './network-options';
 import type { SkeinCommand } from './skein-command';
 
 export function registerOperatorCommands(program: SkeinCommand): void {
@@ -29,6 +30,10 @@ function cluster(program: SkeinCommand): void {
       'skein cluster status --local m1,m2,m3',
     )
     .runs(load, 'status');
+  withNetworkOptions(group.command('defaults'))
+    .description('show or set the options that new networks get')
+    .examples('skein cluster defaults', 'skein cluster defaults --services vip --outbound')
+    .runs(() => import('./commands/network'), 'defaults');
   group
     .command('members')
     .description('list voters and learners, and how far each has replicated')

@@ -10,7 +10,7 @@ import { registerDockerCommands } from './docker-commands';
 import { registerBenchCommands } from './bench-commands';
 import { registerJoinCommands } from './join-commands';
 import { loadLab } from './load-lab';
-import { withNetworkOptions } from './network-options';
+import { mtuOrAuto, withNetworkOptions } from './network-options';
 import { registerProofCommands } from './proof-commands';
 import { registerOperatorCommands } from './operator-commands';
 import { registerTokenCommands } from './token-commands';
@@ -92,6 +92,14 @@ function networks(program: SkeinCommand): void {
     .description('show details of a network')
     .examples('skein network show web')
     .runs(load, 'show');
+  withNetworkOptions(network.command('update <network>'))
+    .description('change a network, also under running containers')
+    .option('--mtu <bytes|auto>', 'MTU of its interfaces; auto: the largest that fits', mtuOrAuto)
+    .option('--label <name=value>', 'set a label; can be repeated', label)
+    .option('--remove-label <name>', 'remove a label; can be repeated', repeat)
+    .option('--wait <ms>', 'how long to wait until all hosts have programmed it', milliseconds)
+    .examples('skein network update web --mtu 1400', 'skein network update web --no-outbound')
+    .runs(load, 'update');
   network
     .command('delete <network>')
     .alias('rm')

@@ -5,11 +5,13 @@ import { AddressRouter, NetworkCatalog } from '@skein/address-service';
 import {
   addSubnetContract,
   auditContract,
+  changeNetworkContract,
   createNetworkContract,
   deleteNetworkContract,
   excludeContract,
   includeContract,
   listExclusionsContract,
+  networkDefaultsContract,
   usageContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -30,6 +32,18 @@ export class IpamNetworksController {
   @Serve(createNetworkContract)
   create(spec: ParsedRequestOf<typeof createNetworkContract>, context: RequestContext) {
     return this.catalog.create(spec, context);
+  }
+
+  @Serve(changeNetworkContract)
+  async change(request: ParsedRequestOf<typeof changeNetworkContract>, context: RequestContext) {
+    const changed = await this.catalog.update(request, context);
+    await this.router.renew(changed.network.id);
+    return changed;
+  }
+
+  @Serve(networkDefaultsContract)
+  defaults(request: ParsedRequestOf<typeof networkDefaultsContract>, context: RequestContext) {
+    return this.catalog.defaults(request, context);
   }
 
   @Serve(deleteNetworkContract)

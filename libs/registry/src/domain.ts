@@ -25,6 +25,7 @@ import { LivenessLoop } from './hosts/liveness-loop';
 import { defaultLivenessLimits } from './hosts/liveness-rule';
 import { Roster } from './hosts/roster';
 import type { SendCommand } from './network-commands';
+import { NetworkUpdates } from './networks/network-updates';
 import type { Fence, IdGenerator } from './ports';
 import { RestoreMerge } from './restore/restore-merge';
 import { ServiceCatalog } from './services/service-catalog';
@@ -108,7 +109,6 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const ownEndpoints = new OwnEndpoints({
     view,
     attachments,
-    enrolments,
     release: addressRelease,
     send,
     time,
@@ -130,6 +130,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       silentInMs,
     }),
     enrolments,
+    networkUpdates: new NetworkUpdates({ view, feeds, messenger }),
     ownEndpoints,
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),

@@ -1,6 +1,7 @@
 // The registry's domain and ipam's actors with a store in memory, simulated agents and a simulated clock.
 
 import {
+  changeNetworkContract,
   keys,
   networkCommandSchema,
   SkeinError,
@@ -11,8 +12,9 @@ import {
   type Share,
   type ShareDelta,
 } from '@skein/contracts';
-import { AddressRouter } from '@skein/address-service';
+import { AddressRouter, NetworkCatalog } from '@skein/address-service';
 import { address, sortableAddress } from '@skein/ip';
+import { defaultPools } from '@skein/ipam';
 import { Deadline, silentLogger, type Messenger, type RequestContext } from '@skein/messaging';
 import { KeptShare } from '@skein/share';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
@@ -61,9 +63,11 @@ class RecordedIpam {
   refusal: SkeinError | undefined;
   /** Called before each command. */
   before: (command: NetworkCommand) => Promise<void> | void = () => undefined;
+  readonly catalog: NetworkCatalog;
   readonly #router: AddressRouter;
 
   constructor(store: MemoryStore) {
+    this.catalog = new NetworkCatalog(store, defaultPools, systemTime, () => 'ew');
     this.#router = new AddressRouter({
       store,
       messenger: { request: () => Promise.reject(new SkeinError('unavailable', 'none')) },
@@ -242,7 +246,12 @@ export class World {
     this.domain = domainOf(
       {
         config: { holdDownMs: 0 },
-        messenger: { request: (...given) => this.askAgent(...given) },
+        messenger: {
+          request: (contract, body, options) =>
+            contract.verb === changeNetworkContract.verb
+              ? (this.ipam.catalog.update(body as never, context()) as never)
+              : this.askAgent(contract, body, options),
+        },
         logger,
         store,
         view,

@@ -26,7 +26,9 @@ describe('commands', () => {
 describe('completion', () => {
   it('contains all commands with their options', () => {
     const script = completionScript(program, 'bash');
-    expect(script).toMatch(/^ {4}"network"\) words="create list show delete add-subnet addresses/m);
+    expect(script).toMatch(
+      /^ {4}"network"\) words="create list show update delete add-subnet addresses/m,
+    );
     expect(script).toMatch(/^ {4}"network create"\) words=".*--subnet/m);
     expect(script).toMatch(/^ {4}"network ls"\) words=".*--watch/m);
     expect(script).toMatch(/^ {4}"verify"\) words="consensus system gateway/m);

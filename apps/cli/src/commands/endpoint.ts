@@ -148,6 +148,6 @@ function stateText(state: string): string {
   return state === 'live' ? colors.green(state) : colors.yellow(state);
 }
 
-function programmedText(behind: readonly string[]): string {
+export function programmedText(behind: readonly string[]): string {
   return behind.length === 0 ? 'on all live hosts' : `not yet on ${behind.join(', ')}`;
 }

@@ -1,8 +1,10 @@
 // skein network …
 
 import type { NetworkView } from '@skein/contracts';
-import { fields, time } from '@skein/cli-output';
+import { colors, fields, time } from '@skein/cli-output';
+import { SkeinError } from '@skein/errors';
 import type { HostOptions } from '@skein/share';
+import { programmedText } from './endpoint';
 import { optionLines } from '../network-options';
 import { demandConsent, type Session } from '../session';
 
@@ -37,6 +39,48 @@ export async function create({ api, out }: Session, name: string, options: Creat
   };
   const made = await out.progress(`creating ${name}`, api.post('/v1/networks', body));
   out.show(made, describe);
+}
+
+interface UpdateOptions extends HostOptions {
+  readonly mtu?: number | 'auto';
+  readonly label?: Record<string, string>;
+  readonly removeLabel?: string[];
+  readonly wait?: number;
+}
+
+export async function update(session: Session, network: string, options: UpdateOptions) {
+  const { wait, ...given } = options;
+  if (Object.keys(given).length === 0) {
+    const message = 'Nothing to change: see `skein network update --help` for the options';
+    throw new SkeinError('invalid_request', message);
+  }
+  const { mtu, label = {}, removeLabel = [], ...rest } = given;
+  const both = removeLabel.find((name) => Object.hasOwn(label, name));
+  if (both !== undefined) {
+    throw new SkeinError('invalid_request', `The label ${both} cannot be both set and removed`);
+  }
+  const labels = { ...label, ...Object.fromEntries(removeLabel.map((name) => [name, null])) };
+  const body = { ...rest, mtu: mtu === 'auto' ? null : mtu, labels };
+  session.out.show(await change(session, network, body, wait), (made) =>
+    describe(made, made.behind),
+  );
+}
+
+export async function change({ api, out }: Session, network: string, body: object, wait?: number) {
+  const changing = api.patch('/v1/networks/{network}', body, { network, wait });
+  const made = await out.progress(`updating ${network}`, changing);
+  for (const { host, message, code } of made.hostFaults ?? []) {
+    out.note(`${colors.yellow('warning:')} ${host} failed to program it: ${message} (${code})`);
+  }
+  return made;
+}
+
+export async function defaults({ api, out }: Session, options: HostOptions) {
+  const place = '/v1/cluster/defaults';
+  const found = await (Object.keys(options).length > 0
+    ? api.patch(place, options)
+    : api.get(place));
+  out.show(found, () => fields(optionLines(found)));
 }
 
 export async function list({ api, out }: Session) {
@@ -139,7 +183,11 @@ export async function addresses({ api, out }: Session, network: string) {
   });
 }
 
-function describe(network: NetworkView): string {
+const pendingFence =
+  'not all hosts have confirmed; repeat `skein network update --on-host-loss fence`';
+
+function describe(network: NetworkView, behind?: readonly string[]): string {
+  const labels = Object.entries(network.labels).map(([name, value]) => `${name}=${value}`);
   return fields([
     ['name', network.name],
     ['id', network.id],
@@ -149,10 +197,13 @@ function describe(network: NetworkView): string {
     ['mtu', mtuText(network)],
     ['internal', network.internal],
     ...optionLines(network),
+    ['fence pending', network.isFencePending && pendingFence],
+    ['labels', labels.length === 0 ? undefined : labels.join(', ')],
     ['endpoints', network.endpoints],
     ['hosts', network.hosts.join(', ')],
     ['created', `${time(network.created.at)} by ${network.created.request}`],
     ['revision', network.revision],
+    ['programmed', behind && programmedText(behind)],
   ]);
 }
 

@@ -21,7 +21,11 @@ it.each([
 
 it.each([
   [undefined, [9_000, 1_500], /^warning: has an MTU of 1450 because of .* h1; .* support 8950$/],
-  [8_950, [9_000, 1_500], /^broken: .* of h1 supports only 1450, .* lost: .*--mtu 1450$/],
+  [
+    8_950,
+    [9_000, 1_500],
+    /^broken: .* of h1 supports only 1450, .* lost: .*update web --mtu auto`$/,
+  ],
   [1_500, [1_500, 1_500], /^warning: .* of h0, h1 supports only 1450/],
 ])('names the hosts that limit the MTU %s over underlays of %j', (mtu, underlays, text) => {
   expect(findingsOf(mtu, underlays)).toEqual([expect.stringMatching(text)]);

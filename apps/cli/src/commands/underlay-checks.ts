@@ -31,7 +31,7 @@ function mtuFinding({ name, mtu }: Network, hosts: readonly Host[]): Finding | u
   // A sender's kernel reports a frame that its own underlay can't carry. A switch drops one for another host in silence.
   const isLost = least < most;
   const effect = isLost ? 'larger frames are lost' : 'larger frames must be sent again in parts';
-  const remedy = `raise the MTU there, or create the network without --mtu or with --mtu ${least}`;
+  const remedy = `raise the MTU there, or run \`skein network update ${name} --mtu auto\``;
   const detail = `has an MTU of ${mtu}, but ${underlay} supports only ${least}, so ${effect}: ${remedy}`;
   return { check, state: isLost ? 'broken' : 'warning', detail };
 }

@@ -33,7 +33,14 @@ import { renameField } from '../http/rename-field';
 import { RetryingMessenger } from '../http/retrying-messenger';
 import type { Body, Params, Query, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
-import { networkParams, pageQuery, waitQuery, type InNetwork, type Paged } from '../http/shapes';
+import {
+  networkParams,
+  pageQuery,
+  waitOf,
+  waitQuery,
+  type InNetwork,
+  type Paged,
+} from '../http/shapes';
 
 const endpointParams = networkParams.extend({
   endpoint: referenceSchema.meta({ description: 'Name or id of an endpoint.', example: 'a' }),
@@ -84,20 +91,16 @@ const endpointExample = {
   revision: 19,
 };
 
-const defaultWaitMs = 3_000;
-/** Added to the wait for hosts: time for the commit, and for an election if one is needed. */
-const attachMarginMs = 12_000;
-
 /** The gateway chooses the ids, so that the request can be sent again if a service ends before it answers. */
 function attachRequest(
   { params, query }: Attach,
   endpoints: EndpointSpec[],
   { newId }: RouteContext,
 ) {
-  const waitMs = query.wait ?? defaultWaitMs;
+  const { waitMs, timeoutMs } = waitOf(query);
   const endpointIds = endpoints.map((_, index) => newId(index));
   const request = { network: params.network, endpoints, endpointIds, waitMs };
-  return { request, timeoutMs: waitMs + attachMarginMs };
+  return { request, timeoutMs };
 }
 
 const batchBody = z.strictObject({ endpoints: z.array(endpointSpecSchema).min(1).max(maxBatch) });
@@ -242,8 +245,8 @@ export class EndpointsController {
     { params, query, precondition }: Params<typeof endpointParams> & Query<typeof waitQuery>,
     { ask, newId }: RouteContext,
   ) {
-    const waitMs = query.wait ?? defaultWaitMs;
+    const { waitMs, timeoutMs } = waitOf(query);
     const request = { ...params, waitMs, ...precondition, command: newId() };
-    return ask(deleteEndpointContract, request, { timeoutMs: waitMs + attachMarginMs });
+    return ask(deleteEndpointContract, request, { timeoutMs });
   }
 }

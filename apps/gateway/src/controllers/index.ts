@@ -10,6 +10,7 @@ import { HostsController } from './hosts.controller';
 import { JoinTokensController } from './join-tokens.controller';
 import { KvController } from './kv.controller';
 import { LeasesController } from './leases.controller';
+import { NetworkDefaultsController } from './network-defaults.controller';
 import { NetworksController } from './networks.controller';
 import { ReachabilityController } from './reachability.controller';
 import { ReplicasController } from './replicas.controller';
@@ -18,6 +19,7 @@ import { TokensController } from './tokens.controller';
 
 export const apiControllers = [
   NetworksController,
+  NetworkDefaultsController,
   AddressesController,
   EndpointsController,
   ServicesController,

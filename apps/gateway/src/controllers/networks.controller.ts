@@ -11,11 +11,13 @@ import {
   idSchema,
   keys,
   listNetworksContract,
+  networkChangeSchema,
   networkSpecSchema,
   networkViewSchema,
   rangeContract,
   revisionSchema,
   subnetSpecSchema,
+  updateNetworkContract,
   usageContract,
   type NetworkRecord,
   type NetworkView,
@@ -29,6 +31,8 @@ import {
   networkParams,
   pageQuery,
   queryFlag,
+  waitOf,
+  waitQuery,
   type InNetwork,
   type Paged,
 } from '../http/shapes';
@@ -158,6 +162,41 @@ export class NetworksController {
   })
   getNetwork({ params }: InNetwork, { ask }: RouteContext) {
     return ask(getNetworkContract, params);
+  }
+
+  @Route('PATCH', '/v1/networks/{network}', {
+    summary: 'Changes the MTU, labels and options of a network, also while it is in use.',
+    description:
+      'Fields that are left out stay as they are. Answers when every live host of the network has programmed the change, or when ' +
+      '`wait` has passed; `behind` then lists the hosts that have not.',
+    role: 'operator',
+    params: networkParams,
+    query: waitQuery,
+    body: networkChangeSchema,
+    needsBody: true,
+    bodyExample: { mtu: 1_400, labels: { team: 'shop', old: null } },
+    returns: 'The changed network.',
+    reply: updateNetworkContract.reply,
+    example: { ...networkExample, mtu: 1_400, behind: [] },
+    hasEtag: true,
+    errors: [
+      'network_not_found',
+      'feature_missing',
+      'host_not_up',
+      'network_in_use',
+      'limit_reached',
+      'pool_exhausted',
+      'precondition_failed',
+      'unknown_outcome',
+    ],
+  })
+  updateNetwork(
+    input: InNetwork & Query<typeof waitQuery> & Body<typeof networkChangeSchema>,
+    { ask }: RouteContext,
+  ) {
+    const { waitMs, timeoutMs } = waitOf(input.query);
+    const request = { ...input.params, change: input.body, waitMs, ...input.precondition };
+    return ask(updateNetworkContract, request, { timeoutMs });
   }
 
   @Route('DELETE', '/v1/networks/{network}', {

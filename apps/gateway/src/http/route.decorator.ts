@@ -6,6 +6,7 @@ import {
   Delete,
   Get,
   HttpCode,
+  Patch,
   Post,
   SetMetadata,
   UseInterceptors,
@@ -32,7 +33,7 @@ import { ZodPipe } from './zod.pipe';
 export const Tag = Reflector.createDecorator<string>();
 
 const routeKey = Symbol('route');
-const mappings = { GET: Get, POST: Post, DELETE: Delete };
+const mappings = { GET: Get, POST: Post, PATCH: Patch, DELETE: Delete };
 const nothing = z.strictObject({});
 const FromRequest = createParamDecorator((_, host) => host.switchToHttp().getRequest<unknown>());
 const FromHttp = createParamDecorator((_, host) => host.switchToHttp());

@@ -8,7 +8,7 @@ import type { KeyedRequest } from './idempotency';
 import type { Execution, Resumption } from './resume';
 import type { Caller } from './tokens';
 
-export type Method = 'GET' | 'POST' | 'DELETE';
+export type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE';
 type Schema = z.ZodType;
 
 /** The first parameter of a route's method: the validated request. Combine `Params`, `Query` and `Body` to name its type. */

@@ -60,3 +60,10 @@ export function isSameCidr(stored: string | undefined, given: string): boolean {
   const parsed = parseCidr(given);
   return parsed.ok && cidrText(parsed.value) === stored;
 }
+
+/** Added to the wait for hosts: time for the commit, and for an election if one is needed. */
+const commitMarginMs = 12_000;
+
+export function waitOf({ wait: waitMs = 3_000 }: z.output<typeof waitQuery>) {
+  return { waitMs, timeoutMs: waitMs + commitMarginMs };
+}

@@ -89,7 +89,7 @@ const configSchema = z.looseObject({
 /** Fields that other plugins honour, and what to do instead. Any other field may be meant for the runtime. */
 const unsupportedFields: Readonly<Record<string, string>> = {
   ipam: 'Skein allocates the addresses: set the subnets with skein network create',
-  mtu: 'set it with skein network create --mtu',
+  mtu: 'set it with skein network update --mtu',
   ipMasq: 'use skein network create --outbound',
   routes: 'Skein adds routes only to the subnets of its network',
   dns: "containers use Skein's resolver, which forwards other names",

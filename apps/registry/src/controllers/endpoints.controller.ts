@@ -10,6 +10,7 @@ import {
   describeOwnContract,
   detachOwnContract,
   gatheredAttachesContract,
+  updateNetworkContract,
   withdrawServiceContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -47,6 +48,13 @@ export class RegistryEndpointsController {
   @Serve(deleteEndpointContract, waitingForHosts)
   delete(request: ParsedRequestOf<typeof deleteEndpointContract>, context: RequestContext) {
     return this.current.domain.detachments.delete(request, context);
+  }
+
+  @Serve(updateNetworkContract, { role: 'active' })
+  async update(request: ParsedRequestOf<typeof updateNetworkContract>, context: RequestContext) {
+    const { networkUpdates, queries } = this.current.domain;
+    const { network, ...programmed } = await networkUpdates.update(request, context);
+    return { ...queries.network(network), ...programmed };
   }
 
   @Serve(attachOwnContract, { role: 'active' })

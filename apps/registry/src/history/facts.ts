@@ -9,6 +9,7 @@ import {
   hostUpEvent,
   networkCreatedEvent,
   networkDeletedEvent,
+  networkUpdatedEvent,
   parseStateKey,
   type EndpointRecord,
   type EventContract,
@@ -19,6 +20,7 @@ import {
   type StoreEvent,
 } from '@skein/contracts';
 import { changeOf } from '@skein/registry';
+import { canonicalJson } from '@skein/share';
 
 export interface Fact {
   readonly revision: number;
@@ -93,10 +95,24 @@ function recordOf(kv: KeyValue): unknown {
 
 function networkFact({ before, after }: Change<NetworkRecord>): FactContent | null {
   const network = after ?? before;
-  if (network === undefined || (before !== undefined && after !== undefined)) return null;
-  const event = after === undefined ? networkDeletedEvent : networkCreatedEvent;
+  if (network === undefined) return null;
   const { id, name } = network;
-  return { event, subject: id, facts: { networkId: id, name } };
+  const facts = { networkId: id, name };
+  if (before === undefined) return { event: networkCreatedEvent, subject: id, facts };
+  if (after === undefined) return { event: networkDeletedEvent, subject: id, facts };
+  const changed = changedFields(before, after);
+  if (Object.keys(changed).length === 0) return null;
+  // Labels may be too large for an event.
+  if ('labels' in changed)
+    changed['labels'] = Object.keys(changedFields(before.labels, after.labels)).slice(0, 64);
+  return { event: networkUpdatedEvent, subject: id, facts: { ...facts, changed } };
+}
+
+function changedFields(before: Record<string, unknown>, after: Record<string, unknown>) {
+  const names = Object.keys({ ...before, ...after }).filter(
+    (name) => canonicalJson(before[name]) !== canonicalJson(after[name]),
+  );
+  return Object.fromEntries(names.map((name) => [name, after[name] ?? null]));
 }
 
 function endpointFact({ before, after }: Change<EndpointRecord>): FactContent | null {

@@ -5,7 +5,6 @@ import { elapsed, type Time } from '@skein/basics';
 import {
   demandRevision,
   demandWithin,
-  jsonBytes,
   keys,
   SkeinError,
   type AddressRecord,
@@ -18,10 +17,12 @@ import {
   type ReplyOf,
   type SubnetTable,
   type addSubnetContract,
+  type changeNetworkContract,
   type deleteNetworkContract,
   type excludeContract,
   type includeContract,
   type listExclusionsContract,
+  type networkDefaultsContract,
 } from '@skein/contracts';
 import { cidrText, parseCidr, type Cidr } from '@skein/ip';
 import {
@@ -48,8 +49,14 @@ import {
   type Store,
 } from '@skein/store-client';
 import { causeOf, replyOrThrow } from './address-router';
-import { demandHostFeatures } from './host-features';
-import { demandCompatible } from './network-options';
+import { demandOfHosts } from './host-demands';
+import {
+  demandSmall,
+  optionsOfNew,
+  planChange,
+  planDefaults,
+  readDefaults,
+} from './network-options';
 import { findSharedContainers } from './shared-containers';
 
 /** Attempts to commit a change that conflicts with other changes. */
@@ -99,19 +106,17 @@ export class NetworkCatalog {
 
   async create(spec: NetworkSpec, context: RequestContext): Promise<NetworkReply> {
     const { name, subnets, vni, families, allowOverlap, mtu, ...rest } = spec;
-    demandCompatible(spec);
-    demandWithin('recordLabelBytes', jsonBytes(spec.labels), {
-      field: 'labels',
-      message: 'The labels are too large',
-    });
+    demandSmall(spec.labels);
     const overlap = allowOverlap === true ? { allowOverlap } : {};
     const id = `n${this.randomHex()}`;
     const cause = causeOf(context, this.time);
     const { reply: network, revision } = await this.change(context, async (options) => {
-      const [taken, { count }] = await Promise.all([
+      const [taken, { count }, defaults] = await Promise.all([
         this.store.get(keys.networkName(name), options),
         this.store.range({ key: keys.networks, prefix: true, countOnly: true }, options),
+        readDefaults({ store: this.store, options }),
       ]);
+      const hostOptions = optionsOfNew(spec, defaults.record);
       if (taken !== undefined) {
         const { networkId } = parseValue<{ networkId: string }>(taken);
         const facts = { name, networkId };
@@ -126,7 +131,7 @@ export class NetworkCatalog {
           pools: this.pools,
           cause,
           complete: (part) => ({
-            ...withOptions(rest, spec),
+            ...withOptions(rest, hostOptions),
             ...part,
             subnets: part.subnets as NetworkRecord['subnets'],
             created: cause,
@@ -135,6 +140,28 @@ export class NetworkCatalog {
       );
     });
     return { network, revision };
+  }
+
+  async update(
+    request: ParsedRequestOf<typeof changeNetworkContract>,
+    context: RequestContext,
+  ): Promise<NetworkReply> {
+    const { reply, revision } = await this.change(context, async (options) => {
+      const network = await this.find(request.network, context);
+      const plan = planChange(network, request);
+      return demandOfHosts(network.record, plan, { store: this.store, options });
+    });
+    return { network: reply, revision };
+  }
+
+  async defaults(
+    request: ParsedRequestOf<typeof networkDefaultsContract>,
+    context: RequestContext,
+  ) {
+    const { reply, revision } = await this.change(context, async (options) =>
+      planDefaults(await readDefaults({ store: this.store, options }), request),
+    );
+    return { ...reply, revision };
   }
 
   async addSubnet(
@@ -157,7 +184,7 @@ export class NetworkCatalog {
       const plan = await this.decide(options, (directory) =>
         planSubnetAddition(subnet, network, { ...common, directory }),
       );
-      return demandHostFeatures(network.record, plan, { ...reading, field: 'subnet.cidr' });
+      return demandOfHosts(network.record, plan, { ...reading, field: 'subnet.cidr' });
     });
     return { network: reply, revision };
   }
@@ -230,11 +257,12 @@ export class NetworkCatalog {
   /** Plans and commits a change, again if another change came first. */
   private async change<Reply>(
     context: RequestContext,
-    plan: (options: CallOptions) => Promise<Plan<Reply>>,
+    plan: (options: CallOptions) => Promise<Plan<Reply> & { readonly unchangedAt?: number }>,
   ): Promise<{ reply: Reply; revision: number }> {
     const options = callOptions(context);
     for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
-      const { transaction, reply } = await plan(options);
+      const { transaction, reply, unchangedAt } = await plan(options);
+      if (unchangedAt !== undefined) return { reply, revision: unchangedAt };
       const { succeeded, revision } = await this.commit(transaction, options);
       if (succeeded) return { reply, revision };
     }

@@ -1,11 +1,92 @@
-// Decides which options a network gets.
+// Decides which options a network gets: when it is created, from the cluster's defaults, and when it is changed.
 
-import { SkeinError, type NetworkSpec } from '@skein/contracts';
+import {
+  demandRevision,
+  demandWithin,
+  jsonBytes,
+  keys,
+  SkeinError,
+  type changeNetworkContract,
+  type networkDefaultsContract,
+  type NetworkRecord,
+  type NetworkSpec,
+  type ParsedRequestOf,
+} from '@skein/contracts';
+import { checkMtu, put, unchanged, type Plan, type Versioned } from '@skein/ipam';
+import { canonicalJson, optionsOff, sharedOptionsOf, withOptions } from '@skein/share';
+import type { HostOptions } from '@skein/share';
+import { parseValue } from '@skein/store-client';
+import { replyOrThrow } from './address-router';
+import type { Reading } from './host-demands';
 
-export function demandCompatible(
-  network: Pick<NetworkSpec, 'name' | 'internal' | 'outbound'>,
-): void {
+export async function readDefaults({ store, options }: Reading): Promise<Versioned<HostOptions>> {
+  const kv = await store.get(keys.networkDefaults, options);
+  return { record: kv ? parseValue<HostOptions>(kv) : {}, modRevision: kv?.modRevision ?? 0 };
+}
+
+/** The reply has every option. */
+export function planDefaults(
+  { record, modRevision }: Versioned<HostOptions>,
+  { change, ifRevisions }: ParsedRequestOf<typeof networkDefaultsContract>,
+): Plan<HostOptions> {
+  demandRevision(modRevision, ifRevisions);
+  const after = sharedOptionsOf({ ...record, ...change });
+  const plan = replacing(keys.networkDefaults, { record, modRevision }, after);
+  return { ...plan, reply: { ...optionsOff, ...after } };
+}
+
+/** A given option wins over the default, also one that is off. */
+export function optionsOfNew(spec: NetworkSpec, defaults: HostOptions): HostOptions {
+  demandCompatible(spec);
+  return { ...defaults, ...(spec.internal && { outbound: false }), ...spec };
+}
+
+export function planChange(
+  network: Versioned<NetworkRecord>,
+  { change, ifRevisions, isFenceProgrammed }: ParsedRequestOf<typeof changeNetworkContract>,
+): Plan<NetworkRecord> {
+  demandRevision(network.modRevision, ifRevisions);
+  const { mtu: formerMtu, isFencePending: wasPending, ...before } = network.record;
+  const { mtu = formerMtu, onHostLoss = wasPending ? 'fence' : before.onHostLoss } = change;
+  // Invariant (P1): addresses of a lost host are freed only in a network whose hosts all have the guard.
+  const isPending = onHostLoss === 'fence' && before.onHostLoss !== 'fence' && !isFenceProgrammed;
+  const options = { ...before, ...change, onHostLoss: isPending ? 'keep' : onHostLoss } as const;
+  const after: NetworkRecord = {
+    ...withOptions(before, options),
+    labels: merged(before.labels, change.labels),
+    ...(typeof mtu === 'number' && { mtu }),
+    ...(isPending && { isFencePending: true }),
+  };
+  demandCompatible(after);
+  if (change.mtu !== undefined) replyOrThrow(checkMtu(after.mtu, after.subnets, 'mtu'));
+  if (change.labels !== undefined) demandSmall(after.labels);
+  return { ...replacing(keys.network(after.id), network, after), reply: after };
+}
+
+export function demandSmall(labels: NetworkRecord['labels']): void {
+  const message = 'The labels are too large';
+  demandWithin('recordLabelBytes', jsonBytes(labels), { field: 'labels', message });
+}
+
+function demandCompatible(network: Pick<NetworkSpec, 'name' | 'internal' | 'outbound'>): void {
   if (!network.internal || network.outbound !== true) return;
   const message = `Network ${network.name} cannot be both internal and outbound: an internal network never reaches the outside`;
   throw new SkeinError('invalid_request', message, { field: 'outbound' });
+}
+
+function merged(
+  before: Record<string, string>,
+  change: Record<string, string | null> = {},
+): Record<string, string> {
+  const entries = Object.entries({ ...before, ...change });
+  return Object.fromEntries(
+    entries.filter((entry): entry is [string, string] => entry[1] !== null),
+  );
+}
+
+/** With `unchangedAt`, the record's revision, if there is nothing to write. */
+function replacing(key: string, before: Versioned<object>, after: object) {
+  const isSame = canonicalJson(before.record) === canonicalJson(after);
+  const transaction = { compare: [unchanged(key, before.modRevision)], success: [put(key, after)] };
+  return { transaction, ...(isSame && { unchangedAt: before.modRevision }) };
 }

@@ -15,6 +15,7 @@ export {
   planNetwork,
   planNetworkDeletion,
   planSubnetAddition,
+  checkMtu,
   unwrittenSince,
   type SharedContainers,
 } from './network-plan';
@@ -31,3 +32,4 @@ export { countUsage } from './usage';
 export { planExclusion, planInclusion } from './exclusions';
 export { type HostRoute, type NetworkDirectory } from './directory';
 export { beliefDigests, entriesOfBucket, type BeliefEntry } from './belief';
+export { put, unchanged } from './records';

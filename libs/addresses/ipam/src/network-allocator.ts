@@ -299,6 +299,7 @@ export class NetworkAllocator {
     if (this.isLost || view === null || fence === null) return this.forget();
     const byKey = new Map(found.map((kv) => [kv.key, kv]));
     if ((byKey.get(fence.key)?.createRevision ?? 0) !== fence.value) return this.forget();
+    this.refuseOutdated(byKey);
     const network = byKey.get(options.keys.network(options.networkId));
     if (network?.modRevision !== view.networkRevision) return this.reload();
     for (const { kind, id, key } of this.compared) {
@@ -307,7 +308,6 @@ export class NetworkAllocator {
       else if (kind === 'mac') view.refreshMac(id, kv);
       else if (kind !== 'condition') view.endpoints.refresh(kind, id, kv);
     }
-    this.refuseOutdated(byKey);
   }
 
   /** Refuses commands whose conditions no longer hold, since only their caller can decide again. */

@@ -232,7 +232,7 @@ function wantedFamilies(
 /** Linux disables IPv6 on interfaces with a smaller MTU (RFC 8200, section 5). */
 const minIpv6Mtu = 1_280;
 
-function checkMtu(
+export function checkMtu(
   mtu: number | undefined,
   subnets: readonly SubnetRecord[],
   field: string,

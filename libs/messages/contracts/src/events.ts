@@ -40,6 +40,14 @@ export const networkCreatedEvent = defineEvent({
   verb: 'created',
   body: networkBody,
 });
+export const networkUpdatedEvent = defineEvent({
+  noun: 'network',
+  verb: 'updated',
+  body: networkBody.extend({
+    /** The new value of each changed field. Null: removed or off. Of labels, only the names. */
+    changed: z.record(z.string(), z.unknown()),
+  }),
+});
 export const networkDeletedEvent = defineEvent({
   noun: 'network',
   verb: 'deleted',

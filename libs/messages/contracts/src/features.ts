@@ -5,7 +5,7 @@ import { SkeinError } from '@skein/errors';
 import type { HostOptions } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
 
-type NetworkOptions = Pick<NetworkRecord, keyof HostOptions | 'subnets'>;
+type NetworkOptions = Pick<NetworkRecord, keyof HostOptions | 'subnets' | 'isFencePending'>;
 type Network = NetworkOptions & Pick<NetworkRecord, 'name'>;
 type Host = Pick<HostRecord, 'id' | 'name' | 'features'>;
 
@@ -22,7 +22,7 @@ export const featureNeeds = [
   {
     feature: 'fencing',
     option: '--on-host-loss fence',
-    isNeededBy: ({ onHostLoss }) => onHostLoss === 'fence',
+    isNeededBy: ({ onHostLoss, isFencePending }) => isFencePending ?? onHostLoss === 'fence',
     remedy: 'use Linux 5.4 or newer with nftables for bridges, and restart the agent',
   },
   {
@@ -98,6 +98,13 @@ export function unmetNeeds(network: NetworkOptions, host: Host): FeatureNeed[] {
 
 const maxHostsInMessage = 10;
 
+/** For messages. */
+export function hostNames(hosts: readonly Pick<Host, 'name'>[]): string {
+  const names = hosts.slice(0, maxHostsInMessage).map(({ name }) => name);
+  const more = hosts.length > names.length ? ` and ${hosts.length - names.length} more` : '';
+  return `${names.join(', ')}${more}`;
+}
+
 /** The error for hosts that all lack the feature of `need`. */
 export function featureMissing(
   network: Network,
@@ -105,10 +112,8 @@ export function featureMissing(
   hosts: readonly Host[],
   field?: string,
 ): SkeinError {
-  const names = hosts.slice(0, maxHostsInMessage).map(({ name }) => name);
-  const more = hosts.length > names.length ? ` and ${hosts.length - names.length} more` : '';
-  const who =
-    hosts.length === 1 ? `Host ${names.join()} lacks` : `Hosts ${names.join(', ')}${more} lack`;
+  const names = hostNames(hosts);
+  const who = hosts.length === 1 ? `Host ${names} lacks` : `Hosts ${names} lack`;
   const message = `${who} the feature ${feature}, which network ${network.name} needs for ${option}: ${remedy}`;
   const facts = { network: network.name, feature, hosts: hosts.map(({ id }) => id) };
   return new SkeinError('feature_missing', message, {

@@ -19,6 +19,8 @@ export * from './store-upkeep';
 export * from './replica';
 export * from './state';
 export * from './features';
+export * from './host-selector';
+export * from './network-changes';
 export * from './idempotency';
 export * from './ipam';
 export * from './share';

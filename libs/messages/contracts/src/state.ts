@@ -29,6 +29,8 @@ export const keys = {
    * subnet.
    */
   subnetTable: `${stateRoot}subnet-table`,
+  /** The options that new networks get. */
+  networkDefaults: `${stateRoot}network-defaults`,
   host: (hostId: string) => `${stateRoot}host/${hostId}`,
   hosts: `${stateRoot}host/`,
   endpoint: (networkId: string, endpointId: string) =>
@@ -175,6 +177,8 @@ export const networkRecordSchema = z.object({
   internal: z.boolean(),
   encrypted: z.boolean(),
   ...hostOptionsSchema.shape,
+  /** Hosts fence already, but `onHostLoss` is `keep` until all have confirmed that. */
+  isFencePending: z.literal(true).optional(),
   /** The requested overlay MTU. Absent: derived from the hosts' underlay MTU. */
   mtu: z.int().min(576).max(65_485).optional(),
   labels: labelsSchema,

@@ -4,7 +4,7 @@
 
 import { isErrorCode, SkeinError, withRetry } from '@skein/errors';
 import { sendWithFetch, type HttpReply, type SendHttp } from './http';
-import type { DeleteReplies, GetReplies, PostBodies, PostReplies } from './replies';
+import type { DeleteReplies, GetReplies, PatchReplies, PostBodies, PostReplies } from './replies';
 
 const defaultAttempts = 4;
 /** Longer than between services, because a failed gateway takes a moment to restart. */
@@ -85,6 +85,14 @@ export class GatewayClient {
   ): Promise<PostReplies[Route]> {
     const path = pathOf(route, values);
     return this.#repeat('POST', path, { body, key }) as Promise<PostReplies[Route]>;
+  }
+
+  patch<Route extends keyof PatchReplies>(
+    route: Route,
+    body: object,
+    ...[values]: Given<Route>
+  ): Promise<PatchReplies[Route]> {
+    return this.#repeat('PATCH', pathOf(route, values), { body }) as Promise<PatchReplies[Route]>;
   }
 
   /** Sent only once: a second DELETE would fail with not found. */

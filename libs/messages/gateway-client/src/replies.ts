@@ -34,6 +34,7 @@ import type {
   listJoinTokensContract,
   listNetworksContract,
   listServicesContract,
+  networkDefaultsContract,
   NetworkFault,
   NetworkView,
   rangeContract,
@@ -53,6 +54,7 @@ import type {
   transactionContract,
   transferLeadershipContract,
   unlockContract,
+  updateNetworkContract,
   usageContract,
 } from '@skein/contracts';
 
@@ -77,6 +79,7 @@ export interface GetReplies {
   '/v1/addresses/{address}': ReplyOf<typeof addressHistoryContract>;
   '/v1/cluster': ClusterStatus;
   '/v1/cluster/alarms': ReplyOf<typeof alarmsContract>;
+  '/v1/cluster/defaults': ReplyOf<typeof networkDefaultsContract>;
   '/v1/cluster/members': Members;
   '/v1/cluster/replicas/{replica}': ClusterStatus;
   '/v1/cluster/settings': ReplyOf<typeof settingsContract>;
@@ -139,6 +142,11 @@ export interface PostBodies {
   '/v1/networks/{network}/endpoints': RequestOf<
     typeof createEndpointsContract
   >['endpoints'][number];
+}
+
+export interface PatchReplies {
+  '/v1/cluster/defaults': ReplyOf<typeof networkDefaultsContract>;
+  '/v1/networks/{network}': ReplyOf<typeof updateNetworkContract>;
 }
 
 export interface DeleteReplies {

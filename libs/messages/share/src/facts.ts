@@ -26,6 +26,7 @@ export interface NetworkFact extends Readonly<HostOptions> {
   readonly vni: number;
   readonly internal: boolean;
   readonly subnets: SubnetFact[];
+  readonly isFencePending?: true | undefined;
   /** The configured MTU. Absent: derived from the underlay. */
   readonly mtu?: number | undefined;
 }

@@ -35,7 +35,9 @@ function offValueOf(name: keyof HostOptions): unknown {
 }
 
 /** Every option, turned off. */
-const optionsOff = Object.fromEntries(hostOptionNames.map((name) => [name, offValueOf(name)])) as {
+export const optionsOff = Object.fromEntries(
+  hostOptionNames.map((name) => [name, offValueOf(name)]),
+) as {
   [Name in keyof HostOptions]-?: NonNullable<HostOptions[Name]>;
 };
 

@@ -7,6 +7,7 @@ export type { ServiceState } from './service-state';
 export { labelOf, withGivenNames, withLabels } from './given-names';
 export {
   hostOptionsSchema,
+  optionsOff,
   sharedOptionsOf,
   sharedOptionsShape,
   withOptions,

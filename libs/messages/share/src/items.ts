@@ -47,7 +47,16 @@ export function sharedHost(host: HostFact): SharedHost {
 
 export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork {
   const { id, name, vni, internal, subnets } = network;
-  return { id, name, vni, mtu, internal, subnets, ...sharedOptionsOf(network) };
+  return {
+    id,
+    name,
+    vni,
+    mtu,
+    internal,
+    subnets,
+    ...sharedOptionsOf(network),
+    ...(network.isFencePending && { onHostLoss: 'fence' as const }),
+  };
 }
 
 /** For a host that accepts ports of the network but has no endpoint in it. It needs no option that concerns endpoints. */

@@ -4,7 +4,7 @@ const remedies = {
   ok: 'frames of all sizes arrive',
   damaged: 'frames arrive damaged: check checksum offloading on the path',
   small:
-    'only small frames arrive: the MTU of the underlay is lower than configured; set a lower `mtu`',
+    'only small frames arrive: the MTU of the underlay is lower than configured; set a lower one with `skein network update --mtu`',
   none: 'no frames arrive: check the underlay and its firewalls for the VXLAN port (UDP)',
 };
 
@@ -12,10 +12,12 @@ interface ProbedPath {
   readonly state: keyof typeof remedies;
   /** The largest MTU that worked, if only small frames arrive. */
   readonly mtu?: number | undefined;
+  /** The network's name. */
+  readonly network: string;
 }
 
-export function pathRemedy({ state, mtu }: ProbedPath): string {
+export function pathRemedy({ state, mtu, network }: ProbedPath): string {
   if (mtu === undefined) return remedies[state];
   // This lasts only in networks with a configured MTU. For others the agents set a measured one.
-  return `frames larger than an MTU of ${mtu} are lost: fix the underlay, or create the network with --mtu ${mtu}`;
+  return `frames larger than an MTU of ${mtu} are lost: fix the underlay, or run \`skein network update ${network} --mtu ${mtu}\``;
 }

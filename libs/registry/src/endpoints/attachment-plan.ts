@@ -15,6 +15,7 @@ import {
   type RequestKey,
 } from '@skein/contracts';
 import { cidr, overlaps } from '@skein/ip';
+import { demandEnrolled } from '../hosts/enrolments';
 import type { FreshView } from '../state/fresh-view';
 import type { HostEntry, NetworkEntry } from '../state/entries';
 
@@ -31,6 +32,8 @@ export interface Planned {
   readonly container?: EndpointRecord['container'];
   /** Ranges from which its addresses are chosen. */
   readonly ranges?: AllocationRequest['ranges'];
+  /** Its host asks for it, and must be enrolled in the network. */
+  readonly isOwn?: true;
 }
 
 /** The idempotency key of an attach and the revision of its record. The attach is committed only if the record has not changed. */
@@ -58,6 +61,7 @@ export function demandPossible(
 ): void {
   demandRoom(view, network, plans);
   for (const plan of plans) {
+    if (plan.isOwn) demandEnrolled(network, plan.host);
     const host = view.state.host(plan.host.id);
     if (host?.state !== 'up') throw hostNotUp(plan);
     if (host.isDraining === true) throw hostDraining(plan);
@@ -140,8 +144,8 @@ function possibleOverlaps(
 }
 
 /**
- * Conditions against changes of networks before the commit. A new subnet may overlap another network of the sandbox, and a new option may
- * need a feature that a host lacks.
+ * Conditions against changes of networks before the commit. A new subnet may overlap another network of the sandbox, a new option may
+ * need a feature that a host lacks, and a new label may exclude a host.
  */
 function networkConditions(
   view: FreshView,
@@ -151,7 +155,8 @@ function networkConditions(
   const others = plans
     .filter(({ spec }) => spec.sandbox !== undefined)
     .flatMap((plan) => possibleOverlaps(view, network, plan));
-  const isAtRisk = others.length > 0 || plans.some(({ host }) => lackedBy(host).length > 0);
+  const isAtRisk =
+    others.length > 0 || plans.some(({ host, isOwn }) => isOwn ?? lackedBy(host).length > 0);
   const networks = isAtRisk ? [...new Set([network, ...others])] : [];
   return networks.map(({ id, revision }) => ({ key: keys.network(id), revision }));
 }

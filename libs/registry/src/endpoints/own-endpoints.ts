@@ -14,7 +14,6 @@ import { cidr, contains, parseAddress } from '@skein/ip';
 import { within, type RequestContext } from '@skein/messaging';
 import { canonicalJson } from '@skein/share';
 import { atMost, type Time } from '@skein/basics';
-import type { Enrolments } from '../hosts/enrolments';
 import type { Programmed } from '../feeds/feeds';
 import { unknownOutcome, type SendCommand } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
@@ -27,7 +26,6 @@ import { describedRecord, type TakenName } from './described-record';
 export interface OwnEndpointsOptions {
   readonly view: FreshView;
   readonly attachments: Attachments;
-  readonly enrolments: Enrolments;
   readonly release: AddressRelease;
   readonly send: SendCommand;
   readonly time: Time;
@@ -59,7 +57,7 @@ export class OwnEndpoints {
   }
 
   async attach(request: Attach, context: RequestContext): Promise<OwnAttached> {
-    const { view, attachments, enrolments } = this.#options;
+    const { view, attachments } = this.#options;
     const {
       host: hostId,
       endpointId,
@@ -83,12 +81,12 @@ export class OwnEndpoints {
       return { ...programmed, endpoint };
     };
     if (known !== undefined) return settled(known);
-    enrolments.demand(network, host);
     const plan: Planned = {
       ...planned({ host: hostId, ...spec }, host, endpointId, 0),
       engine,
       container,
       ranges,
+      isOwn: true,
     };
     const repeats = new Repeats(context);
     try {

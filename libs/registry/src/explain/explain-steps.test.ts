@@ -130,7 +130,8 @@ describe('the steps of a path', () => {
     const wrong = firstWrong({ ...findings(), network: { ...network, mtu: 8_950 }, mtu: 8_950 });
     expect(wrong).toMatchObject({
       step: 'mtu',
-      detail: 'Network web has an MTU of 8950, but the underlay of h1 only supports 1450',
+      detail:
+        'Network web has an MTU of 8950, but the underlay of h1 only supports 1450; run `skein network update web --mtu auto`',
     });
   });
 

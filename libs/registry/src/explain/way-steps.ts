@@ -13,7 +13,8 @@ export function mtuStep(network: NetworkEntry, mtu: number, ends: readonly End[]
   const tight = carried.find(({ carriesMtu }) => carriesMtu < mtu);
   const facts = { networkId: network.id, mtu, isGiven: network.mtu !== undefined, hosts: carried };
   if (tight !== undefined) {
-    const detail = `Network ${network.name} has an MTU of ${mtu}, but the underlay of ${tight.host} only supports ${tight.carriesMtu}`;
+    const remedy = `; run \`skein network update ${network.name} --mtu auto\``;
+    const detail = `Network ${network.name} has an MTU of ${mtu}, but the underlay of ${tight.host} only supports ${tight.carriesMtu}${network.mtu === undefined ? '' : remedy}`;
     return step('mtu', false, detail, facts);
   }
   const origin =
@@ -40,7 +41,9 @@ export function probeStep(network: NetworkEntry, at: End, target: End): Step {
   }
   const { networkId: _network, host: _host, ...found } = way;
   const isOk = way.state === 'ok';
-  const remedy = isOk ? '' : `; ${pathRemedy({ state: way.state, mtu: way.carriesMtu })}`;
+  const remedy = isOk
+    ? ''
+    : `; ${pathRemedy({ state: way.state, mtu: way.carriesMtu, network: network.name })}`;
   return step('probe', isOk, describe(way, from, to) + remedy, { ...facts, ...found });
 }
 

@@ -2,9 +2,11 @@
 
 import {
   createNetworkContract,
+  isChosen,
   partOfList,
   SkeinError,
   type declareNetworkContract,
+  type EnrolledNetwork,
   type HostRecord,
   type NetworkRecord,
   type ParsedRequestOf,
@@ -13,10 +15,9 @@ import {
 } from '@skein/contracts';
 import { cidr, cidrText } from '@skein/ip';
 import type { Deadline, Messenger, RequestContext } from '@skein/messaging';
-import { canonicalJson, hashText, hashToHex } from '@skein/share';
+import { canonicalJson, hashText, hashToHex, sharedOptionsOf } from '@skein/share';
 import type { HostEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { enrolledNetwork, isChosen } from './enrolment-rule';
 import type { Heartbeat } from './roster';
 
 export interface EnrolmentsOptions {
@@ -59,7 +60,7 @@ export class Enrolments {
   ): Promise<ReplyOf<typeof enrolmentContract>> {
     const host = await this.#options.view.findHost(hostId, deadline);
     const network = await this.#options.view.findNetwork(reference, deadline);
-    this.demand(network, host);
+    demandEnrolled(network, host);
     return { networks: [enrolledNetwork(network)], mark: this.#markOf(host) };
   }
 
@@ -67,18 +68,6 @@ export class Enrolments {
   isNew({ host: hostId, enrolment }: Heartbeat): boolean {
     const host = this.#options.view.state.host(hostId);
     return enrolment !== undefined && host !== undefined && enrolment !== this.#markOf(host);
-  }
-
-  /** Throws `network_not_attachable` or `host_not_enrolled`. */
-  demand(network: NetworkRecord, host: HostRecord): void {
-    const facts = { network: network.name, host: host.id };
-    if (!network.attachable) {
-      const message = `Network '${network.name}' is not attachable`;
-      throw new SkeinError('network_not_attachable', message, { field: 'network', facts });
-    }
-    if (isChosen(network, host)) return;
-    const message = `Network '${network.name}' is for other hosts: ${network.labels['hosts']}`;
-    throw new SkeinError('host_not_enrolled', message, { field: 'network', facts });
   }
 
   /** Creates the network, or returns the existing one if it has these subnets. */
@@ -97,7 +86,7 @@ export class Enrolments {
       if (SkeinError.from(thrown).code !== 'network_name_taken') throw thrown;
     }
     const { revision: _, ...known } = await view.findNetwork(spec.name, context.deadline);
-    this.demand(known, host);
+    demandEnrolled(known, host);
     const missing = (spec.subnets ?? []).find(
       (one) => !known.subnets.some((each) => each.cidr === canonical(one.cidr)),
     );
@@ -127,6 +116,23 @@ export class Enrolments {
     this.#marks.set(labels, mark);
     return mark;
   }
+}
+
+/** Throws `network_not_attachable` or `host_not_enrolled`. */
+export function demandEnrolled(network: NetworkRecord, host: HostRecord): void {
+  const facts = { network: network.name, host: host.id };
+  if (!network.attachable) {
+    const message = `Network '${network.name}' is not attachable`;
+    throw new SkeinError('network_not_attachable', message, { field: 'network', facts });
+  }
+  if (isChosen(network, host)) return;
+  const message = `Network '${network.name}' is for other hosts: ${network.labels['hosts']}`;
+  throw new SkeinError('host_not_enrolled', message, { field: 'network', facts });
+}
+
+function enrolledNetwork(network: NetworkRecord): EnrolledNetwork {
+  const { id, name, subnets, internal, labels } = network;
+  return { id, name, subnets, internal, labels, ...sharedOptionsOf(network) };
 }
 
 function canonical(text: string): string {

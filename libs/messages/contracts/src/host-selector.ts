@@ -1,7 +1,6 @@
-// Decides which networks a host's container engine may use: attachable ones whose label `hosts` matches the host's labels. Pure.
+// Decides which hosts' container engines may use a network.
 
-import type { EnrolledNetwork, HostRecord, NetworkRecord } from '@skein/contracts';
-import { sharedOptionsOf } from '@skein/share';
+import type { HostRecord, NetworkRecord } from './state';
 
 /** Label of a network that selects hosts: `key=value` or `key`, separated by commas. All must match. */
 export const hostsLabel = 'hosts';
@@ -17,9 +16,4 @@ export function isChosen(
     const found = host.labels[key];
     return found !== undefined && (value.length === 0 || found === value.join('='));
   });
-}
-
-export function enrolledNetwork(network: NetworkRecord): EnrolledNetwork {
-  const { id, name, subnets, internal, labels } = network;
-  return { id, name, subnets, internal, labels, ...sharedOptionsOf(network) };
 }

@@ -1,0 +1,71 @@
+// Requests that change a network in use, and the options of new networks. `ipam` commits a change; `registry` waits for the hosts.
+
+import { sharedOptionsShape } from '@skein/share';
+import * as z from 'zod';
+import { defineContract } from './contract';
+import { networkFaultSchema } from './faults';
+import { idSchema, labelsSchema, referenceSchema, revisionSchema } from './names';
+import { ifRevisionsSchema } from './precondition';
+import { networkViewSchema } from './registry';
+import { networkRecordSchema } from './state';
+
+/** Absent fields stay as they are. */
+export const networkChangeSchema = z.strictObject({
+  ...sharedOptionsShape,
+  mtu: networkRecordSchema.shape.mtu
+    .nullable()
+    .meta({ description: 'Null: the largest that all its hosts support.' }),
+  labels: z
+    .record(labelsSchema.keyType, labelsSchema.valueType.nullable())
+    .optional()
+    .meta({ description: 'Sets these labels, and removes those that are null.' }),
+});
+export type NetworkChange = z.output<typeof networkChangeSchema>;
+
+const change = {
+  network: referenceSchema,
+  change: networkChangeSchema,
+  ifRevisions: ifRevisionsSchema,
+};
+
+export const changeNetworkContract = defineContract({
+  service: 'ipam',
+  verb: 'change-network',
+  description: 'Changes the MTU, labels and options of a network, if its hosts can follow.',
+  request: z.strictObject({
+    ...change,
+    /** All hosts have programmed the pending fence. */
+    isFenceProgrammed: z.literal(true).optional(),
+  }),
+  reply: z.object({ network: networkRecordSchema, revision: revisionSchema }),
+  idempotent: false,
+});
+
+export const updateNetworkContract = defineContract({
+  service: 'registry',
+  verb: 'update-network',
+  description:
+    'Changes a network. Answers when every live host of it has programmed the change, or after `waitMs` with the hosts that have not.',
+  request: z.strictObject({ ...change, waitMs: z.int().min(0).max(30_000).default(3_000) }),
+  reply: networkViewSchema.extend({
+    behind: z.array(idSchema),
+    hostFaults: z.array(networkFaultSchema).optional(),
+  }),
+  idempotent: false,
+  timeoutMs: 15_000,
+});
+
+export const networkDefaultsSchema = z.strictObject(sharedOptionsShape);
+
+export const networkDefaultsContract = defineContract({
+  service: 'ipam',
+  verb: 'network-defaults',
+  description: 'Returns the options that new networks get, after setting those in `change`.',
+  request: z.strictObject({
+    change: networkDefaultsSchema.default({}),
+    ifRevisions: ifRevisionsSchema,
+  }),
+  /** `revision`: when they last changed, or 0. */
+  reply: z.object({ ...sharedOptionsShape, revision: revisionSchema }),
+  idempotent: true,
+});

@@ -1,0 +1,78 @@
+// Changes a network through `ipam`, and waits for its hosts. A fence is turned on in two steps: first the hosts program their guards, and
+// only then may the addresses of a lost host be freed (P1).
+
+import {
+  changeNetworkContract,
+  SkeinError,
+  type NetworkRecord,
+  type ParsedRequestOf,
+  type updateNetworkContract,
+} from '@skein/contracts';
+import type { Messenger, RequestContext } from '@skein/messaging';
+import { waitOf } from '../endpoints/attachments';
+import type { Feeds, Programmed } from '../feeds/feeds';
+import type { NetworkEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+
+export interface NetworkUpdatesOptions {
+  readonly view: FreshView;
+  readonly feeds: Feeds;
+  readonly messenger: Pick<Messenger, 'request'>;
+}
+
+type Updated = Omit<Programmed, 'faults'> & { readonly network: NetworkEntry };
+
+export class NetworkUpdates {
+  constructor(private readonly options: NetworkUpdatesOptions) {}
+
+  async update(
+    { waitMs, ...request }: ParsedRequestOf<typeof updateNetworkContract>,
+    context: RequestContext,
+  ): Promise<Updated> {
+    const { view, feeds, messenger } = this.options;
+    const { network, revision } = await messenger.request(changeNetworkContract, request, {
+      context,
+    });
+    const hosts = () => this.#hostsOf(network);
+    const { faults: _, ...programmed } = await feeds.programmed(
+      network.id,
+      hosts,
+      revision,
+      waitOf({ waitMs }, context),
+    );
+    const updated = { ...programmed, network: { ...network, revision } };
+    if (network.isFencePending !== true) return updated;
+    // There is no wait for a host that is down, but it has no guard either.
+    const down = hosts().filter((id) => view.state.host(id)?.state === 'down');
+    const behind = [...new Set([...programmed.behind, ...down])].sort();
+    if (behind.length > 0 || view.revision < revision) return { ...updated, behind };
+    return { ...updated, network: await this.#confirmFence(updated.network, context) };
+  }
+
+  /** Detached endpoints whose addresses are still held count too: their containers may still run. */
+  #hostsOf({ id }: NetworkRecord): string[] {
+    const { state, detachments } = this.options.view;
+    const holding = [...detachments.values()].filter(({ networkId }) => networkId === id);
+    return [...state.participantsOf(id).keys(), ...holding.flatMap(({ host }) => host ?? [])];
+  }
+
+  /** The fence stays pending if the network was changed meanwhile. */
+  async #confirmFence(pending: NetworkEntry, context: RequestContext): Promise<NetworkEntry> {
+    const ifRevisions = [pending.revision];
+    const request = {
+      network: pending.id,
+      change: {},
+      ifRevisions,
+      isFenceProgrammed: true as const,
+    };
+    try {
+      const made = await this.options.messenger.request(changeNetworkContract, request, {
+        context,
+      });
+      return { ...made.network, revision: made.revision };
+    } catch (thrown) {
+      if (SkeinError.from(thrown).code === 'precondition_failed') return pending;
+      throw thrown;
+    }
+  }
+}
