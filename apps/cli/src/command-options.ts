@@ -24,3 +24,11 @@ export const label = (text: string, earlier: Record<string, string> | undefined)
   if (at < 1) throw new InvalidArgumentError('Expected name=value.');
   return { ...earlier, [text.slice(0, at)]: text.slice(at + 1) };
 };
+
+/** `zone=a,edge`. A name without a value matches any value. */
+export const hostLabels = (text: string, earlier: Record<string, string> | undefined) => {
+  const pairs = commas(text).map((part) => /^([^=]+?)\s*(?:=\s*(.*))?$/.exec(part));
+  if (pairs.includes(null))
+    throw new InvalidArgumentError('Expected name=value, separated by commas.');
+  return { ...earlier, ...Object.fromEntries(pairs.map((pair) => [pair?.[1], pair?.[2] ?? ''])) };
+};

@@ -1,6 +1,6 @@
 // Commands for services of a network.
 
-import { label } from './command-options';
+import { hostLabels, label } from './command-options';
 import type { SkeinCommand } from './skein-command';
 
 export function registerServiceCommands(program: SkeinCommand): void {
@@ -28,10 +28,27 @@ export function registerServiceCommands(program: SkeinCommand): void {
     .option('--label <name=value>', 'set a label; can be repeated', label)
     .examples('skein service create web api')
     .runs(load, 'declare');
+  const loadPorts = () => import('./commands/service-ports');
+  service
+    .command('publish <network> <service> <ports...>')
+    .description('let hosts accept ports for a service, each as [ADDRESS:]PORT[:TARGET][/udp]')
+    .option('--hosts <labels>', 'only on hosts with these labels, as name=value,…', hostLabels)
+    .examples(
+      'skein service publish web api 8080:80',
+      'skein service publish web dns 192.0.2.1:53/udp --hosts role=edge',
+    )
+    .runs(loadPorts, 'publish');
+  service
+    .command('unpublish <network> <service> <ports...>')
+    .description('remove published ports of a service, or all')
+    .examples('skein service unpublish web api 8080', 'skein service unpublish web api all')
+    .runs(loadPorts, 'unpublish');
   service
     .command('delete <network> <service>')
     .aliases(['rm', 'withdraw'])
-    .description('delete a service that has no backends; the name withdraw is deprecated')
+    .description(
+      'delete a service that has no backends, with its ports; the name withdraw is deprecated',
+    )
     .yesOption()
     .examples('skein service delete web api --yes')
     .runs(load, 'withdraw');

@@ -20,5 +20,10 @@ export function measureView(meter: Meter, { view, history, isServing }: Measured
   ]);
   meter.gauge('historyBytes', () => history.bytes());
   meter.gauge('networks', () => [...view.state.networks()].length);
+  meter.gauge('publishedPorts', () =>
+    [...view.state.publishedServices()]
+      .flatMap(({ published }) => published?.ports ?? [])
+      .reduce((sum, { count = 1 }) => sum + count, 0),
+  );
   meter.gauge('endpoints', () => [...view.state.endpoints()].length);
 }

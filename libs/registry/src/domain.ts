@@ -27,6 +27,9 @@ import { Roster } from './hosts/roster';
 import type { SendCommand } from './network-commands';
 import { NetworkUpdates } from './networks/network-updates';
 import type { Fence, IdGenerator } from './ports';
+import { PortLabels } from './publishing/port-labels';
+import { PortRecords } from './publishing/port-records';
+import { PublishedPorts } from './publishing/published-ports';
 import { RestoreMerge } from './restore/restore-merge';
 import { ServiceCatalog } from './services/service-catalog';
 import type { HostEntry } from './state/entries';
@@ -113,7 +116,10 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     send,
     time,
   });
-  const services = new ServiceCatalog({ store, view, time, send });
+  const records = new PortRecords({ store, view, time, fence });
+  const portLabels = new PortLabels({ view, records, time, logger });
+  const ports = new PublishedPorts({ view, feeds, records, labels: portLabels, restore });
+  const services = new ServiceCatalog({ ports, store, view, time, send });
   return {
     view,
     feeds,
@@ -137,6 +143,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     traffic: new TrafficQuery({ view, messenger, time }),
     queries: new Queries({ view, roster, feeds, time, leaseMs, registry, restore }),
     services,
+    ports,
+    portLabels,
     explainer: new Explainer({ store, view, feeds, services, messenger }),
     liveness: new LivenessLoop({
       view,
@@ -160,6 +168,7 @@ export function startDomain({
   fencing,
   addressRelease,
   nameHandover,
+  portLabels,
   commands,
   restore,
 }: Domain): () => void {
@@ -169,12 +178,14 @@ export function startDomain({
   fencing.start();
   addressRelease.start();
   nameHandover.start();
+  portLabels.start();
   return () => {
     restore.stop();
     fencing.stop();
     liveness.stop();
     addressRelease.stop();
     nameHandover.stop();
+    portLabels.stop();
     commands.stop();
     feeds.stop();
   };

@@ -3,6 +3,7 @@
 import type { Backend } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
 import { demandConsent, type Session } from '../session';
+import { portsText, portWarnings } from './service-ports';
 
 const reasons: Readonly<Record<NonNullable<Backend['reason']>, string>> = {
   host_down: 'its host is down',
@@ -19,13 +20,14 @@ export async function list({ api, out }: Session, network: string) {
   const services = await api.list('/v1/networks/{network}/services', 'services', { network });
   out.show({ services }, () =>
     out.table(
-      ['service', 'live', 'suspended', 'backends', 'declared'],
+      ['service', 'live', 'suspended', 'backends', 'declared', 'ports'],
       services.map((each) => [
         each.name,
         each.live,
         each.suspended,
         each.backends.map(({ name }) => name).join(', '),
         time(each.declared?.at),
+        portsText(each.publishing),
       ]),
       'no services; create one with `skein attach … --service <name>`',
     ),
@@ -38,6 +40,7 @@ export async function show({ api, out }: Session, network: string, service: stri
     const facts = fields([
       ['service', found.name],
       ['network', found.network],
+      ['ports', portsText(found.publishing)],
       ['live', found.live],
       ['suspended', found.suspended],
       ['declared', found.declared && `${time(found.declared.at)} by ${found.declared.request}`],
@@ -54,7 +57,9 @@ export async function show({ api, out }: Session, network: string, service: stri
       ]),
       'no backends',
     );
-    return `${facts}\n\n${backends}`;
+    return [facts, backends, portWarnings(found.publishing).join('\n')]
+      .filter(Boolean)
+      .join('\n\n');
   });
 }
 

@@ -14,6 +14,7 @@ import { NetworkDefaultsController } from './network-defaults.controller';
 import { NetworksController } from './networks.controller';
 import { ReachabilityController } from './reachability.controller';
 import { ReplicasController } from './replicas.controller';
+import { PortsController } from './ports.controller';
 import { ServicesController } from './services.controller';
 import { TokensController } from './tokens.controller';
 
@@ -23,6 +24,7 @@ export const apiControllers = [
   AddressesController,
   EndpointsController,
   ServicesController,
+  PortsController,
   HostsController,
   ReachabilityController,
   JoinTokensController,

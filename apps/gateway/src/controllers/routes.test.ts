@@ -40,6 +40,7 @@ describe('route table', () => {
       'DELETE /v1/networks/{network}',
       'DELETE /v1/networks/{network}/endpoints/{endpoint}',
       'DELETE /v1/networks/{network}/services/{service}',
+      'DELETE /v1/networks/{network}/services/{service}/ports',
       'DELETE /v1/tokens/{token}',
       'GET /v1/addresses/{address}',
       'GET /v1/cluster',
@@ -97,6 +98,7 @@ describe('route table', () => {
       'POST /v1/networks/{network}/endpoints',
       'POST /v1/networks/{network}/endpoints:batch',
       'POST /v1/networks/{network}/services',
+      'POST /v1/networks/{network}/services/{service}/ports',
       'POST /v1/networks/{network}/subnets',
       'POST /v1/tokens',
     ]);

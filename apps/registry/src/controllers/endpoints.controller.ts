@@ -1,4 +1,4 @@
-// Attaches and detaches endpoints, for users and for the container runtimes of hosts, and declares services.
+// Attaches and detaches endpoints, for users and for the container runtimes of hosts, declares services and publishes their ports.
 
 import { Controller, Inject, UseGuards } from '@nestjs/common';
 import {
@@ -11,6 +11,8 @@ import {
   detachOwnContract,
   gatheredAttachesContract,
   updateNetworkContract,
+  publishPortsContract,
+  unpublishPortsContract,
   withdrawServiceContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -79,6 +81,16 @@ export class RegistryEndpointsController {
   @Serve(declareServiceContract, { role: 'active' })
   declare(request: ParsedRequestOf<typeof declareServiceContract>, context: RequestContext) {
     return this.current.domain.services.declare(request, context);
+  }
+
+  @Serve(publishPortsContract, { role: 'active' })
+  publish(request: ParsedRequestOf<typeof publishPortsContract>, context: RequestContext) {
+    return this.current.domain.ports.publish(request, context);
+  }
+
+  @Serve(unpublishPortsContract, { role: 'active' })
+  unpublish(request: ParsedRequestOf<typeof unpublishPortsContract>, context: RequestContext) {
+    return this.current.domain.ports.unpublish(request, context);
   }
 
   @Serve(withdrawServiceContract, { role: 'active' })

@@ -7,10 +7,14 @@ import {
   hostDownEvent,
   hostRemovedEvent,
   hostUpEvent,
+  keys,
   networkCreatedEvent,
   networkDeletedEvent,
   networkUpdatedEvent,
   parseStateKey,
+  servicePublishedEvent,
+  serviceUnpublishedEvent,
+  type PortsRecord,
   type EndpointRecord,
   type EventContract,
   type HostRecord,
@@ -20,7 +24,7 @@ import {
   type StoreEvent,
 } from '@skein/contracts';
 import { changeOf } from '@skein/registry';
-import { canonicalJson } from '@skein/share';
+import { canonicalJson, formatPort } from '@skein/share';
 
 export interface Fact {
   readonly revision: number;
@@ -58,7 +62,8 @@ function readFacts(revision: RevisionEvents): Fact[] {
     }));
 }
 
-function factOf(event: StoreEvent): FactContent | null {
+function factOf(event: StoreEvent): FactContent | FactContent[] | null {
+  if (event.kv.key.startsWith(keys.allPorts)) return portFacts(read<PortsRecord>(event));
   switch (parseStateKey(event.kv.key).kind) {
     case 'network':
       return networkFact(read<NetworkRecord>(event));
@@ -121,6 +126,23 @@ function endpointFact({ before, after }: Change<EndpointRecord>): FactContent | 
   const event = after === undefined ? endpointDetachedEvent : endpointAttachedEvent;
   const { id, networkId, name, host, addresses } = endpoint;
   return { event, subject: id, facts: { networkId, endpointId: id, name, host, addresses } };
+}
+
+function portFacts({ before, after }: Change<PortsRecord>): FactContent[] {
+  const record = after ?? before;
+  if (record === undefined) return [];
+  const { networkId, name } = record;
+  const factOfOnly = (event: EventContract, one?: PortsRecord, other?: PortsRecord) => {
+    const both = new Set(other?.ports.map((port) => canonicalJson(port)));
+    const ports = one?.ports.filter((port) => !both.has(canonicalJson(port))).map(formatPort) ?? [];
+    return ports.length === 0
+      ? []
+      : [{ event, subject: networkId, facts: { networkId, name, ports } }];
+  };
+  return [
+    ...factOfOnly(serviceUnpublishedEvent, before, after),
+    ...factOfOnly(servicePublishedEvent, after, before),
+  ];
 }
 
 function hostFact({ before, after }: Change<HostRecord>): FactContent | null {

@@ -73,6 +73,24 @@ export const endpointDetachedEvent = defineEvent({
   body: endpointBody,
 });
 
+/** `ports`: those that were added or removed, such as `8080:80/tcp`. */
+const portsBody = z.object({
+  ...committed,
+  networkId: idSchema,
+  name: z.string(),
+  ports: z.array(z.string()),
+});
+export const servicePublishedEvent = defineEvent({
+  noun: 'service',
+  verb: 'published',
+  body: portsBody,
+});
+export const serviceUnpublishedEvent = defineEvent({
+  noun: 'service',
+  verb: 'unpublished',
+  body: portsBody,
+});
+
 const hostBody = z.object({ ...committed, hostId: idSchema, reason: z.string().optional() });
 export const hostUpEvent = defineEvent({ noun: 'host', verb: 'up', body: hostBody });
 export const hostDownEvent = defineEvent({ noun: 'host', verb: 'down', body: hostBody });
@@ -92,7 +110,7 @@ export const kernelRepairedEvent = defineEvent({
   }),
 });
 
-const historyNouns = ['network', 'endpoint', 'host', 'history'];
+const historyNouns = ['network', 'endpoint', 'service', 'host', 'history'];
 
 /** Whether the history includes events of this type. Others are published but not stored. */
 export function isInHistory(type: string): boolean {

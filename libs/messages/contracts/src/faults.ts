@@ -12,6 +12,8 @@ export const agentFaultSchema = z.object({
    * of an endpoint or the whole host.
    */
   vni: z.int().optional(),
+  /** The service whose published port is not accepted. */
+  serviceId: z.string().optional(),
   code: z.string(),
   /** The kernel's error message. */
   message: z.string(),

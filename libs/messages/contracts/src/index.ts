@@ -33,6 +33,7 @@ export * from './hosts';
 export * from './registry';
 export * from './first-release';
 export * from './services';
+export * from './ports';
 export * from './own-endpoints';
 export * from './docker-swarm';
 export * from './access';

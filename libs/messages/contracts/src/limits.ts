@@ -9,6 +9,9 @@ export const limits = {
   endpointsOfHost: 15_000,
   /** For one network on one host: a Linux bridge has 1,023 ports, and Skein uses two of them. */
   interfacesOfNetworkOnHost: 1_000,
+  /** Each port of a range counts, since each is an entry in the firewall of every host that accepts it. */
+  portsOfService: 1_000,
+  publishedPorts: 10_000,
   /** For one endpoint, as JSON. Much larger than measured, because version 0.1 had no limit. */
   labelBytes: 65_536,
   /** For one network or service, as JSON. Its record must fit into one value of the store. */

@@ -15,6 +15,7 @@ import {
   revisionSchema,
 } from './names';
 import { page, pageReply } from './page';
+import { publishingSchema } from './ports';
 import { ifRevisionsSchema } from './precondition';
 import { serviceRecordSchema, unreadySchema } from './state';
 
@@ -47,6 +48,8 @@ export const serviceViewSchema = z.object({
   suspended: z.int(),
   /** Sorted by name, at most `maxListedBackends`. The counts include all. */
   backends: z.array(backendSchema),
+  /** Absent: it has no published ports, and no label asks for any. */
+  publishing: publishingSchema.optional(),
   /** The newest revision of its record and its backends. */
   revision: revisionSchema,
 });

@@ -341,6 +341,8 @@ export const portsRecordSchema = z.object({
   networkId: idSchema,
   name: endpointNameSchema,
   ports: z.array(publishedPortSchema),
+  /** Since when the service has no backend, if it has ports from labels. */
+  idleSince: timeSchema.optional(),
   /** The last change. */
   cause: causeSchema,
 });

@@ -37,6 +37,7 @@ import type {
   networkDefaultsContract,
   NetworkFault,
   NetworkView,
+  publishPortsContract,
   rangeContract,
   reachabilityContract,
   readmitHostContract,
@@ -129,6 +130,7 @@ export interface PostReplies {
   '/v1/networks': NetworkView;
   '/v1/networks/{network}/endpoints': AttachedEndpoint;
   '/v1/networks/{network}/services': ServiceView;
+  '/v1/networks/{network}/services/{service}/ports': ReplyOf<typeof publishPortsContract>;
   '/v1/networks/{network}/subnets': NetworkView;
   '/v1/tokens': AccessView & Changed & { readonly token: string };
 }
@@ -159,5 +161,6 @@ export interface DeleteReplies {
   '/v1/networks/{network}': ReplyOf<typeof deleteNetworkContract>;
   '/v1/networks/{network}/endpoints/{endpoint}': ReplyOf<typeof deleteEndpointContract>;
   '/v1/networks/{network}/services/{service}': Changed;
+  '/v1/networks/{network}/services/{service}/ports': ReplyOf<typeof publishPortsContract>;
   '/v1/tokens/{token}': Changed;
 }

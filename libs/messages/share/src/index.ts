@@ -21,6 +21,7 @@ export {
   sharedNamesOf,
   usedAddressesOf,
 } from './items';
+export * from './port-text';
 export * from './published-port';
 export * from './service-check';
 export * from './service-labels';

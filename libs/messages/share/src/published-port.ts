@@ -17,7 +17,7 @@ export const sharedPortSchema = z.object({
 export type SharedPort = z.output<typeof sharedPortSchema>;
 
 export const publishedPortSchema = sharedPortSchema.extend({
-  /** Only hosts with all of these labels accept it. Absent: all hosts. */
+  /** Only hosts with all of these labels accept it. An empty value matches any. Absent: all hosts. */
   hosts: z.record(z.string().min(1).max(128), z.string().max(1_024)).optional(),
   /** A label of a backend asked for it. */
   fromLabel: z.literal(true).optional(),
@@ -26,12 +26,19 @@ export type PublishedPort = z.output<typeof publishedPortSchema>;
 
 /** Whether the port is meant for this host. */
 export function selects({ hosts = {} }: PublishedPort, { labels }: HostFact): boolean {
-  return Object.entries(hosts).every(([name, value]) => labels?.[name] === value);
+  return Object.entries(hosts).every(([name, value]) =>
+    value === '' ? Object.hasOwn(labels ?? {}, name) : labels?.[name] === value,
+  );
 }
 
 /** The features that a host needs to accept ports of the network, and lacks. */
-export function lackedForPorts({ features = [] }: HostFact, { subnets }: NetworkFact): string[] {
-  const needed = subnets.some(({ cidr }) => cidr.includes(':')) ? ['ports', 'ipv6'] : ['ports'];
+export function lackedForPorts(
+  { features = [] }: HostFact,
+  { subnets }: NetworkFact,
+): ('ports' | 'ipv6')[] {
+  const needed: ('ports' | 'ipv6')[] = subnets.some(({ cidr }) => cidr.includes(':'))
+    ? ['ports', 'ipv6']
+    : ['ports'];
   return needed.filter((feature) => !features.includes(feature));
 }
 

@@ -2,6 +2,7 @@
 // cannot be refused: it has no effect, and is shown as a fault.
 
 import { plainValue } from '@skein/basics';
+import { parsePorts, publishLabel } from './port-text';
 import { parseServiceCheck } from './service-check';
 import type { ServiceOptions } from './service-options';
 
@@ -23,7 +24,7 @@ const readers: Readonly<Record<string, (value: string) => ServiceOptions>> = {
   'skein.service.check': (value) =>
     wordOf(value) === 'none' ? {} : { check: parseServiceCheck(value) },
   'skein.health': (value) => (oneOf(value, ['ignore']), {}),
-  'skein.publish': () => ({}),
+  [publishLabel]: (value) => (parsePorts(value), {}),
   'skein.allow-address': () => ({}),
   'skein.ports': () => ({}),
 };

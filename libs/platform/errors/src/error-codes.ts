@@ -79,6 +79,8 @@ export const errorCodes = {
   endpoint_name_taken: entry(409, 'conflict', 'Endpoint name already in use in this network'),
   service_exists: entry(409, 'conflict', 'Service already exists'),
   service_in_use: entry(409, 'conflict', 'Service still has backends'),
+  port_taken: entry(409, 'conflict', 'Port is already published'),
+  port_not_found: entry(404, 'notFound', 'Published port not found'),
   address_taken: entry(409, 'conflict', 'Address already in use'),
   address_reserved: entry(409, 'conflict', 'Address is reserved'),
   address_outside_subnet: entry(422, 'usage', 'Address is outside the subnets of the network'),

@@ -127,7 +127,13 @@ describe('services', () => {
       return world.ipam.send(network, command, given);
     };
     const { store, view } = world;
-    const repeating = new ServiceCatalog({ store, view, send, time: { wallMs: () => 1 } });
+    const repeating = new ServiceCatalog({
+      ports: world.domain.ports,
+      store,
+      view,
+      send,
+      time: { wallMs: () => 1 },
+    });
     const { revision } = await repeating.withdraw({ network: 'web', service: 'api' }, context());
     const key = keys.service('n1', 'api');
     expect(await store.range({ key, revision })).toMatchObject({ kvs: [] });

@@ -26,6 +26,7 @@ import { readAll, type Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { Repeats } from '../endpoints/attachments';
 import type { SendCommand } from '../network-commands';
+import type { PublishedPorts } from '../publishing/published-ports';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { backendOf } from './backends';
@@ -35,6 +36,7 @@ export interface ServiceCatalogOptions {
   readonly view: FreshView;
   readonly time: Pick<Time, 'wallMs'>;
   readonly send: SendCommand;
+  readonly ports: Pick<PublishedPorts, 'describe' | 'clear'>;
 }
 
 type Declared = ServiceRecord & { readonly revision: number };
@@ -67,8 +69,10 @@ export class ServiceCatalog {
   ): Promise<ServiceView> {
     const network = await this.#options.view.findNetwork(reference, context.deadline);
     const { declared, backends } = await this.#check(network, service, context);
-    if (declared === undefined && backends.length === 0) throw notFound(network, service);
-    return this.#view(network, service, declared, backends);
+    const found = this.#view(network, service, declared, backends);
+    if (declared === undefined && backends.length === 0 && !found.publishing)
+      throw notFound(network, service);
+    return found;
   }
 
   async declare(
@@ -103,7 +107,13 @@ export class ServiceCatalog {
     const { view, store, send, time } = this.#options;
     const network = await view.findNetwork(request.network, context.deadline);
     const { declared, backends } = await this.#check(network, request.service, context);
-    if (declared === undefined && backends.length === 0) throw notFound(network, request.service);
+    const isPublished =
+      view.state.servicesOf(network.id).get(request.service)?.published !== undefined;
+    const clearPorts = () => this.#options.ports.clear(network.id, request.service, context);
+    if (declared === undefined && backends.length === 0) {
+      if (!isPublished) throw notFound(network, request.service);
+      return { revision: await clearPorts() };
+    }
     if (declared !== undefined) demandRevision(declared.revision, request.ifRevisions);
     if (declared === undefined || backends.length > 0) throw inUse(request.service, backends);
     const cause = { request: context.requestId, at: time.wallMs() };
@@ -118,7 +128,7 @@ export class ServiceCatalog {
         return store.range({ key: keys.service(network.id, request.service) }, { context });
       },
     );
-    return { revision };
+    return { revision: isPublished ? await clearPorts() : revision };
   }
 
   async #check(network: NetworkEntry, name: string, context: RequestContext) {
@@ -140,6 +150,7 @@ export class ServiceCatalog {
     const all = backends.map(backendOf);
     all.sort((a, b) => (a.name < b.name ? -1 : 1));
     const live = all.filter((each) => each.state === 'live').length;
+    const publishing = this.#options.ports.describe(network, name);
     return {
       network: network.name,
       networkId: network.id,
@@ -148,6 +159,7 @@ export class ServiceCatalog {
       live,
       suspended: all.length - live,
       backends: all.slice(0, maxListedBackends),
+      ...(publishing && { publishing }),
       revision: backends.reduce(
         (latest, { endpoint }) => Math.max(latest, endpoint.revision),
         declared?.revision ?? 0,

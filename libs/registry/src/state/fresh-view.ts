@@ -107,6 +107,14 @@ export class FreshView {
     return [...this.#names.sharing].flatMap((id) => this.state.endpoint(id) ?? []);
   }
 
+  get hasPublishLabels(): boolean {
+    return this.#names.publishing.size > 0;
+  }
+
+  endpointsWithPublishLabel(): EndpointEntry[] {
+    return [...this.#names.publishing].flatMap((id) => this.state.endpoint(id) ?? []);
+  }
+
   /** Called after each change, before calls that wait for its revision continue. */
   onChange(listener: (change: ViewChange) => void): () => void {
     this.#listeners.add(listener);

@@ -1,6 +1,6 @@
 // Index from names of networks and hosts, and from other spellings of endpoints' names, to their ids, updated with each change of a record.
 
-import { labelOf } from '@skein/share';
+import { labelOf, publishLabel } from '@skein/share';
 import type { EndpointEntry, EntryChange, EntryState as State } from './entries';
 
 type Named = Exclude<EntryChange, { kind: 'service' | 'ports' }>;
@@ -11,6 +11,9 @@ export class NameIndex {
   /** Endpoint names that are not DNS labels, such as `my_db`, by the label `my-db` under which earlier releases listed them. */
   readonly #labels = new NamesOfNetworks();
   readonly #sharing = new Set<string>();
+
+  /** Ids of the endpoints with a label that publishes ports. */
+  readonly publishing = new Set<string>();
 
   /** Ids of the endpoints that share names with their holders. */
   get sharing(): ReadonlySet<string> {
@@ -61,6 +64,8 @@ export class NameIndex {
   #replaceEndpoint(id: string, known: EndpointEntry | null, record: EndpointEntry | null): void {
     if (record?.shared === undefined) this.#sharing.delete(id);
     else this.#sharing.add(id);
+    if (record?.labels[publishLabel] === undefined) this.publishing.delete(id);
+    else this.publishing.add(id);
     if (known !== null) {
       this.#labels.delete(known.networkId, labelsOf(known), id);
     }

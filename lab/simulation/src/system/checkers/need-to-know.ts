@@ -1,5 +1,5 @@
-// P5: a host receives only the state of networks that it has endpoints on. Checks each push, and, while there are no faults, that a network
-// disappears from a kernel soon after its last endpoint there.
+// P5: a host receives only the state of networks that it has endpoints on, and the services whose ports it accepts. Checks each push, and,
+// while there are no faults, that a network disappears from a kernel soon after its last endpoint there.
 
 import type { ProgramRequest } from '@skein/agent';
 import type { CommittedHistory } from '../committed';
@@ -21,10 +21,16 @@ export class NeedToKnow {
   pushed(host: Host, push: ProgramRequest): void {
     const put = push.kind === 'snapshot' ? push.share : push.delta.put;
     const share = this.committed.shareAt(host.id, push.revision)?.share;
-    const own = new Set(share?.networks.map(({ id }) => id));
+    const own = new Set(share?.endpoints.filter((e) => e.host === host.id).map((e) => e.networkId));
+    const published = share?.services?.filter(({ ports }) => ports !== undefined) ?? [];
     const networks = [
-      ...put.networks.map(({ id }) => id),
+      ...put.networks
+        .map(({ id }) => id)
+        .filter((id) => !published.some((s) => s.networkId === id)),
       ...put.endpoints.map((e) => e.networkId),
+      ...(put.services ?? [])
+        .filter(({ id }) => !published.some((s) => s.id === id))
+        .map((s) => s.networkId),
     ];
     const foreign = networks.find((id) => !own.has(id));
     if (foreign === undefined) return;
@@ -34,11 +40,13 @@ export class NeedToKnow {
 
   /** Called regularly with the time since the last call. */
   look(host: Host, isCalm: boolean, sinceMs: number): void {
-    const own = this.committed.state.networksOf(host.id);
+    const { state } = this.committed;
+    const isOwn = (id: string) =>
+      state.networksOf(host.id).has(id) || state.entryHostsOf(id).has(host.id);
     for (const netns of host.kernel.networks) {
       const key = `${host.id} ${netns}`;
       const networkId = this.committed.networkIdOf(netns, netnsPrefix);
-      if (networkId !== undefined && own.has(networkId)) {
+      if (networkId !== undefined && isOwn(networkId)) {
         this.lingering.delete(key);
         continue;
       }

@@ -157,6 +157,12 @@ export const catalog = {
   ),
   hosts: gauge('skein_hosts', ['registry'], ['state'], 'Number of hosts by state: up, down.'),
   networks: gauge('skein_networks', ['registry'], [], 'Number of networks.'),
+  publishedPorts: gauge(
+    'skein_published_ports',
+    ['registry'],
+    [],
+    'Number of published ports. Each port of a range counts.',
+  ),
   endpoints: gauge('skein_endpoints', ['registry'], [], 'Number of endpoints in all networks.'),
   historyBytes: gauge(
     'skein_history_bytes',

@@ -1,0 +1,80 @@
+// Routes for published ports: ports of the hosts that lead to a service.
+
+import { Controller } from '@nestjs/common';
+import { anyCaseNameSchema, publishPortsContract, unpublishPortsContract } from '@skein/contracts';
+import * as z from 'zod';
+import type { Body, Params, Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { networkParams, waitOf, waitQuery } from '../http/shapes';
+
+const serviceParams = networkParams.extend({
+  service: anyCaseNameSchema.meta({ description: 'Name of a service.', example: 'api' }),
+});
+type OfService = Params<typeof serviceParams>;
+const portsBody = publishPortsContract.request.pick({ ports: true, hosts: true });
+const portsQuery = waitQuery.extend({
+  ports: z
+    .string()
+    .min(1)
+    .max(1_024)
+    .meta({ description: 'Ports, separated by commas, or `all`.', example: '8080' }),
+});
+const reply = publishPortsContract.reply.meta({ id: 'PublishedPorts' });
+const example = {
+  ports: [{ protocol: 'tcp', port: 8080, targetPort: 80 }],
+  hostCount: 3,
+  ...{ unsupportedHosts: [], masqueraded: [], labelFaults: [], hostFaults: [] },
+  revision: 23,
+  behind: [],
+};
+
+@Controller()
+@Tag('services')
+export class PortsController {
+  @Route('POST', '/v1/networks/{network}/services/{service}/ports', {
+    summary: 'Publishes ports of a service on hosts.',
+    description:
+      'Publishes ports of a service, all or none. Each is written as `[ADDRESS:]PORT[:TARGET][/udp]`, with ranges such as `7000-7009`. ' +
+      '`hosts` selects hosts by their labels. Publishing a port again changes its target and its hosts.',
+    role: 'operator',
+    params: serviceParams,
+    query: waitQuery,
+    body: portsBody,
+    bodyExample: { ports: ['8080:80'] },
+    returns: 'All ports of the service, and the hosts that do not accept them yet.',
+    reply,
+    example,
+    errors: [
+      'network_not_found',
+      'service_not_found',
+      'port_taken',
+      'feature_missing',
+      'limit_reached',
+      'unknown_outcome',
+    ],
+    resume: (earlier) => earlier.run(),
+  })
+  publishPorts(
+    { params, query, body }: OfService & Query<typeof waitQuery> & Body<typeof portsBody>,
+    { ask }: RouteContext,
+  ) {
+    const { waitMs, timeoutMs } = waitOf(query);
+    return ask(publishPortsContract, { ...params, ...body, waitMs }, { timeoutMs });
+  }
+
+  @Route('DELETE', '/v1/networks/{network}/services/{service}/ports', {
+    summary: 'Removes published ports of a service.',
+    role: 'operator',
+    params: serviceParams,
+    query: portsQuery,
+    returns: 'The remaining ports, and the hosts that have not closed the others yet.',
+    reply,
+    example,
+    errors: ['network_not_found', 'service_not_found', 'port_not_found', 'unknown_outcome'],
+  })
+  unpublishPorts({ params, query }: OfService & Query<typeof portsQuery>, { ask }: RouteContext) {
+    const { waitMs, timeoutMs } = waitOf(query);
+    const ports = query.ports.trim().toLowerCase() === 'all' ? 'all' : [query.ports];
+    return ask(unpublishPortsContract, { ...params, ports, waitMs }, { timeoutMs });
+  }
+}

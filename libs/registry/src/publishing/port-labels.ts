@@ -1,0 +1,207 @@
+// Publishes the ports that containers ask for with the label `skein.publish`, and deletes the ports of deleted networks. A service keeps
+// the ports of its labels for a while after its last backend, so that clients are refused by the same hosts until it is back.
+
+import { SkeinError } from '@skein/contracts';
+import { Deadline, type Logger } from '@skein/messaging';
+import {
+  formatPort,
+  parsePorts,
+  portsOverlap,
+  publishLabel,
+  serviceId,
+  sharedNamesOf,
+  splitServiceId,
+  type PublishedPort,
+} from '@skein/share';
+import { every, type Time } from '@skein/basics';
+import type { EndpointEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+import type { PortRecords } from './port-records';
+import { areSamePorts, planPorts, type PortsChange } from './port-rules';
+
+export interface PortLabelsOptions {
+  readonly view: FreshView;
+  readonly records: PortRecords;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+/** The endpoints that ask for ports of one service, the newest first. */
+type Asking = readonly EndpointEntry[];
+
+export const keepIdlePortsMs = 24 * 3_600_000;
+/** Changes within this time are handled together. */
+const delayMs = 100;
+/** For expiry, and after a failure. */
+const intervalMs = 5_000;
+const writeTimeoutMs = 5_000;
+
+export class PortLabels {
+  readonly #options: PortLabelsOptions;
+  #faults: ReadonlyMap<string, readonly string[]> = new Map();
+  #cancels: (() => void)[] = [];
+  #cancelDelay: (() => void) | undefined;
+  #isRunning = false;
+  #isDue = false;
+
+  constructor(options: PortLabelsOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    const { view, time } = this.#options;
+    this.#cancels = [
+      view.onChange(() => this.#schedule()),
+      every(time, intervalMs, () => this.#schedule()),
+    ];
+    this.#schedule();
+  }
+
+  stop(): void {
+    for (const cancel of this.#cancels.splice(0)) cancel();
+    this.#cancelDelay?.();
+  }
+
+  /** Why labels of the service have no effect. */
+  faultsOf(id: string): readonly string[] {
+    return this.#faults.get(id) ?? [];
+  }
+
+  /** The endpoints whose labels ask for ports, by the id of their service. */
+  asking(): Map<string, Asking> {
+    const asking = new Map<string, EndpointEntry[]>();
+    const all = this.#options.view.endpointsWithPublishLabel();
+    all.sort((a, b) => b.created.at - a.created.at || (a.id < b.id ? -1 : 1));
+    for (const endpoint of all) {
+      const id = serviceId(endpoint.networkId, this.#serviceOf(endpoint));
+      const others = asking.get(id);
+      if (others === undefined) asking.set(id, [endpoint]);
+      else others.push(endpoint);
+    }
+    return asking;
+  }
+
+  /** Brings the records in line with the labels. Never rejects. */
+  async settle(): Promise<void> {
+    const { view, records, time, logger } = this.#options;
+    // The store may lack running containers.
+    if (view.isRestored) return;
+    const asking = this.asking();
+    const faults = new Map<string, string[]>();
+    // Published services first: one may give up a port that another asks for.
+    const ids = new Set([
+      ...[...view.state.publishedServices()].map(({ id }) => id),
+      ...asking.keys(),
+    ]);
+    try {
+      for (const id of ids) {
+        const refused: string[] = [];
+        if (this.#plan(id, asking, refused).length > 0) {
+          const deadline = Deadline.after(writeTimeoutMs, () => time.monotonicMs());
+          const context = { requestId: 'publish-label', subject: publishLabel, deadline };
+          await records.change(() => this.#plan(id, asking, []), context);
+        }
+        if (refused.length > 0) faults.set(id, refused);
+        for (const fault of refused.filter((each) => !this.faultsOf(id).includes(each))) {
+          logger.warn({ service: id, fault }, 'refused a port that a label asks for');
+        }
+      }
+      this.#faults = faults;
+    } catch (thrown) {
+      logger.warn({ error: String(thrown) }, 'failed to update published ports: trying again');
+    }
+  }
+
+  #schedule(): void {
+    const { view, time } = this.#options;
+    this.#isDue = this.#isRunning;
+    if (this.#isRunning || this.#cancelDelay !== undefined || this.#cancels.length === 0) return;
+    if (!view.hasPublishLabels && view.state.publishedServices().size + this.#faults.size === 0)
+      return;
+    this.#cancelDelay = time.after(delayMs, () => {
+      this.#cancelDelay = undefined;
+      this.#isRunning = true;
+      void this.settle().then(() => {
+        this.#isRunning = false;
+        if (this.#isDue) this.#schedule();
+      });
+    });
+  }
+
+  /** Its service, else a name that it has together with other containers, else its own name. */
+  #serviceOf(endpoint: EndpointEntry): string {
+    const services = this.#options.view.state.servicesOf(endpoint.networkId);
+    const shared = endpoint.aliases.filter((alias) => services.get(alias)?.members.size);
+    return endpoint.service ?? [...sharedNamesOf(endpoint), ...shared].sort()[0] ?? endpoint.name;
+  }
+
+  /** Empty if nothing changes. Adds the reasons for refused ports to `refused`. */
+  #plan(id: string, asking: ReadonlyMap<string, Asking>, refused: string[]): PortsChange[] {
+    const { view, time } = this.#options;
+    const [networkId, name] = splitServiceId(id);
+    const network = view.state.network(networkId);
+    const service = view.state.servicesOf(networkId).get(name);
+    const { ports: known = [], idleSince } = service?.published ?? {};
+    if (network === undefined) return [{ networkId, name, ports: [] }];
+    const requested = known.filter(({ fromLabel }) => !fromLabel);
+    const endpoints = asking.get(id) ?? [];
+    if (endpoints.length === 0) {
+      if (requested.length === known.length) return [];
+      const isIdle = service?.describe().backends.length === 0;
+      if (isIdle && idleSince === undefined)
+        return [{ networkId, name, ports: known, idleSince: time.wallMs() }];
+      const isKept = isIdle && time.wallMs() - (idleSince ?? 0) < keepIdlePortsMs;
+      return isKept ? [] : [{ networkId, name, ports: requested }];
+    }
+    const wanted = portsOfLabels(endpoints);
+    // A mistake in the label of a new container must not close the ports of the service.
+    if (wanted.length === 0) wanted.push(...known.filter(({ fromLabel }) => fromLabel));
+    const free = wanted.filter((port) => {
+      const held = requested.find((each) => portsOverlap(each, port));
+      if (held !== undefined && formatPort(held) !== formatPort(port)) {
+        refused.push(`Port ${formatPort(port)} is taken: the service has ${formatPort(held)}`);
+      }
+      return held === undefined;
+    });
+    if (idleSince === undefined && areSamePorts(known, [...requested, ...free])) return [];
+    const ports = [...requested];
+    for (const port of free) {
+      try {
+        planPorts(view.state, network, name, [...ports, port]);
+        ports.push(port);
+      } catch (thrown) {
+        if (!this.#isPublishedElsewhere(port, endpoints, asking))
+          refused.push(SkeinError.from(thrown).message);
+      }
+    }
+    return idleSince === undefined && areSamePorts(known, ports)
+      ? []
+      : planPorts(view.state, network, name, ports);
+  }
+
+  /** A container has its labels in each of its networks, and one of them is enough. */
+  #isPublishedElsewhere(port: PublishedPort, own: Asking, asking: ReadonlyMap<string, Asking>) {
+    const containers = new Set(own.flatMap(({ container }) => container?.id ?? []));
+    return [...this.#options.view.state.publishedServices()].some(
+      ({ id, published }) =>
+        published?.ports.some((held) => formatPort(held) === formatPort(port)) &&
+        asking.get(id)?.some(({ container }) => containers.has(container?.id ?? '')),
+    );
+  }
+}
+
+/** Where labels differ, as in a redeploy, the newest container decides. `faultsOfLabels` reports those that cannot be read. */
+export function portsOfLabels(endpoints: Asking): PublishedPort[] {
+  const ports: PublishedPort[] = [];
+  for (const text of new Set(endpoints.map(({ labels }) => labels[publishLabel] ?? ''))) {
+    try {
+      for (const port of parsePorts(text)) {
+        if (!ports.some((each) => portsOverlap(each, port)))
+          ports.push({ ...port, fromLabel: true });
+      }
+    } catch {
+      continue;
+    }
+  }
+  return ports;
+}

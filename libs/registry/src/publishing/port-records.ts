@@ -1,0 +1,75 @@
+// Writes the records of published ports, one change at a time. Each is planned from the view. The store commits it only if no record of
+// ports has been written since, so a view that is behind cannot give one port to two services.
+
+import { keys, SkeinError, type Compare, type Operation, type PortsRecord } from '@skein/contracts';
+import type { RequestContext } from '@skein/messaging';
+import type { Store } from '@skein/store-client';
+import type { Time } from '@skein/basics';
+import type { Fence } from '../ports';
+import type { FreshView } from '../state/fresh-view';
+import { Mutex } from '../state/mutex';
+import { areSamePorts, type PortsChange } from './port-rules';
+
+export interface PortRecordsOptions {
+  readonly store: Store;
+  readonly view: FreshView;
+  readonly time: Pick<Time, 'wallMs'>;
+  readonly fence: Fence;
+}
+
+const maxAttempts = 3;
+
+export class PortRecords {
+  readonly #options: PortRecordsOptions;
+  readonly #mutex = new Mutex();
+
+  constructor(options: PortRecordsOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the revision of the change, or the view's if there was nothing to change. `plan` may be called more than once. */
+  change(plan: () => readonly PortsChange[], context: RequestContext): Promise<number> {
+    return this.#mutex.pass(() => this.#change(plan, context));
+  }
+
+  async #change(plan: () => readonly PortsChange[], context: RequestContext): Promise<number> {
+    const { store, view, fence } = this.#options;
+    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+      const success = plan().flatMap((change) => this.#operationFor(change, context) ?? []);
+      if (success.length === 0) return view.revision;
+      const unwritten: Compare = {
+        key: keys.allPorts,
+        prefix: true,
+        target: 'modRevision',
+        operator: '<',
+        value: view.revision + 1,
+      };
+      const { succeeded, revision } = await store.txn(
+        { compare: [fence(), unwritten], success },
+        { context },
+      );
+      if (succeeded) {
+        await view.reached(revision, context.deadline.remainingMs());
+        return revision;
+      }
+      await view.refresh(keys.allPorts, context.deadline);
+    }
+    throw new SkeinError('unavailable', 'Another replica of the registry is changing ports');
+  }
+
+  /** Undefined if the record would stay the same. */
+  #operationFor(
+    { networkId, name, ports, idleSince }: PortsChange,
+    { requestId }: RequestContext,
+  ): Operation | undefined {
+    const { view, time } = this.#options;
+    const key = keys.ports(networkId, name);
+    const known = view.state.servicesOf(networkId).get(name)?.published;
+    if (ports.length === 0) return known && { type: 'delete', key };
+    if (known && areSamePorts(known.ports, ports) && known.idleSince === idleSince)
+      return undefined;
+    const cause = { request: requestId, at: time.wallMs() };
+    const record: PortsRecord = { networkId, name, ports: [...ports], idleSince, cause };
+    return { type: 'put', key, value: JSON.stringify(record) };
+  }
+}

@@ -1,0 +1,237 @@
+// Published ports, by request and by label, with a store in memory and simulated agents.
+
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { keys, noNetwork } from '@skein/contracts';
+import { formatPort } from '@skein/share';
+import { settled } from '../../test/records';
+import { context, World } from '../../test/world';
+import { keepIdlePortsMs } from './port-labels';
+
+let world: World;
+const features = ['ports', 'ipv6'];
+
+beforeEach(async () => {
+  world = await World.open();
+  await world.network('n1', 'web');
+  await world.network('n2', 'shop');
+  await world.network('n3', 'closed', { internal: true });
+  for (const id of ['h1', 'h2']) await world.host(id, { features });
+  await world.host('h3', { features, labels: { role: 'edge' } });
+  await world.attach('web', 'h1', { name: 'a', service: 'api' });
+  await world.attach('shop', 'h1', { name: 'b', service: 'api' });
+});
+afterEach(() => world.close());
+
+const publish = (network: string, ports: string, more: object = {}, { domain } = world) =>
+  domain.ports.publish(
+    { network, service: 'api', ports: [ports], waitMs: 300, ...more },
+    context(),
+  );
+const unpublish = (network: string, ports: string, service = 'api') =>
+  world.domain.ports.unpublish({ network, service, ports: [ports], waitMs: 300 }, context());
+const show = async (network: string, service = 'api') =>
+  (await world.domain.services.get({ network, service }, context())).publishing;
+const detach = (network: string, endpoint: string) =>
+  world.domain.detachments.delete({ network, endpoint, waitMs: 300 }, context());
+/** The ports that the host's agent has been sent. */
+const acceptedOn = (host: string): string[] =>
+  (world.agent(host).kept.toShare().services ?? [])
+    .flatMap(({ id, ports = [] }) => ports.map((port) => `${id} ${formatPort(port)}`))
+    .sort();
+
+describe('publish', () => {
+  it('answers when all hosts have the port, and unpublish when none has', async () => {
+    expect(await publish('web', '8080:80')).toMatchObject({
+      hostCount: 3,
+      behind: [],
+      masqueraded: ['a'],
+    });
+    expect(['h1', 'h2', 'h3'].map(acceptedOn)).toEqual(Array(3).fill(['n1/api 8080:80/tcp']));
+    expect(await unpublish('web', '8080')).toMatchObject({ ports: [], behind: [] });
+    expect(['h1', 'h2', 'h3'].flatMap(acceptedOn)).toEqual([]);
+    expect(world.agent('h2').kept.toShare().networks).toEqual([]);
+  });
+
+  it('follows new hosts and changed labels', async () => {
+    await publish('web', '8080:80', { hosts: { role: 'edge' } });
+    await world.host('h4', { features, labels: { role: 'edge' } });
+    await world.host('h3', { features, labels: {} });
+    expect(['h1', 'h3', 'h4'].map((host) => acceptedOn(host).length)).toEqual([0, 0, 1]);
+  });
+
+  it('changes nothing when repeated, and replaces the target of the same port', async () => {
+    const { revision } = await publish('web', '8080:80 8080:80');
+    expect(await publish('web', '8080:80')).toMatchObject({ revision });
+    await publish('web', '8080:81');
+    expect(acceptedOn('h2')).toEqual(['n1/api 8080:81/tcp']);
+  });
+
+  it('lists hosts that are behind, have the port in use, or lack the feature', async () => {
+    await world.host('h4');
+    world.agent('h2').isSilent = true;
+    const fault = { code: 'port_in_use', message: 'nginx has it' };
+    world.agent('h3').faults = [{ ...fault, vni: noNetwork, serviceId: 'n1/api' }];
+    const hostFaults = expect.arrayContaining([{ host: 'h3', ...fault }]);
+    expect(await publish('web', '80')).toMatchObject({
+      behind: ['h2', 'h3'],
+      unsupportedHosts: ['h4'],
+      hostFaults,
+    });
+    expect(await show('web')).toMatchObject({ hostFaults });
+  });
+
+  it.each([
+    ['shop', '8005', {}, 'port_taken', 'service api of network web has 8000-8009:8000-8009/tcp'],
+    ['shop', '127.0.0.1:7990-8000', {}, 'port_taken', 'is taken'],
+    ['shop', '1 8009', {}, 'port_taken', 'is taken'],
+    ['web', '8001', {}, 'port_taken', 'is taken'],
+    ['shop', '1:1 1:2', {}, 'port_taken', 'is taken'],
+    ['shop', '[2001:db8::1]:1', {}, 'invalid_request', 'no IPv6 subnet'],
+    ['shop', '1-1001', {}, 'limit_reached', '1,000'],
+    ['shop', '1', { service: 'apo' }, 'service_not_found', 'service create'],
+    ['shop', '1', { hosts: { old: '' } }, 'feature_missing', 'Host h4 lacks the feature ports'],
+    ['closed', '1', {}, 'invalid_request', 'internal'],
+  ])('refuses %s %s %j with %s, and writes nothing', async (network, ports, more, code, text) => {
+    await world.host('h4', { labels: { old: 'yes' } });
+    await world.attach('closed', 'h1', { service: 'api' });
+    await publish('web', '8000-8009');
+    await expect(publish(network, ports, more)).rejects.toMatchObject({
+      code,
+      message: expect.stringContaining(text),
+    });
+    expect(acceptedOn('h2')).toEqual(['n1/api 8000-8009:8000-8009/tcp']);
+  });
+
+  it('gives a port to one of two requests at the same time', async () => {
+    const both = await Promise.allSettled([publish('web', '80'), publish('shop', '80')]);
+    expect(both.map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
+  });
+
+  it('is refused by the store if the view lacks the other service’s port', async () => {
+    const txn = world.store.txn.bind(world.store);
+    const ports = [{ protocol: 'tcp', port: 80, targetPort: 80 }];
+    const value = JSON.stringify({
+      networkId: 'n2',
+      name: 'api',
+      ports,
+      cause: { request: 'r', at: 1 },
+    });
+    world.store.txn = async (...given) => {
+      world.store.txn = txn;
+      await world.store.put({ key: keys.ports('n2', 'api'), value });
+      return txn(...given);
+    };
+    await expect(publish('web', '80')).rejects.toMatchObject({ code: 'port_taken' });
+  });
+
+  it('commits nothing in a registry that was replaced', async () => {
+    const domain = await world.takeOver();
+    await expect(publish('web', '80', {}, { domain } as World)).rejects.toMatchObject({
+      code: 'unavailable',
+    });
+    domain.feeds.stop();
+  });
+
+  it('names the ports of the service if it does not have the one to remove', async () => {
+    await publish('web', '53/udp');
+    await expect(unpublish('web', '53')).rejects.toMatchObject({
+      code: 'port_not_found',
+      message: expect.stringContaining('it has 53:53/udp'),
+    });
+  });
+});
+
+describe('a port', () => {
+  it('stays without backends, and goes with its service', async () => {
+    await publish('web', '80');
+    await detach('web', 'a');
+    await world.domain.portLabels.settle();
+    await expect(publish('shop', '80')).rejects.toMatchObject({ code: 'port_taken' });
+    await world.domain.services.withdraw({ network: 'web', service: 'api' }, context());
+    await publish('shop', '80');
+    expect(acceptedOn('h2')).toEqual(['n2/api 80:80/tcp']);
+  });
+
+  it('goes with its network', async () => {
+    await publish('web', '80 81');
+    await detach('web', 'a');
+    await world.store.delete({ key: keys.network('n1') });
+    await publish('shop', '80');
+    expect(acceptedOn('h2')).toEqual(['n2/api 80:80/tcp']);
+    await world.domain.portLabels.settle();
+    expect(await world.store.get(keys.ports('n1', 'api'))).toBeUndefined();
+  });
+});
+
+describe('the label skein.publish', () => {
+  async function settle(): Promise<string[]> {
+    await world.domain.portLabels.settle();
+    await settled();
+    return acceptedOn('h2');
+  }
+  async function run(
+    name: string,
+    label: string | undefined,
+    network = 'web',
+    more: object = { service: 'app' },
+  ) {
+    world.now += 1;
+    const labels = label === undefined ? {} : { 'skein.publish': label };
+    await world.attach(network, 'h1', { name, labels, ...more });
+    return settle();
+  }
+  const stop = async (name: string) => (await detach('web', name), settle());
+
+  it('follows a redeploy: the newest container decides, and a mistake closes nothing', async () => {
+    expect(await run('v1', '80:1, 81')).toEqual(['n1/app 80:1/tcp', 'n1/app 81:81/tcp']);
+    expect(await run('v2', '80:2')).toEqual(['n1/app 80:2/tcp', 'n1/app 81:81/tcp']);
+    expect(await stop('v1')).toEqual(['n1/app 80:2/tcp']);
+    await run('v3', '80;;x');
+    expect(await stop('v2')).toEqual(['n1/app 80:2/tcp']);
+    await run('v4', undefined);
+    expect(await stop('v3')).toEqual([]);
+  });
+
+  it('keeps its ports for a day after the last backend', async () => {
+    await run('v1', '80');
+    await stop('v1');
+    world.now += keepIdlePortsMs - 10;
+    expect(await settle()).toEqual(['n1/app 80:80/tcp']);
+    await run('v2', '80');
+    await stop('v2');
+    world.now += keepIdlePortsMs - 10;
+    expect(await settle()).toEqual(['n1/app 80:80/tcp']);
+    world.now += 10;
+    expect(await settle()).toEqual([]);
+  });
+
+  it('is refused visibly while another service has the port, and gets it when that has no backend', async () => {
+    await run('v1', '80');
+    expect(await run('plain', '80 81', 'shop', {})).toEqual([
+      'n1/app 80:80/tcp',
+      'n2/plain 81:81/tcp',
+    ]);
+    expect((await show('shop', 'plain'))?.labelFaults).toEqual([
+      'Port 80:80/tcp is taken: service app of network web has 80:80/tcp',
+    ]);
+    expect(await stop('v1')).toEqual(['n2/plain 80:80/tcp', 'n2/plain 81:81/tcp']);
+    expect((await show('shop', 'plain'))?.labelFaults).toEqual([]);
+  });
+
+  it('publishes nothing in an internal network', async () => {
+    expect(await run('v1', '80', 'closed')).toEqual([]);
+    expect((await show('closed', 'app'))?.labelFaults).toEqual([
+      expect.stringContaining('internal'),
+    ]);
+  });
+
+  it('leaves requested ports alone, and its own cannot be unpublished under a running container', async () => {
+    await publish('web', '80:1');
+    expect(await run('v1', '80:2 81', 'web', { service: 'api' })).toEqual([
+      'n1/api 80:1/tcp',
+      'n1/api 81:81/tcp',
+    ]);
+    await expect(unpublish('web', '81')).rejects.toThrow('label skein.publish of v1');
+    expect(await stop('v1')).toEqual(['n1/api 80:1/tcp']);
+  });
+});
