@@ -43,6 +43,12 @@ export function damagesOf(object: KernelObject): Damages {
     }
     case 'interface': {
       const isProbe = object.sandbox === object.netns;
+      if (object.sandbox === hostNetns) {
+        return {
+          "host's end down": 'ip link set skup100 down',
+          "host's address deleted": `ip addr del ${object.addresses[0]} dev skup100`,
+        };
+      }
       const [there, name] = isProbe
         ? [ip, 'probe1']
         : [`nsenter --net=${object.sandbox} ip`, 'eth0'];
@@ -52,6 +58,7 @@ export function damagesOf(object: KernelObject): Damages {
         mtu: `${there} link set ${name} mtu 1300`,
         'address deleted': `${there} addr del ${object.addresses.at(-1)} dev ${name}`,
         ...(isProbe ? {} : { 'route deleted': `${there} route del 10.2.0.0/24` }),
+        ...(isProbe ? {} : { 'default route deleted': `${there} route del default` }),
         ...(isProbe ? {} : { moved: `${there} link set eth0 name moved0 netns 1` }),
       };
     }
@@ -59,6 +66,7 @@ export function damagesOf(object: KernelObject): Damages {
       return { deleted: `${ip} addr del ${object.address} dev ${object.device}` };
     case 'route': {
       const { type, prefix, device, gateway, routeTable } = object;
+      if (object.isOfHostEnd) return { "host's deleted": `ip route del ${prefix}` };
       const route = `${type ?? ''} ${prefix} dev ${device} ${routeTable ? `table ${routeTable}` : ''}`;
       return { [`${type ?? (gateway ? 'gateway' : 'plain')} deleted`]: `${ip} route del ${route}` };
     }
@@ -136,6 +144,7 @@ function ofLink({ name, type }: Link, ip: string): Damages {
       down: `${ip} link set ${name} down`,
       mac: `${ip} link set ${name} address ${otherMac}`,
     }),
+    ...(name === 'up0' && { 'uplink down': `${ip} link set up0 down`, 'uplink deleted': deleted }),
     ...(type === 'vxlan' && {
       vni: `${deleted}; ${ip} link add ${name} type vxlan id 7 dstport 4789`,
     }),

@@ -26,6 +26,7 @@ const sh = (script: string): string =>
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip link add eth0 type bridge; ip link set eth0 up; ip addr add 192.0.2.1/24 dev eth0
+  echo 0 >/proc/sys/net/ipv4/ip_forward
   ip netns add c5; ip netns add c6`);
 
 const netns = 'sk-100';
@@ -36,7 +37,18 @@ const subnets = [
 ];
 const share: OverlayShare = {
   hosts: [1, 2, 3].map((number) => ({ id: `h${number}`, vtep: `192.0.2.${number}` })),
-  networks: [{ id: 'web', vni: 100, mtu: 1450, subnets, multicast: true, onHostLoss: 'fence' }],
+  networks: [
+    {
+      id: 'web',
+      vni: 100,
+      mtu: 1450,
+      subnets,
+      multicast: true,
+      onHostLoss: 'fence',
+      outbound: true,
+      hostAccess: true,
+    },
+  ],
   endpoints: ['h1', 'h1', 'h2', 'h3'].map((host, at) => ({
     ...{ id: `web-${at}`, networkId: 'web', host, mac: `02:42:0a:01:00:0${at + 5}` },
     addresses: [`10.1.0.${at + 5}/24`, `fd00:1::${at + 5}/64`],
@@ -49,7 +61,7 @@ type Item = Record<string, unknown>;
 /** What `ip` and `bridge` tell of an object, without what differs when it is created again, such as indexes. */
 const fields =
   `ifname flags mtu master linkinfo info_kind info_data id port local info_slave_data learning flood neigh_suppress addr_info
-  prefixlen dst dev lladdr mac state`.split(/\s+/);
+  prefixlen dst dev lladdr mac state gateway table fwmark`.split(/\s+/);
 
 /** `ip netns exec` also mounts /sys again, which takes most of the time on a busy machine. */
 function enter(namespace: string): string {
@@ -57,7 +69,7 @@ function enter(namespace: string): string {
 }
 
 function shownIn(namespace: string): string[] {
-  const script = `ip -j -d -batch - <<< $'addr show scope global\\nlink\\nroute show table all type unicast\\nneigh show nud permanent'`;
+  const script = `ip -j -d -batch - <<< $'addr show scope global\\nlink\\nroute show table all type unicast\\nneigh show nud permanent\nneigh show proxy\nrule'`;
   const items = sh(`${enter(namespace)} ${script}; ${enter(namespace)} bridge -j fdb`)
     .trim()
     .split('\n')
@@ -95,11 +107,14 @@ function rulesIn(prefix: string): string[] {
 function shown(): string[] {
   if (!existsSync(`/run/netns/${netns}`)) return [];
   const inside = enter(netns);
-  const sysctls = sh(`${inside} sh -c 'grep -s . /proc/sys/net/bridge/bridge-nf-call-* || true'`);
+  const settings =
+    'bridge/bridge-nf-call-* ipv[46]/conf/*/forwarding ipv4/conf/*/r* ipv4/conf/*/send* ipv6/conf/*/[ad]*';
+  const others = `cd /proc/sys/net; grep -s . ${settings} | grep -E "^bridge|/(all|br0|eth0|skup100)/" | sort
+    ip -6 rule; ip route show proto 83; ip -6 route show proto 83`;
   return [
     ...[netns, 'c5', 'c6'].flatMap(shownIn),
     ...['', inside].flatMap(rulesIn),
-    sysctls,
+    ...['', inside].flatMap((prefix) => sh(`${prefix} sh -c '${others}'`).split('\n')),
   ].sort();
 }
 

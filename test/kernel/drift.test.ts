@@ -8,7 +8,7 @@ import { runScenario } from './run-scenario';
 import { toolReleases } from './tool-releases';
 
 const kinds =
-  'address chain counter element fdb flood interface link namespace neighbor port route set table'.split(
+  'address chain counter element fdb flood forwarding interface link namespace neighbor port route rule set table'.split(
     ' ',
   );
 const count = Number(process.env['SEEDS'] ?? 1);

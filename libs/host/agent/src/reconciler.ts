@@ -6,6 +6,7 @@ import type { AgentFault, Share } from '@skein/contracts';
 import {
   commandOf,
   hostNetns,
+  isFirewall,
   keyOf,
   type Change,
   type Kernel,
@@ -156,10 +157,14 @@ export class Reconciler {
   }
 
   /** What the kernel holds now in one namespace. */
-  read(netns: string): Promise<KernelObject[]> {
+  async read(netns: string): Promise<KernelObject[]> {
     const { kernel, settings } = this.#options;
     const tablePrefix = tablePrefixIn(netns, settings.netnsPrefix);
-    return kernel.read(this.#desired.kernel.readRequest(netns, tablePrefix));
+    const found = await kernel.read(this.#desired.kernel.readRequest(netns, tablePrefix));
+    if (netns !== hostNetns) return found;
+    // The prefix of another cluster on this host may start with this one's.
+    const ownership = ownershipOf(settings.netnsPrefix);
+    return found.filter((each) => !isFirewall(each) || ownership(each, found) !== null);
   }
 
   #namespaces(): Set<string> {
@@ -181,6 +186,7 @@ export class Reconciler {
   #observe(look: Look): void {
     const ownership = ownershipOf(this.#options.settings.netnsPrefix);
     for (const [netns, found] of look) {
+      if (netns === hostNetns) this.#desired.followHost(found);
       this.#desired.kernel.observe(netns, found, ownership);
       if (netns === hostNetns) this.#dropped.strangers = strangersIn(found);
       else this.#dropped.spoofed.set(netns, spoofedIn(found));

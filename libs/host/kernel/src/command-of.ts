@@ -43,7 +43,9 @@ export function commandOf(change: Change): string {
     case 'address':
       return `${ip} ${isPut ? addressPut(object.address, object.device) : `addr del ${object.address} dev ${object.device}`}`;
     case 'route':
-      return `${ip} ${routeCommand(object, isPut)}`;
+      return object.isOfHostEnd
+        ? `ip ${routeCommand({ ...object, device: `<peer of ${object.device}>` }, isPut)}`
+        : `${ip} ${routeCommand(object, isPut)}`;
     case 'rule': {
       const { family, priority, mark, routeTable } = object;
       const bits = `0x${mark.toString(16)}`;

@@ -40,7 +40,7 @@ describe('an empty kernel', () => {
   it('gets its firewall after the links and before any port is up, and the rows last', () => {
     const kinds = [...new Set(fromEmpty().map(({ object }) => object.kind))];
     expect(kinds.join(' ')).toBe(
-      'namespace link address route table counter set chain sysctl interface port neighbor fdb',
+      'namespace link address table counter set chain sysctl interface route port neighbor fdb',
     );
   });
 

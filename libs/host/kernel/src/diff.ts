@@ -21,8 +21,6 @@ const steps: readonly Step[] = [
   'remove address',
   'put link',
   'put address',
-  'put route',
-  'put rule',
   'remove forwarding',
   // The firewall, as one transaction before any port is up.
   'put table',
@@ -39,6 +37,8 @@ const steps: readonly Step[] = [
   'put sysctl',
   'put forwarding',
   'put interface',
+  'put route',
+  'put rule',
   'put port',
   'put neighbor',
   'put proxy',

@@ -22,7 +22,8 @@ export function keyOf(object: KernelObject): string {
     case 'route': {
       const { type, prefix, gateway, device, routeTable } = object;
       const to = `${type ? `${type} ` : ''}${prefix}${gateway ? ` via ${gateway}` : ''}`;
-      return `route ${to} on ${device}${routeTable ? ` in table ${routeTable}` : ''}`;
+      const end = object.isOfHostEnd ? "the host's end of " : '';
+      return `route ${to} on ${end}${device}${routeTable ? ` in table ${routeTable}` : ''}`;
     }
     case 'rule':
       return `rule ${object.family} ${object.priority} mark ${object.mark} to table ${object.routeTable}`;
@@ -65,6 +66,7 @@ export function needsOf(object: KernelObject): string[] {
       return [`link ${object.device}`];
     case 'route': {
       const { device, address } = object;
+      if (object.isOfHostEnd) return [`interface ${device}`];
       return [
         `link ${device}`,
         ...(address === undefined ? [] : [`address ${address} on ${device}`]),

@@ -174,6 +174,8 @@ export interface Route extends Base, Destination {
   readonly routeTable?: number;
   /** The namespace takes the prefix as its own, and answers ARP for it. */
   readonly type?: 'local';
+  /** It is a route of the other end of `device`, which is in the host's namespace. It has a gateway. */
+  readonly isOfHostEnd?: true;
 }
 
 /** Packets that have all bits of `mark` are routed by another table. */

@@ -1,18 +1,32 @@
 // One call of `apply`: makes the changes in order, neighbors of the same sort together, and skips those that need one that has failed.
 
-import { Failures, isFirewall, type Change, type KernelFault, type Link } from '@skein/kernel';
+import {
+  Failures,
+  hostNetns,
+  isFirewall,
+  type Change,
+  type KernelFault,
+  type Link,
+} from '@skein/kernel';
 import type { Request } from './codec';
 import type { Firewalls } from './firewalls';
 import { changeForwarding } from './forwarding';
 import type { Libc } from './libc';
-import { loopbackIndex, setLink } from './link-messages';
+import { loopbackIndex, setLink, type FoundLink } from './link-messages';
 import type { NamespaceFiles } from './namespace-files';
 import { maxRequestsPerSend } from './netlink-socket';
 import type { OpenNamespace } from './open-namespace';
 import { pause } from './pause';
 import type { Open } from './read-devices';
 import { atPlaceOf, writeSysctl } from './sysctls';
-import { putInterface, putLink, putPort, removeLinks, SandboxNotFound } from './write-links';
+import {
+  putInterface,
+  putLink,
+  putPort,
+  removeLinks,
+  SandboxNotFound,
+  within,
+} from './write-links';
 import { rowRequests } from './write-rows';
 
 export interface Machine {
@@ -23,7 +37,7 @@ export interface Machine {
 }
 
 /** Changes of the same sort are made together, except single ones. */
-type Sort = 'firewall' | 'link removals' | 'rows' | 'single';
+type Sort = 'firewall' | 'link removals' | 'rows' | 'host routes' | 'single';
 
 const rowKinds = new Set(['address', 'route', 'rule', 'neighbor', 'proxy', 'fdb', 'flood']);
 /** Only links of these types are deleted with their namespace. Others, such as the kernel's fallback tunnels, may refuse. */
@@ -32,6 +46,7 @@ const ownTypes = new Set<string | undefined>(['bridge', 'vxlan', 'veth']);
 function sortOf({ action, object }: Change): Sort {
   if (isFirewall(object)) return 'firewall';
   if (object.kind === 'link' && action === 'remove') return 'link removals';
+  if (object.kind === 'route' && object.isOfHostEnd) return 'host routes';
   return rowKinds.has(object.kind) ? 'rows' : 'single';
 }
 
@@ -108,7 +123,9 @@ export class ChangeRun {
       case 'single':
         return this.#put(namespace, first);
       case 'rows':
-        return this.#writeRows(namespace, changes);
+        return this.#writeRows(namespace, changes, (device) => namespace.link(device));
+      case 'host routes':
+        return this.#writeHostRoutes(namespace, changes);
       case 'link removals': {
         const names = changes.map(({ object }) => (object as Link).name);
         return removeLinks(namespace, names).forEach((error, at) => this.#fail(changes[at], error));
@@ -139,9 +156,23 @@ export class ChangeRun {
     }
   }
 
-  #writeRows(namespace: OpenNamespace, changes: readonly Change[]): void {
+  #writeHostRoutes(namespace: OpenNamespace, changes: readonly Change[]): void {
+    within(this.#machine.open, hostNetns, (host) =>
+      this.#writeRows(host, changes, (device) => {
+        const veth = namespace.link(device);
+        return veth && namespace.peerOf(veth, host);
+      }),
+    );
+    this.#indexes.clear();
+  }
+
+  #writeRows(
+    namespace: OpenNamespace,
+    changes: readonly Change[],
+    linkOf: (device: string) => FoundLink | undefined,
+  ): void {
     const indexOf = (device: string): number | undefined => {
-      if (!this.#indexes.has(device)) this.#indexes.set(device, namespace.link(device)?.index);
+      if (!this.#indexes.has(device)) this.#indexes.set(device, linkOf(device)?.index);
       return this.#indexes.get(device);
     };
     const requests: Request[] = [];

@@ -26,8 +26,8 @@ const ofEveryHost = [
   '224.0.0.0/4',
   'fe80::/10',
   'ff00::/8',
-  '246.0.0.0/7',
-  'fd53:6b65:6970:2::/64',
+  '240.0.0.0/5',
+  'fd53:6b65:6970::/48',
 ];
 
 /** Null if there is no network namespace at this path. */

@@ -1,6 +1,7 @@
 // Reads all objects of a network's namespace except its firewall, and the other ends of its veths.
 
 import {
+  hostNetns,
   otherNetns,
   type ForwardingRow,
   type KernelObject,
@@ -10,7 +11,7 @@ import {
 import { getAddresses, parseAddress } from './address-messages';
 import { loopbackIndex, type FoundLink } from './link-messages';
 import type { OpenNamespace } from './open-namespace';
-import { getRoutes, getRules, parseRoute, parseRule } from './route-messages';
+import { getRoutes, getRules, parseRoute, parseRule, type FoundRoute } from './route-messages';
 import {
   floodMac,
   getNeighbors,
@@ -100,8 +101,17 @@ async function readVeth(
     if (peer === undefined) return [{ ...veth, peer: { netns: otherNetns, name: '', mac: '' } }];
     const { name, mac, mtu, gsoMaxBytes, isUp } = peer;
     const addresses = await other.socket.list(getAddresses, parseAddress);
-    const routes = await other.socket.list(getRoutes, parseRoute);
+    const all = await other.socket.list(getRoutes, parseRoute);
+    const isSkeins = ({ index, isOwn }: FoundRoute): boolean => isOwn && index === peer.index;
+    const [routes, ofHost] = sandbox === hostNetns ? [[], all.filter(isSkeins)] : [all, []];
     return [
+      ...ofHost.map(({ route }): KernelObject => ({
+        kind: 'route',
+        netns,
+        device: link.name,
+        isOfHostEnd: true,
+        ...route,
+      })),
       { ...veth, peer: { netns: sandbox, name, mac } },
       {
         kind: 'interface',
@@ -115,9 +125,7 @@ async function readVeth(
         addresses: addresses
           .filter(({ index }) => index === peer.index)
           .map(({ address }) => address),
-        routes: routes.map(({ index, isOwn, route }) =>
-          isOwn && index === peer.index ? route : { prefix: route.prefix },
-        ),
+        routes: routes.map((each) => (isSkeins(each) ? each.route : { prefix: each.route.prefix })),
       },
     ];
   } finally {

@@ -40,7 +40,7 @@ export class SandboxNotFound extends Error {
   }
 }
 
-function within(open: Open, netns: string, work: (other: OpenNamespace) => void): void {
+export function within(open: Open, netns: string, work: (other: OpenNamespace) => void): void {
   const other = open(netns);
   if (other === undefined) throw new SandboxNotFound(netns);
   try {

@@ -1,9 +1,10 @@
 // Keeps a kernel's wanted objects in step with the host's share. It splits the share into parts, and asks the features only about the
 // parts that were added or removed.
 
-import { KernelState } from '@skein/kernel';
+import { KernelState, type KernelObject } from '@skein/kernel';
 import { canonical, isIpv6 } from './address-text';
 import { features } from './features';
+import { uplinkHost } from './features/uplink-host';
 import { hasPort } from './share';
 import type {
   HostedNetwork,
@@ -14,6 +15,7 @@ import type {
   OverlayShare,
   SharePart,
 } from './share';
+import { hasUplink } from './uplink-plan';
 
 /** An endpoint before and after a change. Absent where it did not exist. */
 export interface EndpointChange {
@@ -108,6 +110,20 @@ export class DesiredState {
     return true;
   }
 
+  /** Call with the objects that were found in the host's namespace, before they are compared. */
+  followHost(found: readonly KernelObject[]): void {
+    const lanDevices = Object.fromEntries(
+      found.flatMap((each) => (each.kind === 'forwarding' ? [[each.family, each.devices]] : [])),
+    );
+    if (JSON.stringify(lanDevices) === JSON.stringify(this.#settings.lanDevices)) return;
+    const parts = this.networks
+      .filter(({ network }) => hasUplink(network))
+      .map(({ network, netns }): SharePart => ({ type: 'network', network, netns }));
+    for (const part of parts) this.#derive('drop', part, [uplinkHost]);
+    this.#settings = { ...this.#settings, lanDevices };
+    for (const part of parts) this.#derive('want', part, [uplinkHost]);
+  }
+
   /** For a share whose hosts and networks are the same as before. */
   changeEndpoints(changes: readonly EndpointChange[]): void {
     for (const { before } of changes) if (before !== undefined) this.#remove(before.id);
@@ -195,8 +211,8 @@ export class DesiredState {
   }
 
   /** Features are pure, so a part that is removed gives the objects that it gave when it was added. */
-  #derive(verb: Verb, part: SharePart): void {
-    for (const feature of features) {
+  #derive(verb: Verb, part: SharePart, asked = features): void {
+    for (const feature of asked) {
       for (const object of feature(part, this.#settings)) this.kernel[verb](object);
     }
   }

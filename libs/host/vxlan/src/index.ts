@@ -11,3 +11,4 @@ export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
 export type { OverlayEndpoint, OverlayService, OverlaySettings, OverlayShare } from './share';
 export { bigTcpBytes, trialsOf } from './trials';
+export { hasOutbound, hasUplink, uplinkOf } from './uplink-plan';

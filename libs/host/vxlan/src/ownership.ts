@@ -2,23 +2,34 @@
 
 import { hostNetns, isMarked, type Ownership } from '@skein/kernel';
 import { memberTable } from './features/member-filter';
+import { uplinkTable } from './features/uplink-host';
 import { bridgeName, isVethName } from './names';
+import { uplinkName } from './uplink-plan';
 
 /** The start of the names of Skein's tables in a namespace. */
 export function tablePrefixIn(netns: string, netnsPrefix: string): string {
-  return netns === hostNetns ? `${netnsPrefix}members` : 'skein-';
+  return netns === hostNetns ? netnsPrefix : 'skein-';
 }
 
 export function ownershipOf(netnsPrefix: string): Ownership {
-  return (object) => {
+  const hostTables = [memberTable(netnsPrefix), uplinkTable(netnsPrefix)];
+  return (object, all) => {
     if ('table' in object) {
       if (object.netns !== hostNetns) return object.kind === 'chain' ? 'source' : 'filter';
-      if (object.table !== memberTable(netnsPrefix)) return null;
+      if (!hostTables.includes(object.table)) return null;
+      if (object.table !== memberTable(netnsPrefix)) return 'uplink';
       return object.kind === 'element' || object.kind === 'counter' ? 'member' : 'underlay';
     }
     switch (object.kind) {
       case 'link':
-        return isVethName(object.name) ? 'veth' : null;
+        return isVethName(object.name) ? 'veth' : object.name === uplinkName ? 'uplink' : null;
+      case 'forwarding': {
+        // The table is written before forwarding is turned on, and removed after it is turned off.
+        const hasTable = all.some(
+          (each) => each.kind === 'table' && each.table === uplinkTable(netnsPrefix),
+        );
+        return hasTable && object.isOn && object.devices.length > 0 ? 'uplink' : null;
+      }
       case 'address':
         return object.device === bridgeName ? 'gateway' : null;
       case 'route':

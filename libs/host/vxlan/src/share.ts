@@ -1,6 +1,6 @@
 // What the features are derived from: a host's share, one part at a time, so that a change of the share costs only its own parts.
 
-import type { KernelObject } from '@skein/kernel';
+import type { Family, KernelObject, LanDevice } from '@skein/kernel';
 import type { HostOptions } from '@skein/share';
 
 /** Any share with these fields. It contains only committed, validated state. */
@@ -36,6 +36,8 @@ export interface OverlayEndpoint {
   readonly sandbox?:
     { readonly netns: string; readonly interface?: string | undefined } | undefined;
   readonly engine?: 'docker' | undefined;
+  /** The families in which the default route of its sandbox uses this endpoint. Known only on its own host. */
+  readonly defaultRoutes?: readonly Family[] | undefined;
 }
 
 export interface OverlayService {
@@ -87,6 +89,8 @@ export interface OverlaySettings {
   readonly anycast?: readonly string[];
   /** The largest packet on the devices between endpoints and the underlay (BIG TCP). Default: left as it is. */
   readonly gsoMaxBytes?: number | undefined;
+  /** The devices from which the host would not forward without Skein. Only for parts of the type `network`. Default: none. */
+  readonly lanDevices?: Readonly<Partial<Record<Family, readonly LanDevice[]>>>;
 }
 
 export interface InNetwork {

@@ -12,6 +12,9 @@ export const uplinkName = 'up0';
 /** Hosts masquerade these addresses, so no other machine routes them. The first is reserved, and has a /31 for each VNI. */
 export const uplinkRanges = { ipv4: '246.0.0.0/7', ipv6: 'fd53:6b65:6970:2::/64' } as const;
 
+/** The host translates each published port to an address in these. */
+export const entryRanges = { ipv4: '240.0.0.0/6', ipv6: 'fd53:6b65:6970:e::/64' } as const;
+
 export const hasOutbound = ({ outbound, internal }: OverlayNetwork): boolean =>
   outbound === true && internal !== true;
 

@@ -8,11 +8,12 @@ import { probePort } from './probes';
 
 const own = { purpose: 'guard', table: 'bridge skein-guard' };
 const renewedRule = 'meta time';
+const intoTunnel = `oifname "${vxlanName}"`;
 
 export const fencing: Feature = (part) => {
   if (part.type !== 'network' || part.network.onHostLoss !== 'fence') return [];
   const { netns } = part;
-  return [{ kind: 'table', netns, ...own }, setIn(netns), chainIn(netns)];
+  return [{ kind: 'table', netns, ...own }, setIn(netns), ...chainsIn(netns)];
 };
 
 export interface GuardedNetwork {
@@ -41,13 +42,17 @@ export interface GuardRenewal extends GuardedNetwork {
  * delayed renewal can't extend the lease.
  */
 export function guardRenewal({ netns, ports, leftMs, endWallMs }: GuardRenewal): Change[] {
-  const [set, chain] = [setIn(netns), chainIn(netns)];
+  const set = setIn(netns);
   const content = ports.map((port) => `"${port}" timeout ${Math.max(1, Math.floor(leftMs))}ms`);
-  const rules = [`${renewedRule} >= ${Math.ceil(endWallMs / 1_000)} drop`, ...chain.rules];
+  const isOver = `${renewedRule} >= ${Math.ceil(endWallMs / 1_000)}`;
   const renewal = { action: 'put', reason: 'the lease is renewed' } as const;
   return [
     { ...renewal, object: { ...set, content }, found: set },
-    { ...renewal, object: { ...chain, rules }, found: chain },
+    ...chainsIn(netns).map((chain): Change => {
+      const only = chain.name === 'output' ? ` ${intoTunnel}` : '';
+      const rules = [`${isOver}${only} drop`, ...chain.rules];
+      return { ...renewal, object: { ...chain, rules }, found: chain };
+    }),
   ];
 }
 
@@ -56,9 +61,15 @@ function setIn(netns: string): NamedSet {
   return { kind: 'set', netns, ...own, name: 'heard', type: 'ifname', ...flags };
 }
 
-function chainIn(netns: string): Chain {
-  const hook = { type: 'filter', name: 'forward', priority: 0, policy: 'accept' };
+function chainsIn(netns: string): Chain[] {
   // As nft prints them, so that a restarted agent leaves an open guard as it is.
-  const rules = ['iifname != @heard drop', 'oifname != @heard drop'];
-  return { kind: 'chain', netns, ...own, name: 'forward', hook, rules, renewedRule };
+  const chains = {
+    forward: ['iifname != @heard drop', 'oifname != @heard drop'],
+    // What the namespace routes does not pass the bridge's forward hook.
+    output: [`${intoTunnel} oifname != @heard drop`],
+  };
+  return Object.entries(chains).map(([name, rules]) => {
+    const hook = { type: 'filter', name, priority: 0, policy: 'accept' };
+    return { kind: 'chain', netns, ...own, name, hook, rules, renewedRule };
+  });
 }

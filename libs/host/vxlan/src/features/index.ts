@@ -5,8 +5,11 @@ import { fencing } from './fencing';
 import { memberFilter } from './member-filter';
 import { overlay } from './overlay';
 import { probes } from './probes';
+import { returnPath } from './return-path';
 import { router } from './router';
 import { sourceFilter } from './source-filter';
+import { uplink } from './uplink';
+import { uplinkHost } from './uplink-host';
 
 export const features: readonly Feature[] = [
   overlay,
@@ -15,4 +18,7 @@ export const features: readonly Feature[] = [
   fencing,
   probes,
   router,
+  uplink,
+  uplinkHost,
+  returnPath,
 ];

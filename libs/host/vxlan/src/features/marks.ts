@@ -1,7 +1,7 @@
 // The marks of packets and the priorities of hooks that several features must agree on. The kernel clears a packet's mark between
 // namespaces, so these marks exist only in a network's own.
 
-/** The return path sets the mark of a connection. A packet has it too while a reply is routed, and after the forward hook. */
+/** The return path sets the mark of a connection. A packet has it too while a reply is routed, and after all NAT. */
 export const marks = {
   /** The connection came from a host's uplink, not from an endpoint. */
   outside: 0x4000_0000,
@@ -10,8 +10,6 @@ export const marks = {
   /** Free for other uses during destination NAT. */
   hostBits: 0x1fff_ffff,
 } as const;
-
-export const markText = (mark: number): string => `0x${mark.toString(16).padStart(8, '0')}`;
 
 /** In the order in which a packet passes them. Connection tracking is at -200. */
 export const priorities = {
@@ -26,4 +24,5 @@ export const priorities = {
   filter: 0,
   /** Before the source NAT of other programs. */
   sourceNat: 99,
+  afterNat: 200,
 } as const;

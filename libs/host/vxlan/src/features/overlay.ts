@@ -6,6 +6,7 @@ import { hostNetns, type Destination, type KernelObject, type Port } from '@skei
 import { bareAddress, canonical, isIpv6, withPrefixLength } from '../address-text';
 import { bridgeName, gatewayMac, sourceName, vethName, vxlanName } from '../names';
 import type { Feature, InNetwork, OverlayEndpoint, OverlaySettings } from '../share';
+import { defaultPrefix, familiesOf, familyOfAddress, hasOutbound } from '../uplink-plan';
 
 export const overlay: Feature = (part, settings) => {
   switch (part.type) {
@@ -108,7 +109,7 @@ function localEndpoint(
     {
       ...{ kind: 'interface', ...own, device, sandbox: sandbox?.netns ?? null },
       ...{ mac, mtu, isUp: true, addresses: endpoint.addresses.map(withPrefixLength) },
-      routes: routesOf(place, endpoint, settings),
+      routes: [...routesOf(place, endpoint, settings), ...defaultRoutesOf(place, endpoint)],
       ...gsoOf(settings),
       ...(hasEngine && { isOptional: true }),
     },
@@ -132,6 +133,21 @@ function routesOf(
   const shared =
     engine === undefined ? anycast.map((prefix) => ({ prefix, metric: network.vni })) : [];
   return [...subnets, ...shared].filter(({ prefix }) => hasFamilyOf(prefix));
+}
+
+/** An engine sets the default route itself. Skein's comes after any that the sandbox has. */
+function defaultRoutesOf(
+  { network }: InNetwork,
+  { addresses, engine }: OverlayEndpoint,
+): Destination[] {
+  if (engine !== undefined || !hasOutbound(network)) return [];
+  return familiesOf(network).flatMap((family) => {
+    const own = addresses.find((each) => familyOfAddress(each) === family);
+    const subnet = network.subnets.find(
+      (each) => own !== undefined && contains(cidr(each.cidr), address(bareAddress(own))),
+    );
+    return subnet ? [{ prefix: defaultPrefix[family], gateway: canonical(subnet.gateway) }] : [];
+  });
 }
 
 /** Ports neither learn nor flood: the committed state says where each MAC is. */

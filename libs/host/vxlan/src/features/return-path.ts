@@ -1,0 +1,165 @@
+// Connections that enter a network on one host and are served on another keep their client's address. The endpoint's host notes which
+// host a connection came from, and sends the replies back there. The gateway's MAC is the same everywhere, so each host has a second one:
+//
+//   up0 ─► routed ─► vxlan0, from this host's router MAC ══► MAC becomes a mark ─► routed ─► endpoint
+//   up0 ◄─ routed ◄══ to that router MAC ◄─ mark becomes a MAC ◄─ table 83 ◄─ endpoint's default route
+//
+// An endpoint whose default route is elsewhere would reply there. Its own host masquerades such connections to the gateway address.
+
+import { markText, type KernelObject } from '@skein/kernel';
+import { bareAddress } from '../address-text';
+import { bridgeName, gatewayMac, vxlanName } from '../names';
+import type { Feature, InNetwork, OverlayEndpoint, OverlayHost } from '../share';
+import {
+  defaultPrefix,
+  familiesOf,
+  familyOfAddress,
+  hasEntries,
+  hostNumber,
+  nftNames,
+  uplinkName,
+} from '../uplink-plan';
+import { marks, priorities } from './marks';
+import { remoteRows } from './overlay';
+import { tableWith } from './tables';
+
+const purpose = 'return path';
+const [frames, packets] = ['bridge skein-return', 'inet skein-return'];
+const routeTable = 83;
+/** The one neighbor of that table. It does not exist: a rule replaces its MAC by that of a router. */
+const anyRouter = { ipv4: '169.254.83.1', ipv6: 'fe80::83', mac: '0a:53:00:00:00:02' } as const;
+
+const markOf = (vtep: string): number =>
+  marks.outside | marks.otherHost | (hostNumber(vtep) & marks.hostBits);
+/** `0a:53` is locally administered, and the mark follows it. */
+const routerMac = (vtep: string): string =>
+  `0a:53${markText(markOf(vtep)).slice(2).replace(/../g, ':$&')}`;
+
+export const returnPath: Feature = (part, { vtep }) => {
+  if (part.type === 'host' || !hasEntries(part.network)) return [];
+  switch (part.type) {
+    case 'network':
+      return [...routes(part), ...frameRules(part, vtep), ...packetRules(part)];
+    case 'member':
+      return ofMember(part.netns, part.host);
+    case 'local':
+      return masqueraded(part.netns, part.endpoint);
+    default:
+      return [];
+  }
+};
+
+function routes({ netns, network }: InNetwork): KernelObject[] {
+  const own = { netns, purpose };
+  const { mac } = anyRouter;
+  return [
+    // The bridge chooses the port before the MAC is replaced.
+    { kind: 'fdb', ...own, mac, port: vxlanName },
+    ...familiesOf(network).flatMap((family): KernelObject[] => {
+      const [device, gateway] = [bridgeName, anyRouter[family]];
+      return [
+        { kind: 'rule', ...own, family, priority: routeTable, mark: marks.otherHost, routeTable },
+        { kind: 'route', ...own, device, prefix: defaultPrefix[family], gateway, routeTable },
+        { kind: 'neighbor', ...own, device, address: gateway, mac },
+      ];
+    }),
+  ];
+}
+
+const isOutside = (mark: string): string => `${mark} & ${markText(marks.outside)} != 0`;
+
+function frameRules({ netns, network }: InNetwork, vtep: string): KernelObject[] {
+  const place = { netns, purpose, table: frames };
+  const toGateway = `ether daddr set ${gatewayMac(network.id)} meta pkttype set host`;
+  return [
+    { kind: 'set', ...place, name: 'marks', type: 'ether_addr : mark' },
+    { kind: 'set', ...place, name: 'routers', type: 'mark : ether_addr' },
+    ...tableWith(place, {
+      prerouting: [
+        'filter',
+        'prerouting',
+        priorities.bridge,
+        [`iifname "${vxlanName}" meta mark set ether saddr map @marks ${toGateway}`],
+      ],
+      // Not the output hook: `br_netfilter` forwards a translated reply as if it had been bridged.
+      postrouting: [
+        'filter',
+        'postrouting',
+        priorities.bridge,
+        [
+          `ether daddr ${anyRouter.mac} ether daddr set meta mark map @routers`,
+          // The host would route the tunnel's packet by the mark.
+          `oifname "${vxlanName}" ${isOutside('meta mark')} ether saddr set ${routerMac(vtep)} meta mark set 0`,
+        ],
+      ],
+    }),
+  ];
+}
+
+function packetRules({ netns, network }: InNetwork): KernelObject[] {
+  const place = { netns, purpose, table: packets };
+  const families = familiesOf(network);
+  const restore = `${isOutside('ct mark')} meta mark set ct mark`;
+  return [
+    ...families.map((family): KernelObject => ({
+      kind: 'set',
+      ...place,
+      name: `masqueraded-${family}`,
+      type: nftNames[family].type,
+    })),
+    ...tableWith(place, {
+      prerouting: [
+        'filter',
+        'prerouting',
+        priorities.returnPath,
+        [
+          `iifname "${uplinkName}" meta mark set ${markText(marks.outside)}`,
+          // With each packet, since a client's next one may enter on another host.
+          `${isOutside('meta mark')} ct direction original ct mark set meta mark`,
+          `${isOutside('meta mark')} meta mark set 0`,
+          `ct direction reply ${restore}`,
+        ],
+      ],
+      // For the namespace's own errors, such as "packet too big".
+      output: ['route', 'output', priorities.returnPath, [`ct direction reply ${restore}`]],
+      masquerading: [
+        'nat',
+        'postrouting',
+        priorities.sourceNat,
+        families.map(
+          (family) =>
+            `${isOutside('ct mark')} ${nftNames[family].header} daddr @masqueraded-${family} masquerade`,
+        ),
+      ],
+      // After all translations, which use the mark themselves.
+      postrouting: [
+        'filter',
+        'postrouting',
+        priorities.afterNat,
+        [`ct direction original ${restore}`],
+      ],
+    }),
+  ];
+}
+
+function ofMember(netns: string, { vtep }: OverlayHost): KernelObject[] {
+  const own = { kind: 'element', netns, purpose, table: frames } as const;
+  const [mac, mark] = [routerMac(vtep), markText(markOf(vtep))];
+  return [
+    ...remoteRows(netns, mac, [], vtep),
+    { ...own, set: 'marks', key: mac, value: mark },
+    { ...own, set: 'routers', key: mark, value: mac },
+  ];
+}
+
+function masqueraded(
+  netns: string,
+  { id, addresses, defaultRoutes = [] }: OverlayEndpoint,
+): KernelObject[] {
+  return addresses
+    .filter((address) => !defaultRoutes.includes(familyOfAddress(address)))
+    .map((address) => ({
+      ...{ kind: 'element', netns, purpose, endpointId: id, table: packets },
+      ...{ set: `masqueraded-${familyOfAddress(address)}`, key: bareAddress(address) },
+    }));
+}
