@@ -106,7 +106,7 @@ async function outbound(): Promise<void> {
   inside(
     'h2',
     `ip route replace default via 192.0.2.254 mtu lock 1300
-    nft 'add table ip quiet; add chain ip quiet out { type filter hook output priority 0; }; add rule ip quiet out ip protocol icmp drop'`,
+    nft 'add table ip quiet; add chain ip quiet sent { type filter hook output priority 0; }; add rule ip quiet sent ip protocol icmp drop'`,
   );
   observed['narrow'] = await b.call(internet.ipv4, large);
   inside('h2', 'ip route replace default via 192.0.2.254; nft delete table ip quiet');
@@ -124,7 +124,7 @@ async function guards(): Promise<void> {
   // t would look for the addresses of web on its own link.
   sh('ip -n t route add 10.1.0.6 via 10.1.0.1; ip -n t route add fd00:1::6 via fd00:1::1');
   inside(
-    'sk-h1-101',
+    'sk-h1-200',
     `ip route add 10.1.0.6 dev up0 via $(ip route show default | cut -d' ' -f3)
     ip route add fd00:1::6 dev up0 via $(ip -6 route show default | cut -d' ' -f3)`,
   );

@@ -33,6 +33,7 @@ sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
     address $n eth0 192.0.2.\${pair#*:} 2001:db8::\${pair#*:}
   done
   ip -n net addr add ${internet.ipv4}/32 dev lo; ip -n net addr add ${internet.ipv6}/128 dev lo
+  nsenter --net=/run/netns/net sh -c 'echo 1 >/proc/sys/net/ipv6/conf/eth0/forwarding'
   ip -n h1 link add eth1 type veth peer name eth0 netns back
   address h1 eth1 203.0.113.1 2001:db8:b::1; address back eth0 203.0.113.9 2001:db8:b::9
   via() { ip -n $1 route add default via $2; ip -n $1 route add default via $3; }
@@ -72,7 +73,7 @@ export function shareWith(web: Options, twin: Options = {}): OverlayShare {
     hosts: [1, 2].map((at) => ({ id: `h${at}`, vtep: `192.0.2.${at}` })),
     networks: [
       { id: 'web', vni: 100, mtu: 1450, subnets, ...web },
-      { id: 'twin', vni: 101, mtu: 1450, subnets, ...twin },
+      { id: 'twin', vni: 200, mtu: 1450, subnets, ...twin },
     ],
     endpoints: [
       { ...endpoint('a', 5, 'web', 'h1'), defaultRoutes },

@@ -154,6 +154,12 @@ describe('the guard of a fenced network', () => {
     expect(guardRenewal(renewal).map(({ object }) => object)).toMatchObject([
       { content: ['"vxlan0" timeout 4700ms'] },
       { rules: ['meta time >= 1700000001 drop', ...(guardIn({ networks })?.rules ?? [])] },
+      {
+        rules: [
+          'meta time >= 1700000001 oifname "vxlan0" drop',
+          'oifname "vxlan0" oifname != @heard drop',
+        ],
+      },
     ]);
   });
 });
