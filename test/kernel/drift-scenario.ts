@@ -92,8 +92,8 @@ function rulesIn(prefix: string): string[] {
   const { nftables } = JSON.parse(sh(`${prefix} nft -j list ruleset`)) as { nftables: Item[] };
   const positions = new Map<string, number>();
   return nftables.map((item) => {
-    const { table, chain } = (item['rule'] ?? {}) as Item;
-    const place = `${String(table)} ${String(chain)}`;
+    const { family, table, chain } = (item['rule'] ?? {}) as Item;
+    const place = `${String(family)} ${String(table)} ${String(chain)}`;
     const position = chain === undefined ? 0 : (positions.get(place) ?? 0) + 1;
     positions.set(place, position);
     const text = JSON.stringify(item, (key, value: unknown) => {
