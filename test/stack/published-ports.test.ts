@@ -1,0 +1,112 @@
+// Services and their published ports on a whole cluster: from the command line and from labels to the agents and their resolvers.
+
+import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { CommandHost } from '../support/command-host';
+import { eventually } from '../support/eventually';
+import { home } from '../support/skein-command';
+import { Stack } from '../support/stack';
+
+jest.setTimeout(60_000);
+
+let stack: Stack;
+let commands: CommandHost;
+const containers = ['ports-a', 'ports-b'];
+
+beforeAll(async () => {
+  stack = await Stack.shared();
+  const { url, token, control } = stack.cluster;
+  const env = { PATH: process.env['PATH'], SKEIN_HOME: home, SKEIN_URL: url, SKEIN_TOKEN: token };
+  commands = new CommandHost(join(home, 'dist/cli.js'), tmpdir(), env);
+  await skein('network create shop --subnet 10.81.0.0/24 --services vip');
+  await skein('network create plain');
+  for (const [at, name] of containers.entries()) {
+    const { netns } = await control.call('addContainer', { name });
+    await control.call('setNameserver', { container: name, address: '10.81.0.1' });
+    await attach('shop', { host: `h${at + 1}`, name, service: 'my_api', sandbox: { netns } });
+  }
+}, 180_000);
+
+afterAll(async () => {
+  commands?.stop();
+  for (const name of containers) await stack?.cluster.control.call('removeContainer', { name });
+  await stack?.stop();
+}, 30_000);
+
+/** Returns all that it prints. */
+async function skein(line: string): Promise<string> {
+  const { stdout, stderr } = await commands.run(line.split(' '));
+  return stdout + stderr;
+}
+
+async function attach(network: string, endpoint: object): Promise<void> {
+  const { body } = await stack.call('POST', `/v1/networks/${network}/endpoints`, endpoint);
+  expect(body).toMatchObject({ behind: [] });
+}
+
+async function getent(...argv: string[]): Promise<string> {
+  const run = { container: 'ports-a', argv: ['getent', ...argv] };
+  return (await stack.cluster.control.call('run', run)).stdout;
+}
+
+async function resolve(name: string): Promise<string> {
+  return [...new Set((await getent('ahostsv4', name)).match(/^\S+/gm))].sort().join(' ');
+}
+
+async function namespaces(): Promise<number> {
+  const { names } = await stack.cluster.control.call('netnsList', {});
+  return names.filter((name) => name.startsWith('sk-')).length;
+}
+
+it('resolves a service to its address, with or without backends, and tasks to the backends', async () => {
+  expect(await resolve('my_api')).toBe('10.81.0.254');
+  expect(await resolve('tasks.my_api')).toBe('10.81.0.2 10.81.0.3');
+  expect(await getent('hosts', '10.81.0.254')).toContain('my_api.shop');
+  await skein('service create shop empty');
+  await eventually(async () => (await resolve('empty')) === '10.81.0.253');
+  await skein('service delete shop empty --yes');
+  await eventually(async () => (await resolve('empty.shop.skein.internal')) === '');
+});
+
+it('publishes a port on every host, also on one without endpoints, and removes it again', async () => {
+  const before = await namespaces();
+  expect(await skein('service publish shop My_API 18080:80 127.0.0.1:17000-17009/udp')).toMatch(
+    /^service My_API publishes 127.0.0.1:17000-17009:17000-17009\/udp, 18080:80\/tcp on 3 hosts at revision \d+\n$/i,
+  );
+  expect(await namespaces()).toBe(before + 1);
+  expect(await skein('service list shop')).toContain('18080:80/tcp');
+  expect(await skein('service show shop my_api')).toContain(
+    'address is hidden from ports-a, ports-b',
+  );
+  expect(await skein('service publish shop my_api 80:http')).toContain("Invalid port '80:http'");
+  expect(await skein('service unpublish shop my_api 18081')).toContain('port_not_found');
+  expect(await skein('service unpublish shop my_api all')).toContain('publishes no ports');
+  expect(await namespaces()).toBe(before);
+  expect(await skein('service publish shop my_api 18080:80 --hosts zone=none')).toContain(
+    'No host accepts',
+  );
+});
+
+it('publishes the port of a label as soon as it is free, and removes it with its network', async () => {
+  const labels = { 'skein.publish': '18080:8000' };
+  await attach('plain', { host: 'h3', name: 'solo', labels });
+  const shows = (text: string) =>
+    eventually(async () => (await skein('service show plain solo')).includes(text), 30_000);
+  await shows('service my_api of network shop has 18080:80/tcp');
+  await skein('service unpublish shop my_api 18080');
+  await shows('18080:8000/tcp (by label)');
+  await stack.call('DELETE', '/v1/networks/plain/endpoints/solo');
+  expect((await stack.call('DELETE', '/v1/networks/plain')).status).toBe(200);
+  const accept = { accept: 'application/json' };
+  await eventually(async () => {
+    const { body } = await stack.call(
+      'GET',
+      '/v1/events?from=0&prefix=service.unpublished',
+      undefined,
+      accept,
+    );
+    return JSON.stringify(body).includes('18080:8000/tcp');
+  });
+  expect((await stack.call('GET', '/v1/kv?prefix=/skein/ports/')).body.count).toBe(0);
+});
