@@ -1,15 +1,12 @@
 // Routes for published ports: ports of the hosts that lead to a service.
 
 import { Controller } from '@nestjs/common';
-import { anyCaseNameSchema, publishPortsContract, unpublishPortsContract } from '@skein/contracts';
+import { publishPortsContract, unpublishPortsContract } from '@skein/contracts';
 import * as z from 'zod';
 import type { Body, Params, Query, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
-import { networkParams, waitOf, waitQuery } from '../http/shapes';
+import { serviceParams, waitOf, waitQuery } from '../http/shapes';
 
-const serviceParams = networkParams.extend({
-  service: anyCaseNameSchema.meta({ description: 'Name of a service.', example: 'api' }),
-});
 type OfService = Params<typeof serviceParams>;
 const portsBody = publishPortsContract.request.pick({ ports: true, hosts: true });
 const portsQuery = waitQuery.extend({

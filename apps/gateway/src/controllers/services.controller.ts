@@ -7,7 +7,6 @@ import {
   getServiceContract,
   keys,
   listServicesContract,
-  nameSchema,
   revisionSchema,
   serviceViewSchema,
   storedServiceSchema,
@@ -17,11 +16,14 @@ import * as z from 'zod';
 import { undoneSince } from '../http/resume';
 import type { Body, Params, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
-import { networkParams, pageQuery, type InNetwork, type Paged } from '../http/shapes';
+import {
+  networkParams,
+  pageQuery,
+  serviceParams,
+  type InNetwork,
+  type Paged,
+} from '../http/shapes';
 
-const serviceParams = networkParams.extend({
-  service: nameSchema.meta({ description: 'Name of a service.', example: 'api' }),
-});
 const serviceSchema = serviceViewSchema.meta({ id: 'Service' });
 
 const serviceExample = {

@@ -1,6 +1,6 @@
 // Schemas of path and query parameters that many routes share. They convert text to the types of the contracts.
 
-import { referenceSchema } from '@skein/contracts';
+import { anyCaseNameSchema, referenceSchema } from '@skein/contracts';
 import { cidrText, parseCidr } from '@skein/ip';
 import * as z from 'zod';
 import type { Params, Query } from './route';
@@ -49,6 +49,10 @@ export const networkParam = referenceSchema.meta({
 });
 export const networkParams = z.strictObject({ network: networkParam });
 export type InNetwork = Params<typeof networkParams>;
+
+export const serviceParams = networkParams.extend({
+  service: anyCaseNameSchema.meta({ description: 'Name of a service.', example: 'api' }),
+});
 
 /** The body of an action that has no arguments. */
 export const emptyBody = { body: z.strictObject({}), bodyExample: {} };

@@ -19,6 +19,13 @@ const share: Share = {
     addresses: [`10.${at >> 16}.${(at >> 8) & 255}.${at & 255}/8`],
     mac: '02:42:0a:01:00:02',
   })),
+  services: Array.from({ length: 10_000 }, (_, at) => ({
+    ...{ id: `n1/s${at}`, networkId: 'n1', name: `s${at}`, addresses: ['10.255.0.1'] },
+    backends: Array.from({ length: at === 0 ? 2_000 : 1 }, (_, number) => ({
+      ...{ endpointId: `endpoint-${at + number}`, host: 'h1', mac: '02:42:0a:01:00:02' },
+      ...{ addresses: ['10.0.0.2', 'fd00:1234:5678:9abc::2'], state: 'serving' as const },
+    })),
+  })),
 };
 const push = { kind: 'snapshot', revision: 5, digest: digestOf(share), share } as const;
 
@@ -34,7 +41,7 @@ function agent(): Programmer {
   return programmer;
 }
 
-describe('a share of 50,000 endpoints', () => {
+describe('a share of 50,000 endpoints and 10,000 services', () => {
   it('arrives complete in messages of 1 MiB, though messages are repeated and the agent restarts', async () => {
     const random = new Random(7);
     let programmer = agent();
@@ -53,6 +60,7 @@ describe('a share of 50,000 endpoints', () => {
     const { programmed, digest } = await program('h1', push);
     expect({ programmed, digest }).toEqual({ programmed: 5, digest: push.digest });
     expect(programmer.share.endpoints).toHaveLength(50_000);
+    expect(programmer.share.services).toHaveLength(10_000);
     expect(sent).toBeGreaterThan(20);
     programmer.stop();
   });

@@ -24,6 +24,36 @@ describe('share intake', () => {
     expect(intake.digest).toBe(digestOf(second));
   });
 
+  it('returns only the services that have changed, and undoes a delta with a wrong digest', () => {
+    const service = (name: string, address: string) => ({
+      id: `n/${name}`,
+      networkId: 'n',
+      name,
+      addresses: [address],
+      backends: [],
+    });
+    const [a, b, c, moved] = [
+      service('a', '::a'),
+      service('b', '::b'),
+      service('c', '::c'),
+      service('b', '::d'),
+    ];
+    const [before, after] = [
+      { ...first, services: [a, b, c] },
+      { ...first, services: [a, moved] },
+    ];
+    const intake = new ShareIntake();
+    intake.take({ ...snapshot, share: before, digest: digestOf(before) });
+    intake.changes();
+    expect(intake.take({ ...delta, delta: diff(before, after) })).toBe(false);
+    expect(intake.digest).toBe(digestOf(before));
+    intake.take({ ...delta, delta: diff(before, after), digest: digestOf(after) });
+    expect(intake.changes()?.services).toEqual([
+      { before: b, after: moved },
+      { before: c, after: undefined },
+    ]);
+  });
+
   it('needs a snapshot before any delta', () => {
     const intake = new ShareIntake();
     expect(intake.take({ ...delta, base: 0 })).toBe(false);

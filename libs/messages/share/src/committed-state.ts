@@ -10,7 +10,7 @@ import { HostState } from './host-state';
 import { entryNetwork, sharedEndpoint, sharedHost } from './items';
 import { NetworkState, ownHashes } from './network-state';
 import { ServiceShares } from './service-shares';
-import { ServiceState } from './service-state';
+import type { ServiceState } from './service-state';
 import { TouchedByHost, type Touched } from './touched';
 
 /** The new state of a record. Null: it was deleted. A service and its ports have the id that `serviceId` gives. */
@@ -375,15 +375,7 @@ export class CommittedState<
   }
 
   #serviceState(networkId: string, name: string): ServiceState<Endpoint, Service, Ports> {
-    const { services } = this.#networkState(networkId);
-    const known = services.get(name);
-    if (known !== undefined) return known;
-    const service = new ServiceState<Endpoint, Service, Ports>(networkId, name, {
-      holderOf: (held) => this.holderOf(networkId, held),
-      hostOf: (hostId) => this.host(hostId),
-    });
-    services.set(name, service);
-    return service;
+    return this.#networkState(networkId).service(networkId, name, this);
   }
 
   #networkState(id: string): NetworkState<Network, Endpoint, Service, Ports> {

@@ -15,7 +15,7 @@ import {
 import type { EndpointFact, HostFact, NetworkFact, SharedNetwork } from './facts';
 import type { PortsFact, ServiceFact } from './facts';
 import { networkMtu, sharedEndpoint, sharedNetwork } from './items';
-import type { ServiceState } from './service-state';
+import { ServiceState, type Surroundings } from './service-state';
 
 /** No host has this id, so endpoints are converted without their sandbox. */
 const elsewhere = '';
@@ -59,6 +59,14 @@ export class NetworkState<
     this.#count(subtractHash, endpoint);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, -1);
     return add(this.participants, endpoint.host, -1) === 0;
+  }
+
+  /** Adds the service if it is new. */
+  service(id: string, name: string, around: Surroundings<Endpoint>) {
+    const service =
+      this.services.get(name) ?? new ServiceState<Endpoint, Service, Ports>(id, name, around);
+    this.services.set(name, service);
+    return service;
   }
 
   /** Updates the shared item. Returns true if it has changed. */

@@ -13,9 +13,9 @@ import type { ServiceOptions } from './service-options';
 const maxSharedBackends = 2_000;
 
 /** What the state around a service knows. */
-interface Surroundings<Endpoint> {
-  readonly holderOf: (name: string) => Endpoint | undefined;
-  readonly hostOf: (hostId: string) => HostFact | undefined;
+export interface Surroundings<Endpoint> {
+  holderOf(networkId: string, name: string): Endpoint | undefined;
+  host(id: string): HostFact | undefined;
 }
 
 export class ServiceState<
@@ -58,12 +58,15 @@ export class ServiceState<
   /** The options in effect, and the backends, sorted by the ids of their endpoints. */
   describe(): { options: ServiceOptions | undefined; backends: ServiceBackend<Endpoint>[] } {
     const { name, isBalanced } = this;
-    const [members, holder] = [[...this.members.values()], this.around.holderOf(name)];
+    const [members, holder] = [
+      [...this.members.values()],
+      this.around.holderOf(this.networkId, name),
+    ];
     const endpoints = backendEndpoints({ name, members, holder, isBalanced });
     const options = optionsOf(this.record, endpoints);
     // Hosts check only the services in their share.
     const checked = { name, options: isBalanced ? options : undefined };
-    return { options, backends: backendStates(checked, endpoints, this.around.hostOf) };
+    return { options, backends: backendStates(checked, endpoints, (id) => this.around.host(id)) };
   }
 
   /** Derives the item again. */
@@ -74,7 +77,7 @@ export class ServiceState<
     // An older agent drops what a publishing host sends to its containers.
     const usable = backends.filter(
       ({ endpoint }) =>
-        addresses.length > 0 || this.around.hostOf(endpoint.host)?.features?.includes('ports'),
+        addresses.length > 0 || this.around.host(endpoint.host)?.features?.includes('ports'),
     );
     const listed = withinLimit(usable).map(sharedBackend);
     const item = { id, networkId, name, addresses, ...(options && { options }), backends: listed };

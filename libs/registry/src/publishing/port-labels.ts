@@ -147,7 +147,9 @@ export class PortLabels {
     const endpoints = asking.get(id) ?? [];
     if (endpoints.length === 0) {
       if (requested.length === known.length) return [];
-      const isIdle = service?.describe().backends.length === 0;
+      const backends = service?.describe().backends ?? [];
+      if (backends.some(({ endpoint }) => hasLostLabels(endpoint))) return [];
+      const isIdle = backends.length === 0;
       if (isIdle && idleSince === undefined)
         return [{ networkId, name, ports: known, idleSince: time.wallMs() }];
       const isKept = isIdle && time.wallMs() - (idleSince ?? 0) < keepIdlePortsMs;
@@ -188,6 +190,11 @@ export class PortLabels {
         asking.get(id)?.some(({ container }) => containers.has(container?.id ?? '')),
     );
   }
+}
+
+/** A restore takes the endpoints that its backup lacks from their hosts, without labels. */
+function hasLostLabels({ created, labels }: EndpointEntry): boolean {
+  return created.request === 'restore' && Object.keys(labels).length === 0;
 }
 
 /** Where labels differ, as in a redeploy, the newest container decides. `faultsOfLabels` reports those that cannot be read. */

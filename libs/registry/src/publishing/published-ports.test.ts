@@ -218,6 +218,14 @@ describe('the label skein.publish', () => {
     expect((await show('shop', 'plain'))?.labelFaults).toEqual([]);
   });
 
+  it('keeps its ports for a backend that a restore has taken from its host, without labels', async () => {
+    await run('v1', '80');
+    const endpoints = [{ host: 'h1', service: 'app' }];
+    const restoring = { ...context(), requestId: 'restore' };
+    await world.domain.attachments.create({ network: 'web', endpoints, waitMs: 300 }, restoring);
+    expect(await stop('v1')).toEqual(['n1/app 80:80/tcp']);
+  });
+
   it('publishes nothing in an internal network', async () => {
     expect(await run('v1', '80', 'closed')).toEqual([]);
     expect((await show('closed', 'app'))?.labelFaults).toEqual([
