@@ -37,6 +37,8 @@ export function damagesOf(object: KernelObject): Damages {
         released: `${set} nomaster`,
         down: `${set} down`,
         learning: `${set} type bridge_slave learning on`,
+        [object.isHairpin ? 'hairpin off' : 'hairpin on']:
+          `${set} type bridge_slave hairpin ${object.isHairpin ? 'off' : 'on'}`,
         flooding: `${set} type bridge_slave flood on`,
         suppression: `${set} type bridge_slave neigh_suppress ${object.suppressesNeighbors ? 'off' : 'on'}`,
       };
@@ -99,6 +101,10 @@ export function damagesOf(object: KernelObject): Damages {
         'other port': `${bridge} fdb del ${row}; ${bridge} fdb append ${row} port 77`,
       };
     }
+    // A program's socket and a stray flow have their own scenarios.
+    case 'claim':
+    case 'translation':
+      return {};
     case 'table':
       return {
         deleted: nft(`delete table ${object.table}`),
@@ -125,6 +131,13 @@ export function damagesOf(object: KernelObject): Damages {
     case 'element': {
       const element = `element ${object.table} ${object.set} { ${object.key}`;
       const deleted = nft(`delete ${element} }`);
+      if (object.value !== undefined) {
+        const [kind, other] = otherValue(object.value);
+        return {
+          [`other ${kind}`]: `${deleted}; ${nft(`add ${element} : ${other} }`)}`,
+          'value deleted': deleted,
+        };
+      }
       if (object.counter === undefined) return { deleted };
       return {
         'member deleted': deleted,
@@ -132,6 +145,12 @@ export function damagesOf(object: KernelObject): Damages {
       };
     }
   }
+}
+
+function otherValue(value: string): [kind: string, value: string] {
+  if (value.startsWith('goto ')) return ['verdict', 'accept'];
+  if (value.includes(' . ')) return ['port', value.replace(/\d+$/, '7')];
+  return ['value', value.replace(/.$/, (last) => (last === '9' ? '8' : '9'))];
 }
 
 function ofLink({ name, type }: Link, ip: string): Damages {

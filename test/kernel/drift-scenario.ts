@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { hostNetns, keyOf, type KernelObject } from '@skein/kernel';
 import { seededRandom, shuffle } from '@skein/swim';
-import type { OverlayShare } from '@skein/vxlan';
+import type { OverlayService, OverlayShare } from '@skein/vxlan';
 import { damagesOf } from './damages';
 import { ReconciledHost } from './reconciled-host';
 
@@ -35,7 +35,21 @@ const subnets = [
   { cidr: '10.2.0.0/24', gateway: '10.2.0.1' },
   { cidr: 'fd00:1::/64', gateway: 'fd00:1::1' },
 ];
+const service: OverlayService = {
+  ...{ id: 'web/app', networkId: 'web', name: 'app', addresses: ['10.1.0.254', 'fd00:1::fe'] },
+  ports: [{ protocol: 'tcp', port: 8080, targetPort: 80 }],
+  backends: [
+    {
+      endpointId: 'web-0',
+      host: 'h1',
+      mac: '02:42:0a:01:00:05',
+      addresses: ['10.1.0.5', 'fd00:1::5'],
+      state: 'serving',
+    },
+  ],
+};
 const share: OverlayShare = {
+  services: [service],
   hosts: [1, 2, 3].map((number) => ({ id: `h${number}`, vtep: `192.0.2.${number}` })),
   networks: [
     {
@@ -47,6 +61,8 @@ const share: OverlayShare = {
       onHostLoss: 'fence',
       outbound: true,
       hostAccess: true,
+      services: 'vip',
+      entryHosts: ['h1'],
     },
   ],
   endpoints: ['h1', 'h1', 'h2', 'h3'].map((host, at) => ({
@@ -60,7 +76,7 @@ type Item = Record<string, unknown>;
 
 /** What `ip` and `bridge` tell of an object, without what differs when it is created again, such as indexes. */
 const fields =
-  `ifname flags mtu master linkinfo info_kind info_data id port local info_slave_data learning flood neigh_suppress addr_info
+  `ifname flags mtu master linkinfo info_kind info_data id port local info_slave_data learning flood neigh_suppress hairpin addr_info
   prefixlen dst dev lladdr mac state gateway table fwmark`.split(/\s+/);
 
 /** `ip netns exec` also mounts /sys again, which takes most of the time on a busy machine. */
@@ -108,8 +124,8 @@ function shown(): string[] {
   if (!existsSync(`/run/netns/${netns}`)) return [];
   const inside = enter(netns);
   const settings =
-    'bridge/bridge-nf-call-* ipv[46]/conf/*/forwarding ipv4/conf/*/r* ipv4/conf/*/send* ipv6/conf/*/[ad]*';
-  const others = `cd /proc/sys/net; grep -s . ${settings} | grep -E "^bridge|/(all|br0|eth0|skup100)/" | sort
+    'bridge/bridge-nf-call-* netfilter/*_tcp_* ipv4/icmp_ratemask ipv6/icmp/ratemask ipv[46]/conf/*/forwarding ipv4/conf/*/r* ipv4/conf/*/send* ipv6/conf/*/[ad]*';
+  const others = `cd /proc/sys/net; grep -s . ${settings} | grep -E "^(bridge|netfilter)|ratemask|/(all|br0|eth0|skup100)/" | sort
     ip -6 rule; ip route show proto 83; ip -6 route show proto 83`;
   return [
     ...[netns, 'c5', 'c6'].flatMap(shownIn),

@@ -3,6 +3,7 @@
 
 import { networkInterfaces } from 'node:os';
 import {
+  assumedAbilities,
   gsoMaxBytesOf,
   hostFeatures,
   underlayTuning,
@@ -50,7 +51,7 @@ export class Underlay {
   #mtu = defaultMtu;
   /** The MTU that was configured or last found, before any measurement. */
   #linkMtu: number | undefined;
-  #facts: HostFacts = { canFence: true, takesBigTcp: false, hasIpv6: hasIpv6(), devices: [] };
+  #facts: HostFacts = { ...assumedAbilities, hasIpv6: hasIpv6(), devices: [] };
   #hasTuningFailed = false;
   #routes: string[] | null = null;
   #stops: (() => void)[] = [];

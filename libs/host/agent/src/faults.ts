@@ -1,6 +1,6 @@
 // Converts failed changes to the faults that are reported: one for each endpoint and network, with the kernel's first error.
 
-import type { AgentFault } from '@skein/contracts';
+import { noNetwork, type AgentFault } from '@skein/contracts';
 import { hostNetns, type Change, type KernelFault } from '@skein/kernel';
 import type { OverlaySettings } from '@skein/vxlan';
 
@@ -29,6 +29,12 @@ export function agentFaults(
   for (const { change, code: reason, message: text } of failed.filter(isReported)) {
     const { netns } = change.object;
     const message = (clashOf(change, text, vxlanPort) + text).slice(0, maxMessageLength);
+    if (change.object.kind === 'claim') {
+      const { serviceId } = change.object;
+      const fault = { vni: noNetwork, serviceId, code: 'port_in_use', message };
+      if (!found.has(serviceId)) found.set(serviceId, fault);
+      continue;
+    }
     const endpointId = change.action === 'put' ? change.object.endpointId : undefined;
     const code = isRemoval(change) ? 'removal_failed' : reason;
     const key = endpointId ?? `${netns} ${code}`;

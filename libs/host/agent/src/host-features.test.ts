@@ -5,7 +5,8 @@ import { gsoMaxBytesOf, hostFeatures, underlayTuning, type HostFacts } from './h
 import { tryKernel } from './kernel-abilities';
 
 const settings = { self: 'h1', vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' };
-const all = { canFence: true, takesBigTcp: true, hasIpv6: true };
+const able = { canFence: true, takesBigTcp: true, canBalance: true, canPublish: true };
+const all = { ...able, hasIpv6: true };
 const device = (gsoMaxBytes: number, tsoMaxBytes: number) => ({ gsoMaxBytes, tsoMaxBytes });
 const [usual, capable, tuned] = [
   device(65_536, 65_536),
@@ -31,20 +32,25 @@ it.each<[string, Partial<HostFacts>, number | undefined, number | null, string[]
 
 it('leaves out the features that the kernel lacks', () => {
   const facts = { canFence: false, takesBigTcp: false, hasIpv6: false, devices: [] };
-  const has = hostFeatures(facts);
+  const has = hostFeatures({ ...facts, canBalance: false, canPublish: false });
   expect(has).toContain('multicast');
   expect(hostFeatures({ ...all, devices: [] }).filter((name) => !has.includes(name))).toEqual([
     'fencing',
     'ipv6',
+    'ports',
+    'services',
   ]);
 });
 
 describe('the trials of a kernel', () => {
   it.each([
-    ['nothing', { canFence: true, takesBigTcp: true }, 'remove'],
-    ['meta time >=', { canFence: false, takesBigTcp: true }, 'remove'],
-    ['gsoMaxBytes', { canFence: true, takesBigTcp: false }, 'remove'],
-    ['"namespace"', { canFence: true, takesBigTcp: false }, 'put'],
+    ['nothing', {}, 'remove'],
+    ['meta time >=', { canFence: false }, 'remove'],
+    ['gsoMaxBytes', { takesBigTcp: false }, 'remove'],
+    ['bridge-nf-call', { canBalance: false }, 'remove'],
+    ['addr . port', { canPublish: false }, 'remove'],
+    ['"translation"', { canBalance: false, canPublish: false }, 'remove'],
+    ['"namespace"', { takesBigTcp: false }, 'put'],
   ])('that refuses %s', async (refused, abilities, lastAction) => {
     const applied: Change[] = [];
     const apply = async (changes: readonly Change[]) => {
@@ -52,7 +58,7 @@ describe('the trials of a kernel', () => {
       const fault = { at: 0, code: 'program_failed', message: 'Invalid argument' } as const;
       return JSON.stringify(changes).includes(refused) ? [fault] : [];
     };
-    expect(await tryKernel({ apply }, settings, silentLogger)).toEqual(abilities);
+    expect(await tryKernel({ apply }, settings, silentLogger)).toEqual({ ...able, ...abilities });
     expect(applied.at(-1)).toMatchObject({ action: lastAction, object: { kind: 'namespace' } });
   });
 });

@@ -47,6 +47,8 @@ export function hostFeatures(facts: HostFacts): Feature[] {
     'big-tcp-capable': limitOf(facts, 'tsoMaxBytes') !== null,
     fencing: facts.canFence,
     ipv6: facts.hasIpv6,
+    ports: facts.canPublish,
+    services: facts.canBalance,
   };
   const known = [...(Object.keys(has) as Feature[]), ...featureNeeds.map(({ feature }) => feature)];
   return [...new Set(known)].filter((feature) => has[feature] ?? true).sort();

@@ -9,7 +9,7 @@ export {
 export { HeartbeatLoop, heartbeatMs, type HeartbeatLoopOptions } from './heartbeat-loop';
 export { gsoMaxBytesOf, hostFeatures, underlayTuning, type HostFacts } from './host-features';
 export { limitReports, type HostReports } from './host-reports';
-export { tryKernel, type KernelAbilities } from './kernel-abilities';
+export { assumedAbilities, tryKernel, type KernelAbilities } from './kernel-abilities';
 export { HostLease, type Moment } from './lease';
 export { LeaseGuard, type LeaseGuardOptions } from './lease-guard';
 export type { ChangeWatch, Names } from './ports';

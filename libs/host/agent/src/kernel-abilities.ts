@@ -8,14 +8,23 @@ export interface KernelAbilities {
   readonly canFence: boolean;
   /** Its VXLAN devices take packets above 64 KiB. */
   readonly takesBigTcp: boolean;
+  /** It has all that service addresses need, and all that published ports need. */
+  readonly canBalance: boolean;
+  readonly canPublish: boolean;
 }
+
+/** Until the trials tell more. */
+export const assumedAbilities: KernelAbilities = {
+  ...{ canFence: true, takesBigTcp: false },
+  ...{ canBalance: true, canPublish: true },
+};
 
 export async function tryKernel(
   kernel: Pick<Kernel, 'apply'>,
   settings: OverlaySettings,
   logger: Logger,
 ): Promise<KernelAbilities> {
-  const { namespace, fencing, bigTcp } = trialsOf(settings);
+  const { namespace, fencing, bigTcp, services, ports } = trialsOf(settings);
   const passes = async (trial: string, steps: readonly Change[][]): Promise<boolean> => {
     for (const changes of steps) {
       const [fault] = await kernel.apply(changes);
@@ -28,10 +37,12 @@ export async function tryKernel(
   const own = { object: namespace, reason: 'a trial' };
   // Then no network can be programmed either. Its faults have the real reason, which a missing feature would hide.
   if (!(await passes('namespace', [[{ ...own, action: 'put', replaces: true }]]))) {
-    return { canFence: true, takesBigTcp: false };
+    return assumedAbilities;
   }
   const canFence = await passes('fencing', fencing);
   const takesBigTcp = await passes('BIG TCP', bigTcp);
+  const canBalance = await passes('service addresses', services);
+  const canPublish = await passes('published ports', ports);
   await kernel.apply([{ ...own, action: 'remove' }]);
-  return { canFence, takesBigTcp };
+  return { canFence, takesBigTcp, canBalance, canPublish };
 }

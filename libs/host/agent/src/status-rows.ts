@@ -3,7 +3,7 @@
 import type { z } from 'zod';
 import type { rowSchema } from '@skein/contracts';
 import type { KernelObject, Link } from '@skein/kernel';
-import { probeDevice, probePort, rowText } from '@skein/vxlan';
+import { probeDevice, probePort, rowText, serviceMac } from '@skein/vxlan';
 
 export type StatusRow = z.output<typeof rowSchema>;
 
@@ -24,11 +24,13 @@ export function statusRows(networkId: string, found: readonly KernelObject[]): S
       add('link', probeDevice, vethText(link.mtu, link.isUp));
   }
   if (flooded.length > 0) add('fdb', everybody, rowText(null, flooded));
-  for (const row of found) {
+  // Service addresses belong to no endpoint, so audits would take their rows for leftovers.
+  const ofEndpoints = found.filter((each) => !('mac' in each) || each.mac !== serviceMac);
+  for (const row of ofEndpoints) {
     if (row.kind === 'fdb')
       add('fdb', row.mac, rowText(row.port, row.tunnel ? [row.tunnel.destination] : []));
   }
-  for (const row of found) if (row.kind === 'neighbor') add('neighbor', row.address, row.mac);
+  for (const row of ofEndpoints) if (row.kind === 'neighbor') add('neighbor', row.address, row.mac);
   return rows;
 }
 

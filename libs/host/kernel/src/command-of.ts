@@ -1,6 +1,7 @@
 // A change as the shell commands that would make it, for the debug log. The nft commands are the very text that the adapter runs.
 
 import type { Change } from './kernel';
+import { keyOf } from './keys';
 import { nftScript } from './nft-script';
 import {
   hostNetns,
@@ -35,7 +36,7 @@ export function commandOf(change: Change): string {
       return isPut ? linkCommands(object, change).join('; ') : `${ip} link del dev ${object.name}`;
     case 'port': {
       const set = `${ip} link set dev ${object.device}`;
-      const flags = `learning ${onOff(object.isLearning)} flood ${onOff(object.isFlooding)} neigh_suppress ${onOff(object.suppressesNeighbors)}`;
+      const flags = `learning ${onOff(object.isLearning)} flood ${onOff(object.isFlooding)} neigh_suppress ${onOff(object.suppressesNeighbors)}${object.isHairpin ? ' hairpin on' : ''}`;
       return `${set} master ${object.bridge}; ${set} type bridge_slave ${flags}; ${set} ${upDown(object.isUp)}`;
     }
     case 'interface':
@@ -51,6 +52,10 @@ export function commandOf(change: Change): string {
       const bits = `0x${mark.toString(16)}`;
       return `${ip} -${family.at(-1)} rule ${isPut ? 'add' : 'del'} priority ${priority} fwmark ${bits}/${bits} table ${routeTable} protocol ${routeProtocol}`;
     }
+    case 'claim':
+      return `# ${isPut ? 'check' : 'give up'} the ${keyOf(object)}`;
+    case 'translation':
+      return `# delete the connections that the ${keyOf(object)} no longer allows`;
     case 'proxy':
       return `${ip} neigh ${isPut ? 'replace' : 'del'} proxy ${object.address} dev ${object.device}`;
     case 'neighbor':

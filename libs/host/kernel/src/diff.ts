@@ -22,6 +22,7 @@ const steps: readonly Step[] = [
   'put link',
   'put address',
   'remove forwarding',
+  'put claim',
   // The firewall, as one transaction before any port is up.
   'put table',
   'put counter',
@@ -48,6 +49,10 @@ const steps: readonly Step[] = [
   'remove fdb',
   'remove neighbor',
   'remove proxy',
+  'remove claim',
+  // Last, so that the next packet of a deleted connection finds its new way.
+  'put translation',
+  'remove translation',
 ];
 
 /** Compares only the keys of `found`, so its cost depends on their number and not on the size of `wanted`. */

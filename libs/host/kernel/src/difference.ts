@@ -8,6 +8,8 @@ import type {
   KernelObject,
   Link,
   PeerInterface,
+  Port,
+  Translation,
 } from './objects';
 
 export interface Difference {
@@ -32,7 +34,8 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
       return ofLink(wanted, like(wanted));
     case 'port': {
       const flags = ['isLearning', 'isFlooding', 'suppressesNeighbors', 'isUp'] as const;
-      return inFields(wanted, like(wanted), ['bridge', ...flags]);
+      const [one, other] = [wanted, like(wanted)].map((port) => ({ isHairpin: false, ...port }));
+      return inFields(one as Port, other as Port, ['bridge', ...flags, 'isHairpin']);
     }
     case 'interface':
       return ofInterface(wanted, like(wanted));
@@ -40,6 +43,8 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
       return inFields(wanted, like(wanted), ['mac']);
     case 'fdb':
       return ofRow(wanted, like(wanted));
+    case 'translation':
+      return ofTranslation(wanted, like(wanted));
     case 'table':
       return inFields(wanted, like(wanted), ['isDormant']);
     case 'chain':
@@ -137,6 +142,12 @@ function ofRow(wanted: ForwardingRow, found: ForwardingRow): Difference | null {
   const isInPlace = foundVtep === undefined || (vtep !== undefined && !foundVtep.includes(' '));
   const difference = unequal('vtep', vtep, foundVtep);
   return isInPlace ? difference : { ...difference, replaces: true };
+}
+
+function ofTranslation(wanted: Translation, found: Translation): Difference | null {
+  const text = ({ ports, serving, draining }: Translation): string =>
+    [ports?.target, serving, draining].join(' ');
+  return text(wanted) === text(found) ? null : { reason: `${wanted.address} has other targets` };
 }
 
 function ofChain(wanted: Chain, found: Chain): Difference | null {

@@ -16,7 +16,8 @@ export class Failures {
   add({ action, object }: Change): void {
     if (action === 'remove') return;
     this.#keys.add(`${object.netns} ${keyOf(object)}`);
-    if (!isFirewall(object)) return;
+    // A port that could not be claimed leaves no gap in the firewall.
+    if (!isFirewall(object) || (object.kind === 'element' && object.claim !== undefined)) return;
     const device = object.kind === 'chain' ? object.hook?.device : undefined;
     this.#unfiltered.add(`${object.netns} ${device ?? allPorts}`);
   }

@@ -3,7 +3,7 @@
 import type { ObjectsByKey } from './diff';
 import type { Change, ReadRequest } from './kernel';
 import { NamespaceState, type Ownership } from './namespace-state';
-import { hostNetns, type KernelObject, type Sysctl } from './objects';
+import { hostNetns, type Claim, type KernelObject, type Sysctl } from './objects';
 
 export class KernelState {
   readonly #namespaces = new Map<string, NamespaceState>();
@@ -31,14 +31,16 @@ export class KernelState {
   /** What must be read in addition to links, addresses, routes and rows. */
   readRequest(netns: string, tablePrefix: string): ReadRequest {
     const sysctls: Sysctl[] = [];
+    const claims: Claim[] = [];
     const sandboxes = new Map<string, string>();
     for (const object of this.wantedIn(netns).values()) {
       if (object.kind === 'sysctl') sysctls.push(object);
+      if (object.kind === 'claim') claims.push(object);
       if (object.kind === 'interface' && object.sandbox !== null) {
         sandboxes.set(object.device, object.sandbox);
       }
     }
-    return { netns, tablePrefix, sysctls, sandboxes };
+    return { netns, tablePrefix, sysctls, claims, sandboxes };
   }
 
   observe(netns: string, objects: readonly KernelObject[], ownership: Ownership): void {

@@ -1,6 +1,6 @@
 // The port to a kernel. libs/host/netlink implements it for Linux, and the simulation in memory. Neither knows what objects are for.
 
-import type { KernelObject, Sysctl } from './objects';
+import type { Claim, KernelObject, Sysctl } from './objects';
 
 /** Repeating a change does no harm, and neither does removing an object that is gone. */
 export interface Change {
@@ -30,6 +30,8 @@ export interface ReadRequest {
   /** Only tables whose names start with this are read. */
   readonly tablePrefix: string;
   readonly sysctls: readonly Omit<Sysctl, 'kind' | 'netns'>[];
+  /** Those whose ports are free are found. */
+  readonly claims?: readonly Claim[];
   /** Where to look for the other ends of veths, by name of the veth. */
   readonly sandboxes: ReadonlyMap<string, string>;
 }

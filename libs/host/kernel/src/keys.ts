@@ -1,6 +1,6 @@
 // What identifies an object within its namespace, and which other objects it needs.
 
-import type { KernelObject } from './objects';
+import { hostNetns, type KernelObject, type PortRange } from './objects';
 
 export const namespaceKey = 'namespace';
 
@@ -33,6 +33,9 @@ export function keyOf(object: KernelObject): string {
       return `fdb ${object.mac}`;
     case 'flood':
       return `flood ${object.destination}`;
+    case 'claim':
+    case 'translation':
+      return `${object.kind} ${object.address}${portsText(object.ports)}`;
     case 'table':
       return `table ${object.table}`;
     case 'chain':
@@ -44,12 +47,21 @@ export function keyOf(object: KernelObject): string {
   }
 }
 
+function portsText(ports: PortRange | undefined): string {
+  if (ports === undefined) return '';
+  const { protocol, first, count } = ports;
+  return ` ${first}${count === 1 ? '' : `-${first + count - 1}`}/${protocol}`;
+}
+
 /** Keys of the objects without which it can't exist. The kernel may delete it when one of them is deleted or changed. */
 export function needsOf(object: KernelObject): string[] {
   switch (object.kind) {
     case 'namespace':
     case 'forwarding':
+    case 'claim':
       return [];
+    case 'translation':
+      return object.netns === hostNetns ? [] : [namespaceKey];
     case 'sysctl':
       return [object.device === undefined ? namespaceKey : `link ${object.device}`];
     case 'rule':
@@ -82,12 +94,13 @@ export function needsOf(object: KernelObject): string[] {
     case 'counter':
       return [`table ${object.table}`];
     case 'element': {
-      const { table, set, counter, value } = object;
+      const { table, set, counter, value, claim } = object;
       const chain = value?.match(/^(?:goto|jump) (.+)/)?.[1];
       return [
         `set ${table} ${set}`,
         ...(counter === undefined ? [] : [`counter ${table} ${counter}`]),
         ...(chain === undefined ? [] : [`chain ${table} ${chain}`]),
+        ...(claim === undefined ? [] : [claim]),
       ];
     }
   }

@@ -22,7 +22,30 @@ type Commands = Partial<Record<(typeof stages)[number], readonly string[]>>;
 /** Throws if a name could be read as more than a name. */
 export function nftScript(changes: readonly Change[]): string[] {
   const all = changes.map(commandsOf);
-  return stages.flatMap((stage) => all.flatMap((commands) => commands[stage] ?? []));
+  return stages.flatMap((stage) => joined(all.flatMap((commands) => commands[stage] ?? [])));
+}
+
+/** With more, the list of a command may not fit into a netlink attribute. */
+const maxElementsPerCommand = 500;
+
+/** Elements of the same set share a command, since the library's work for a command is many times that for an element. */
+function joined(commands: readonly string[]): string[] {
+  const lines: (string | { head: string; elements: string[] })[] = [];
+  const lists = new Map<string, string[]>();
+  for (const command of commands) {
+    const [, head, element] = /^((?:add|delete) element [^{]+)\{ (.*) \}$/.exec(command) ?? [];
+    const list = lists.get(head ?? '');
+    if (head === undefined || element === undefined) lines.push(command);
+    else if (list !== undefined && list.length < maxElementsPerCommand) list.push(element);
+    else {
+      const elements = [element];
+      lists.set(head, elements);
+      lines.push({ head, elements });
+    }
+  }
+  return lines.map((line) =>
+    typeof line === 'string' ? line : `${line.head}{ ${line.elements.join(', ')} }`,
+  );
 }
 
 function commandsOf(change: Change): Commands {

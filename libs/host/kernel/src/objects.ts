@@ -21,12 +21,13 @@ export interface Namespace extends Base {
   readonly kind: 'namespace';
 }
 
-/** A setting that the kernel lacks or does not let Skein change counts as set. */
+/** A setting that the kernel lacks or does not let Skein change counts as set, unless it `isRequired`. */
 export interface Sysctl extends Base {
   readonly kind: 'sysctl';
   /** The path below /proc/sys. */
   readonly name: string;
   readonly value: string;
+  readonly isRequired?: true;
   /** The link whose setting it is. */
   readonly device?: string;
   /** It is a setting of the other end of `device`, which is in the host's namespace. */
@@ -118,6 +119,8 @@ export interface Port extends Base {
   readonly isLearning: boolean;
   readonly isFlooding: boolean;
   readonly suppressesNeighbors: boolean;
+  /** Frames may leave by the port on which they came. Default: false. */
+  readonly isHairpin?: boolean;
 }
 
 /**
@@ -223,6 +226,39 @@ export interface FloodRow extends Base, TunnelRow {
   readonly kind: 'flood';
 }
 
+export type Protocol = 'tcp' | 'udp';
+
+export interface PortRange {
+  readonly protocol: Protocol;
+  readonly first: number;
+  readonly count: number;
+}
+
+/** No program waits for clients at these ports. Putting it changes nothing, and fails if one does. */
+export interface Claim extends Base {
+  readonly kind: 'claim';
+  /** The service that fails if the ports are not free. */
+  readonly serviceId: string;
+  /** `0.0.0.0` and `::` stand for all addresses of their family. */
+  readonly address: string;
+  readonly ports: PortRange;
+}
+
+/**
+ * Where the tracked connections to an address may lead. Putting it deletes all others, and makes their TCP clients send a packet, which
+ * gets a reset. Removing it does that to all. The firewall's rules decide about new connections.
+ */
+export interface Translation extends Base {
+  readonly kind: 'translation';
+  /** As in a claim. */
+  readonly address: string;
+  /** Only connections to these ports, which lead to those from `target` on. Then connections that lead to other addresses stay. */
+  readonly ports?: PortRange & { readonly target: number };
+  readonly serving: readonly string[];
+  /** Only for TCP. */
+  readonly draining: readonly string[];
+}
+
 interface InTable extends Base {
   /** Family and name: `inet skein-members`. */
   readonly table: string;
@@ -261,7 +297,7 @@ export interface Hook {
 export interface NamedSet extends InTable {
   readonly kind: 'set';
   readonly name: string;
-  /** As nft prints it: `ipv4_addr`, or for a map `ipv4_addr . mark : ipv4_addr`. */
+  /** In the syntax of nft: `ipv4_addr`, or for a map `ipv4_addr . mark : ipv4_addr`. */
   readonly type: string;
   readonly hasTimeouts?: true;
   /** Elements are never removed from it. */
@@ -273,12 +309,14 @@ export interface NamedSet extends InTable {
 export interface SetElement extends InTable {
   readonly kind: 'element';
   readonly set: string;
-  /** As nft prints it, without quotes: `10.1.0.5 . 0x00000002`. */
+  /** As nft prints it, but without quotes, and with protocols as numbers: `10.1.0.5 . 0x00000002`. */
   readonly key: string;
   /** In a map of counters: the name of one. */
   readonly counter?: string;
   /** In other maps, as nft prints it: `10.1.0.5`, `goto pick3`. */
   readonly value?: string;
+  /** The key of a claim without which it is not added. */
+  readonly claim?: string;
 }
 
 /** A mark as nft prints it. */
@@ -307,6 +345,8 @@ export type KernelObject =
   | ProxyNeighbor
   | ForwardingRow
   | FloodRow
+  | Claim
+  | Translation
   | FirewallObject;
 
 export type Kind = KernelObject['kind'];

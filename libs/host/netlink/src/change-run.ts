@@ -5,9 +5,11 @@ import {
   hostNetns,
   isFirewall,
   type Change,
+  type Claim,
   type KernelFault,
   type Link,
 } from '@skein/kernel';
+import { refusedClaims } from './claims';
 import type { Request } from './codec';
 import type { Firewalls } from './firewalls';
 import { changeForwarding } from './forwarding';
@@ -19,6 +21,7 @@ import type { OpenNamespace } from './open-namespace';
 import { pause } from './pause';
 import type { Open } from './read-devices';
 import { atPlaceOf, writeSysctl } from './sysctls';
+import type { Translations } from './translations';
 import {
   putInterface,
   putLink,
@@ -33,11 +36,13 @@ export interface Machine {
   readonly libc: Libc;
   readonly files: NamespaceFiles;
   readonly firewalls: Firewalls;
+  readonly translations: Translations;
   readonly open: Open;
 }
 
 /** Changes of the same sort are made together, except single ones. */
-type Sort = 'firewall' | 'link removals' | 'rows' | 'host routes' | 'single';
+type Sort =
+  'firewall' | 'link removals' | 'rows' | 'host routes' | 'claim' | 'translation' | 'single';
 
 const rowKinds = new Set(['address', 'route', 'rule', 'neighbor', 'proxy', 'fdb', 'flood']);
 /** Only links of these types are deleted with their namespace. Others, such as the kernel's fallback tunnels, may refuse. */
@@ -47,6 +52,7 @@ function sortOf({ action, object }: Change): Sort {
   if (isFirewall(object)) return 'firewall';
   if (object.kind === 'link' && action === 'remove') return 'link removals';
   if (object.kind === 'route' && object.isOfHostEnd) return 'host routes';
+  if (object.kind === 'claim' || object.kind === 'translation') return object.kind;
   return rowKinds.has(object.kind) ? 'rows' : 'single';
 }
 
@@ -130,6 +136,20 @@ export class ChangeRun {
         const names = changes.map(({ object }) => (object as Link).name);
         return removeLinks(namespace, names).forEach((error, at) => this.#fail(changes[at], error));
       }
+      case 'claim': {
+        const puts = changes.filter(({ action }) => action === 'put');
+        const refused = await refusedClaims(
+          namespace,
+          puts.map(({ object }) => object as Claim),
+        );
+        for (const change of puts) {
+          const reason = refused.get(change.object as Claim);
+          if (reason !== undefined) this.#fail(change, new Error(reason));
+        }
+        return;
+      }
+      case 'translation':
+        return this.#machine.translations.write(netns, namespace, changes);
       case 'firewall': {
         const errors = await this.#machine.firewalls.write(netns, namespace, changes);
         return errors.forEach((error, change) => this.#fail(change, error));
@@ -144,7 +164,9 @@ export class ChangeRun {
     const { open } = this.#machine;
     switch (object.kind) {
       case 'sysctl':
-        return atPlaceOf(object, namespace, () => writeSysctl(object.name, object.value));
+        return atPlaceOf(object, namespace, () =>
+          writeSysctl(object.name, object.value, object.isRequired),
+        );
       case 'link':
         return putLink(namespace, object, change, open);
       case 'port':
@@ -191,7 +213,7 @@ export class ChangeRun {
   }
 
   async #changeNamespace({ action, object: { netns }, replaces }: Change): Promise<void> {
-    const { libc, files, firewalls } = this.#machine;
+    const { libc, files, firewalls, translations } = this.#machine;
     // Throws for the host's namespace and for sandboxes, before anything in them is deleted.
     files.pathOf(netns);
     this.#leave();
@@ -199,6 +221,7 @@ export class ChangeRun {
       await this.#removeAllLinks(netns);
       this.#leave();
       firewalls.forget(netns);
+      translations.forget(netns);
       files.remove(libc, netns);
     }
     if (action === 'remove') return;

@@ -80,6 +80,9 @@ export const ipAttribute = (type: number, value: string): Buffer =>
 export const macAttribute = (type: number, value: string): Buffer =>
   attribute(type, Buffer.from(mac(value).replaceAll(':', ''), 'hex'));
 
+export const ipText = (bytes: Buffer): string =>
+  bytes.length === 4 ? bytes.join('.') : formatAddress(addressFromBytes(bytes));
+
 export const familyOf = (ip: string): number => (ip.includes(':') ? AF.INET6 : AF.INET);
 
 export function encode({ type, flags = 0, parts }: Request, sequence: number): Buffer[] {
@@ -131,13 +134,29 @@ export class Attributes {
     return bytes && numberAt(bytes, 0, bytes.length);
   }
 
+  /** A number of netfilter. */
+  bigEndian(type: number): number | undefined {
+    const bytes = this.bytes(type);
+    return bytes?.readUIntBE(0, bytes.length);
+  }
+
+  /** The values in a nested list, whose attributes all have the same type. */
+  items(type: number): Buffer[] {
+    const list = this.bytes(type) ?? Buffer.alloc(0);
+    const items: Buffer[] = [];
+    for (let at = 0; at + 4 <= list.length; at += aligned(Math.max(4, numberAt(list, at, 2)))) {
+      items.push(list.subarray(at + 4, at + numberAt(list, at, 2)));
+    }
+    return items;
+  }
+
   text(type: number): string | undefined {
     return this.bytes(type)?.subarray(0, -1).toString();
   }
 
   ip(type: number): string | undefined {
     const bytes = this.bytes(type);
-    return bytes && (bytes.length === 4 ? bytes.join('.') : formatAddress(addressFromBytes(bytes)));
+    return bytes && ipText(bytes);
   }
 
   mac(type: number): string | undefined {

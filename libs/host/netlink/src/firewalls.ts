@@ -1,10 +1,11 @@
-// Reads and writes the nftables objects of namespaces, and remembers each chain that it wrote, to tell later whether it has changed.
+// Reads and writes the nftables objects of namespaces, and remembers the rules of each chain, to tell later whether it has changed.
 
 import { keyOf, nftScript, type Chain, type Change, type FirewallObject } from '@skein/kernel';
 import type { Libc } from './libc';
 import { loadLibnftables, NftContext, type Libnftables } from './libnftables';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
-import { parseListing } from './nft-listing';
+import { rulesIn } from './nft-listing';
+import { readChains, readCounters, readSets } from './nft-objects';
 import { fingerprintOf, tablesOf } from './nftables-messages';
 import type { OpenNamespace } from './open-namespace';
 import { pause } from './pause';
@@ -23,7 +24,7 @@ interface Connection {
   context?: NftContext;
 }
 
-interface Written {
+interface Known {
   readonly rules: readonly string[];
   readonly fingerprint: string;
 }
@@ -33,23 +34,23 @@ export class Firewalls {
   /** By namespace, the most recently used one last. */
   readonly #connections = new Map<string, Connection>();
   /** By namespace, then by key of the chain. */
-  readonly #written = new Map<string, Map<string, Written>>();
+  readonly #known = new Map<string, Map<string, Known>>();
 
   constructor(libc: Libc) {
     this.#libc = libc;
   }
 
   async read(netns: string, namespace: OpenNamespace, prefix: string): Promise<FirewallObject[]> {
-    const objects: FirewallObject[] = [];
+    const parts: FirewallObject[][] = [];
     for (const { table, isDormant } of this.#tables(netns, namespace, prefix)) {
-      const listing = this.#run(await loadLibnftables(), netns, namespace, `list table ${table}`);
-      objects.push({ kind: 'table', netns, table, ...(isDormant ? { isDormant } : {}) });
-      for (const object of parseListing(netns, table, listing)) {
-        objects.push(object.kind === 'chain' ? this.#asWritten(namespace, object) : object);
-        await pause();
-      }
+      parts.push([{ kind: 'table', netns, table, ...(isDormant ? { isDormant } : {}) }]);
+      await namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
+        const place = { netns, table };
+        parts.push(await readCounters(socket, place), await readSets(socket, place));
+        parts.push(await this.#withRules(namespace, place, await readChains(socket, place)));
+      });
     }
-    return objects;
+    return parts.flat();
   }
 
   /** One transaction. If it fails, smaller ones, so that one missing port does not fail the others. Returns the errors. */
@@ -81,7 +82,7 @@ export class Firewalls {
   /** Call before a namespace is removed. */
   forget(netns: string): void {
     this.#disconnect(netns);
-    this.#written.delete(netns);
+    this.#known.delete(netns);
   }
 
   close(): void {
@@ -98,23 +99,43 @@ export class Firewalls {
     }
   }
 
-  #remember(namespace: OpenNamespace, { action, object }: Change): void {
-    if (object.kind !== 'chain') return;
-    const written = this.#written.get(object.netns) ?? new Map<string, Written>();
-    this.#written.set(object.netns, written);
-    if (action === 'remove') written.delete(keyOf(object));
-    else
-      written.set(keyOf(object), {
-        rules: object.rules,
-        fingerprint: this.#fingerprint(namespace, object),
-      });
+  #knownIn(netns: string): Map<string, Known> {
+    const known = this.#known.get(netns) ?? new Map<string, Known>();
+    this.#known.set(netns, known);
+    return known;
   }
 
-  #asWritten(namespace: OpenNamespace, chain: Chain): Chain {
-    const written = this.#written.get(chain.netns)?.get(keyOf(chain));
-    const isSame =
-      written !== undefined && written.fingerprint === this.#fingerprint(namespace, chain);
-    return isSame ? { ...chain, rules: written.rules } : chain;
+  #remember(namespace: OpenNamespace, { action, object }: Change): void {
+    if (object.kind !== 'chain') return;
+    const known = this.#knownIn(object.netns);
+    if (action === 'remove') return void known.delete(keyOf(object));
+    const fingerprint = this.#fingerprint(namespace, object);
+    known.set(keyOf(object), { rules: object.rules, fingerprint });
+  }
+
+  /** The library prints the whole table, so it is asked only if a chain has changed since it was written or printed. */
+  async #withRules(
+    namespace: OpenNamespace,
+    { netns, table }: { netns: string; table: string },
+    chains: readonly Chain[],
+  ): Promise<Chain[]> {
+    const known = this.#knownIn(netns);
+    const changed = new Map<Chain, string>();
+    for (const chain of chains) {
+      const fingerprint = this.#fingerprint(namespace, chain);
+      if (fingerprint !== known.get(keyOf(chain))?.fingerprint) changed.set(chain, fingerprint);
+      await pause();
+    }
+    if (changed.size > 0) {
+      const library = await loadLibnftables();
+      const printed = rulesIn(this.#run(library, netns, namespace, `list table ${table}`));
+      for (const [chain, fingerprint] of changed) {
+        // Not if it was written during a pause.
+        if (this.#fingerprint(namespace, chain) !== fingerprint) continue;
+        known.set(keyOf(chain), { rules: printed.get(chain.name) ?? [], fingerprint });
+      }
+    }
+    return chains.map((chain) => ({ ...chain, rules: known.get(keyOf(chain))?.rules ?? [] }));
   }
 
   #fingerprint(namespace: OpenNamespace, { netns, table, name }: Chain): string {

@@ -39,7 +39,7 @@ const IFLA = {
 const packetLimits = [41, 58, 63, 64];
 const IFLA_INFO = { KIND: 1, DATA: 2, SLAVE_KIND: 4, SLAVE_DATA: 5 };
 const IFLA_VXLAN = { ID: 1, LOCAL: 4, LEARNING: 7, PORT: 15, LOCAL6: 17 };
-const IFLA_BRPORT = { LEARNING: 8, UNICAST_FLOOD: 9, NEIGH_SUPPRESS: 32 };
+const IFLA_BRPORT = { MODE: 4, LEARNING: 8, UNICAST_FLOOD: 9, NEIGH_SUPPRESS: 32 };
 const VETH_INFO_PEER = 1;
 const IFLA_INET6_ADDR_GEN_MODE = 8;
 const IN6_ADDR_GEN_MODE_NONE = 1;
@@ -69,7 +69,7 @@ export interface FoundLink {
   /** Of the bridge or bond that it belongs to. */
   readonly masterIndex: number | undefined;
   readonly bridgeIndex?: number;
-  readonly port: Pick<Port, 'isLearning' | 'isFlooding' | 'suppressesNeighbors'>;
+  readonly port: Pick<Port, 'isLearning' | 'isFlooding' | 'suppressesNeighbors' | 'isHairpin'>;
 }
 
 /** What a request changes. Absent: it stays as it is. */
@@ -115,12 +115,14 @@ export function setPortFlags({
   isLearning,
   isFlooding,
   suppressesNeighbors,
+  isHairpin = false,
 }: Port): Request {
   const flags = nested(
     IFLA_INFO.SLAVE_DATA,
     u8(IFLA_BRPORT.LEARNING, isLearning),
     u8(IFLA_BRPORT.UNICAST_FLOOD, isFlooding),
     u8(IFLA_BRPORT.NEIGH_SUPPRESS, suppressesNeighbors),
+    u8(IFLA_BRPORT.MODE, isHairpin),
   );
   return setLink(device, {}, nested(IFLA.LINKINFO, flags));
 }
@@ -203,6 +205,7 @@ export function parseLink(body: Buffer): FoundLink {
       isLearning: port.number(IFLA_BRPORT.LEARNING) === 1,
       isFlooding: port.number(IFLA_BRPORT.UNICAST_FLOOD) === 1,
       suppressesNeighbors: port.number(IFLA_BRPORT.NEIGH_SUPPRESS) === 1,
+      ...(port.number(IFLA_BRPORT.MODE) === 1 && { isHairpin: true }),
     },
   };
 }

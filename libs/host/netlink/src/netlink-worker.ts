@@ -3,6 +3,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { hostNetns, type KernelObject, type ReadRequest } from '@skein/kernel';
 import { ChangeRun, type Machine } from './change-run';
+import { refusedClaims } from './claims';
 import { Firewalls } from './firewalls';
 import { readForwarding } from './forwarding';
 import { loadLibc } from './libc';
@@ -11,6 +12,7 @@ import { NamespaceFiles, type KernelSettings } from './namespace-files';
 import type { Answer, Call } from './netlink-kernel';
 import { OpenNamespace } from './open-namespace';
 import { readDevices } from './read-devices';
+import { Translations } from './translations';
 
 async function start(): Promise<Machine> {
   reserveDescriptors();
@@ -23,15 +25,20 @@ async function start(): Promise<Machine> {
     libc,
     files,
     firewalls,
+    translations: new Translations(libc),
     open: (netns) => OpenNamespace.at(libc, files.pathOfAny(netns)),
   };
 }
 
-async function read({ open, firewalls }: Machine, request: ReadRequest): Promise<KernelObject[]> {
-  const { netns, tablePrefix } = request;
+async function read(
+  { open, firewalls, translations }: Machine,
+  request: ReadRequest,
+): Promise<KernelObject[]> {
+  const { netns, tablePrefix, claims = [] } = request;
   const namespace = open(netns);
   if (namespace === undefined) {
     firewalls.forget(netns);
+    translations.forget(netns);
     return [];
   }
   try {
@@ -39,7 +46,12 @@ async function read({ open, firewalls }: Machine, request: ReadRequest): Promise
       netns === hostNetns
         ? await readForwarding(namespace)
         : await readDevices(namespace, request, open);
-    return devices.concat(await firewalls.read(netns, namespace, tablePrefix));
+    const refused = await refusedClaims(namespace, claims);
+    return devices.concat(
+      await firewalls.read(netns, namespace, tablePrefix),
+      claims.filter((claim) => !refused.has(claim)),
+      await translations.read(netns, namespace),
+    );
   } finally {
     namespace.close();
   }

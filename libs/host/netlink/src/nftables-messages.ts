@@ -11,7 +11,7 @@ const NFTA_TABLE = { NAME: 1, FLAGS: 2 };
 const NFTA_RULE = { TABLE: 1, CHAIN: 2, EXPRESSIONS: 4 };
 const NFTA_SET = { TABLE: 1, NAME: 2, HANDLE: 16 };
 const NFT_TABLE_F_DORMANT = 1;
-const nfgenmsgBytes = 4;
+export const nfgenmsgBytes = 4;
 const families: Readonly<Record<string, number>> = {
   inet: 1,
   ip: 2,
@@ -27,6 +27,11 @@ export function nftRequest(verb: number, family: number, ...attributes: Buffer[]
     type: (NFNL_SUBSYS_NFTABLES << 8) | verb,
     parts: [Buffer.of(family, 0, 0, 0), ...attributes],
   };
+}
+
+export function familyAndName(table: string): [family: number, name: string] {
+  const [family = '', name = ''] = table.split(' ');
+  return [families[family] ?? 0, name];
 }
 
 /** None if the kernel lacks nftables. */
@@ -47,8 +52,7 @@ export function tablesOf(
 
 /** The bytes of a chain's rules as the kernel has them. They change with any change of a rule, and with the count of an unnamed counter. */
 export function fingerprintOf(socket: NetlinkSocket, table: string, chain: string): string {
-  const [familyName = '', name = ''] = table.split(' ');
-  const family = families[familyName] ?? 0;
+  const [family, name] = familyAndName(table);
   const where = [text(NFTA_RULE.TABLE, name), text(NFTA_RULE.CHAIN, chain)];
   const rules = socket.listNow(nftRequest(NFT_MSG.GETRULE, family, ...where), (body) =>
     new Attributes(body, nfgenmsgBytes).bytes(NFTA_RULE.EXPRESSIONS)?.toString('latin1'),

@@ -54,6 +54,12 @@ export class OpenNamespace {
     return inNamespace(this.#libc, this.file, work);
   }
 
+  /** With a socket of its own, `work` may pause in the middle of a list. */
+  async withSocket<T>(protocol: number, work: (socket: NetlinkSocket) => Promise<T>): Promise<T> {
+    const socket = this.inside(() => new NetlinkSocket(this.#libc, protocol));
+    return work(socket).finally(() => socket.close());
+  }
+
   link(nameOrIndex: string | number): FoundLink | undefined {
     return this.socket.get(getLink(nameOrIndex), parseLink);
   }

@@ -31,7 +31,8 @@ export function readSysctl(name: string): string | undefined {
   return path && readOwnFile(path).trim();
 }
 
-export function writeSysctl(name: string, value: string): void {
+export function writeSysctl(name: string, value: string, isRequired = false): void {
   const path = pathOf(name);
   if (path !== undefined) writeFileSync(path, value);
+  else if (isRequired) throw new Error(`The kernel lacks the setting ${name}`);
 }

@@ -4,6 +4,9 @@
 export const bridgeName = 'br0';
 export const vxlanName = 'vxlan0';
 
+/** The MAC of all service addresses. `16` is locally administered and used for nothing else. */
+export const serviceMac = '16:53:4b:00:00:01';
+
 /**
  * A 32-bit FNV-1a hash over UTF-16 units with MurmurHash3's final step, so that similar ids get very different hashes.
  */

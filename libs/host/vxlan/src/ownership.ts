@@ -2,6 +2,7 @@
 
 import { hostNetns, isMarked, type Ownership } from '@skein/kernel';
 import { memberTable } from './features/member-filter';
+import { portsTable } from './features/published-ports';
 import { uplinkTable } from './features/uplink-host';
 import { bridgeName, isVethName } from './names';
 import { uplinkName } from './uplink-plan';
@@ -16,6 +17,7 @@ export function ownershipOf(netnsPrefix: string): Ownership {
   return (object, all) => {
     if ('table' in object) {
       if (object.netns !== hostNetns) return object.kind === 'chain' ? 'source' : 'filter';
+      if (object.table === portsTable(netnsPrefix)) return 'published';
       if (!hostTables.includes(object.table)) return null;
       if (object.table !== memberTable(netnsPrefix)) return 'uplink';
       return object.kind === 'element' || object.kind === 'counter' ? 'member' : 'underlay';
@@ -39,6 +41,7 @@ export function ownershipOf(netnsPrefix: string): Ownership {
         return object.device === bridgeName ? object.kind : null;
       case 'namespace':
       case 'rule':
+      case 'translation':
       case 'fdb':
       case 'flood':
         return object.kind;

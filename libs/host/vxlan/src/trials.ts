@@ -1,9 +1,11 @@
 // Changes that succeed only on a kernel that has a feature. An agent tries them in a namespace of their own.
 
-import type { Change, KernelObject } from '@skein/kernel';
+import { isFirewall, type Change, type KernelObject } from '@skein/kernel';
+import { balancer } from './features/balancer';
 import { fencing, guardRenewal } from './features/fencing';
+import { publishedPorts } from './features/published-ports';
 import { vxlanName } from './names';
-import type { OverlaySettings } from './share';
+import type { InNetwork, OverlayService, OverlaySettings } from './share';
 
 /** 192 KiB, as in the kernel's own tests. Larger packets gain little, and keep a processor busy for longer. */
 export const bigTcpBytes = 196_608;
@@ -11,10 +13,20 @@ export const bigTcpBytes = 196_608;
 /** No network has the VNI 0, so its namespace is free. If an agent is killed during the trials, the next one removes it. */
 const network = { id: 'trial', vni: 0, mtu: 1_450, subnets: [], onHostLoss: 'fence' } as const;
 
+const service: OverlayService = {
+  ...{ id: 'trial', networkId: network.id, name: 'trial', addresses: ['192.0.2.254'] },
+  ports: [{ protocol: 'tcp', port: 1, targetPort: 1 }],
+  backends: ['192.0.2.1', '192.0.2.2'].map((address) => ({
+    ...{ endpointId: address, host: 'trial', mac: '', addresses: [address], state: 'serving' },
+  })),
+};
+
 export interface Trials {
   readonly namespace: KernelObject;
   readonly fencing: readonly Change[][];
   readonly bigTcp: readonly Change[][];
+  readonly services: readonly Change[][];
+  readonly ports: readonly Change[][];
 }
 
 /** Each trial is a list of steps, which are applied one after the other. */
@@ -27,7 +39,28 @@ export function trialsOf(settings: OverlaySettings): Trials {
   // The device stays down, so it opens no port.
   const tunnel = { vni, local: settings.vtep, udpPort: settings.vxlanPort, isLearning: false };
   const link = { kind: 'link', netns, name: vxlanName, mtu, gsoMaxBytes: bigTcpBytes } as const;
+  const subnets = [{ cidr: '192.0.2.0/24', gateway: '192.0.2.253' }];
+  const vip = { netns, network: { ...network, subnets, services: 'vip' } } as const;
+  const entry = { netns, network: { ...network, subnets, entryHosts: [settings.self] } };
+  const firewallOf = (objects: KernelObject[]): Change[] =>
+    objects
+      .filter((object) => isFirewall(object) || object.kind === 'translation')
+      .map((object) => put({ ...object, netns }));
+  const balancing = (place: InNetwork): Change[][] =>
+    [
+      balancer({ ...place, type: 'network' }, settings),
+      balancer({ ...place, type: 'service', service }, settings),
+    ].map(firewallOf);
+  const name = 'net/bridge/bridge-nf-call-iptables';
   return {
+    services: [
+      [put({ kind: 'sysctl', netns, name, value: '1', isRequired: true })],
+      ...balancing(vip),
+    ],
+    ports: [
+      ...balancing(entry),
+      firewallOf(publishedPorts({ ...entry, type: 'service', service }, settings)),
+    ],
     namespace: { kind: 'namespace', netns },
     fencing: [guard, renewal],
     bigTcp: [[put({ ...link, type: 'vxlan', ...tunnel })]],

@@ -41,7 +41,7 @@ export const featureNeeds = [
     feature: 'services',
     option: '--services vip',
     isNeededBy: ({ services }) => services === 'vip',
-    remedy: 'upgrade the agent',
+    remedy: 'upgrade the agent; the kernel needs the module br_netfilter, and NAT in nftables',
   },
   {
     feature: 'outbound',
@@ -60,7 +60,7 @@ export const featureNeeds = [
     option: 'published ports',
     // Services need it, not their network.
     isNeededBy: () => false,
-    remedy: 'upgrade the agent',
+    remedy: 'upgrade the agent; the host needs Linux 5.6 and nftables 0.9.4',
   },
   {
     feature: 'routing',

@@ -1,10 +1,12 @@
 // Everything that a host programs. A new feature is a file in this folder and an entry in this list.
 
 import type { Feature } from '../share';
+import { balancer } from './balancer';
 import { fencing } from './fencing';
 import { memberFilter } from './member-filter';
 import { overlay } from './overlay';
 import { probes } from './probes';
+import { publishedPorts } from './published-ports';
 import { returnPath } from './return-path';
 import { router } from './router';
 import { sourceFilter } from './source-filter';
@@ -17,6 +19,8 @@ export const features: readonly Feature[] = [
   memberFilter,
   fencing,
   probes,
+  balancer,
+  publishedPorts,
   router,
   uplink,
   uplinkHost,

@@ -9,6 +9,8 @@ export const marks = {
   otherHost: 0x2000_0000,
   /** Free for other uses during destination NAT. */
   hostBits: 0x1fff_ffff,
+  /** From destination NAT to the forward hook: the service has no backend. Lower marks there are the number of a slot. */
+  refused: 0x1_0000,
 } as const;
 
 /** In the order in which a packet passes them. Connection tracking is at -200. */
@@ -21,7 +23,11 @@ export const priorities = {
   guard: -160,
   returnPath: -150,
   destinationNat: -100,
+  /** In the host's namespace, after the ports of Docker and CNI, which keep theirs. */
+  publishedPorts: -99,
+  balancerFilter: -10,
   filter: 0,
+  balancerSourceNat: 90,
   /** Before the source NAT of other programs. */
   sourceNat: 99,
   afterNat: 200,

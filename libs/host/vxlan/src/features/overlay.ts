@@ -28,7 +28,10 @@ export const overlay: Feature = (part, settings) => {
   }
 };
 
-/** `br_netfilter`, which Docker loads, sends bridged frames through the IP firewall hooks. Networks have no rules there, so it only slows them down. */
+/**
+ * `br_netfilter`, which Docker loads, sends bridged frames through the IP firewall hooks. Service addresses need that, because the replies
+ * of backends are bridged. It would only slow other networks down.
+ */
 const bridgeNetfilter = ['iptables', 'ip6tables', 'arptables'].map(
   (tables) => `net/bridge/bridge-nf-call-${tables}`,
 );
@@ -44,7 +47,7 @@ function devices({ netns, network }: InNetwork, settings: OverlaySettings): Kern
       netns,
       purpose: 'detour',
       name,
-      value: '0',
+      value: network.services === 'vip' && !name.endsWith('arptables') ? '1' : '0',
     })),
     {
       ...link,
@@ -113,7 +116,12 @@ function localEndpoint(
       ...gsoOf(settings),
       ...(hasEngine && { isOptional: true }),
     },
-    { ...portOf(own.netns, device), ...own },
+    // For a backend that calls its own service.
+    {
+      ...portOf(own.netns, device),
+      ...own,
+      ...(place.network.services === 'vip' && { isHairpin: true }),
+    },
     { kind: 'fdb', ...own, mac, port: device },
   ];
 }

@@ -1,0 +1,101 @@
+// Requests about tracked connections, and the parser of the kernel's answers. The numbers are from linux/netfilter/nfnetlink_conntrack.h.
+
+import { constants } from 'node:os';
+import type { Protocol } from '@skein/kernel';
+import { Attributes, attribute, nested, u32, u8, type Request } from './codec';
+import { nfgenmsgBytes } from './nftables-messages';
+
+const NFNL_SUBSYS_CTNETLINK = 1;
+const IPCTNL_MSG = { GET: 1, DELETE: 2 };
+const CTA = {
+  TUPLE_ORIG: 1,
+  TUPLE_REPLY: 2,
+  STATUS: 3,
+  PROTOINFO: 4,
+  ID: 12,
+  ZONE: 18,
+  FILTER: 25,
+};
+const CTA_TUPLE = { IP: 1, PROTO: 2 };
+const CTA_IP = { V4_SRC: 1, V4_DST: 2, V6_SRC: 3, V6_DST: 4 };
+const CTA_PROTO = { NUM: 1, SRC_PORT: 2, DST_PORT: 3 };
+const CTA_PROTOINFO_TCP = 1;
+const CTA_TCP = { STATE: 1, FLAGS_ORIGINAL: 4 };
+const CTA_FILTER_ORIG_FLAGS = 1;
+const CTA_FILTER_F_PROTO_NUM = 8;
+const IPS_DST_NAT = 0x20;
+const TCP_STATE = { SYN_RECV: 2, ESTABLISHED: 3, FIN_WAIT: 4, CLOSE_WAIT: 5 };
+const IP_CT_TCP_FLAG_CLOSE_INIT = 4;
+const protocolNumbers = { tcp: 6, udp: 17 };
+
+export interface SocketAddress {
+  readonly address: string;
+  readonly port: number;
+}
+
+export interface Connection {
+  readonly protocol: Protocol;
+  readonly client: SocketAddress;
+  /** What the client has connected to. */
+  readonly destination: SocketAddress;
+  /** Where it was sent instead. Absent: its destination was not translated. */
+  readonly target?: SocketAddress;
+  /** It is a TCP connection whose client may be waiting for data. */
+  readonly isWaiting: boolean;
+  readonly removal: Request;
+}
+
+function request(verb: number, family: number, ...attributes: Buffer[]): Request {
+  const parts = [Buffer.of(family, 0, 0, 0), ...attributes];
+  return { type: (NFNL_SUBSYS_CTNETLINK << 8) | verb, parts };
+}
+
+export const getConnections = request(IPCTNL_MSG.GET, 0);
+
+/** Before Linux 5.8 the answer has other protocols too. */
+export function getUdpFlows(family: number): Request {
+  const udp = nested(CTA_TUPLE.PROTO, u8(CTA_PROTO.NUM, protocolNumbers.udp));
+  const filter = nested(CTA.FILTER, u32(CTA_FILTER_ORIG_FLAGS, CTA_FILTER_F_PROTO_NUM));
+  return request(IPCTNL_MSG.GET, family, nested(CTA.TUPLE_ORIG, udp), filter);
+}
+
+/** Only connections of TCP that are not closed and flows of UDP, and only those to an address that `matters`. */
+export function parseConnection(
+  body: Buffer,
+  matters: (destination: string) => boolean,
+): Connection | undefined {
+  const found = new Attributes(body, nfgenmsgBytes);
+  const tcp = found.nested(CTA.PROTOINFO).nested(CTA_PROTOINFO_TCP);
+  const state = tcp.number(CTA_TCP.STATE) ?? 0;
+  if (state > TCP_STATE.CLOSE_WAIT) return undefined;
+  const original = found.nested(CTA.TUPLE_ORIG);
+  const number = original.nested(CTA_TUPLE.PROTO).number(CTA_PROTO.NUM);
+  if (number !== protocolNumbers.tcp && number !== protocolNumbers.udp) return undefined;
+  const destination = endOf(original, 'DST');
+  if (!matters(destination.address)) return undefined;
+  const isTranslated = ((found.bigEndian(CTA.STATUS) ?? 0) & IPS_DST_NAT) !== 0;
+  const hasClientClosed = (tcp.bytes(CTA_TCP.FLAGS_ORIGINAL)?.[0] ?? 0) & IP_CT_TCP_FLAG_CLOSE_INIT;
+  // The id keeps a new connection with the same addresses from being deleted.
+  const naming = [CTA.ID, CTA.ZONE].flatMap((type) => {
+    const bytes = found.bytes(type);
+    return bytes === undefined ? [] : attribute(type, bytes);
+  });
+  const tuple = nested(CTA.TUPLE_ORIG, found.bytes(CTA.TUPLE_ORIG) as Buffer);
+  const removal = request(IPCTNL_MSG.DELETE, body[0] ?? 0, tuple, ...naming);
+  return {
+    protocol: number === protocolNumbers.tcp ? 'tcp' : 'udp',
+    client: endOf(original, 'SRC'),
+    destination,
+    ...(isTranslated && { target: endOf(found.nested(CTA.TUPLE_REPLY), 'SRC') }),
+    isWaiting: state >= TCP_STATE.FIN_WAIT ? hasClientClosed !== 0 : state >= TCP_STATE.SYN_RECV,
+    removal: { ...removal, tolerates: [constants.errno.ENOENT] },
+  };
+}
+
+function endOf(tuple: Attributes, end: 'SRC' | 'DST'): SocketAddress {
+  const ip = tuple.nested(CTA_TUPLE.IP);
+  return {
+    address: ip.ip(CTA_IP[`V4_${end}`]) ?? ip.ip(CTA_IP[`V6_${end}`]) ?? '',
+    port: tuple.nested(CTA_TUPLE.PROTO).bigEndian(CTA_PROTO[`${end}_PORT`]) ?? 0,
+  };
+}

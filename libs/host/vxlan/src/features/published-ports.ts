@@ -1,0 +1,117 @@
+// The host's side of published ports: it changes their destination to an entry address (entry-plan.ts), and routes that into the network's
+// namespace. The uplink carries the connection, and the balancer picks the backend.
+
+import { hostLinkPrefix, hostNetns, keyOf, type Claim, type KernelObject } from '@skein/kernel';
+import { anyAddress, entriesOf, type Entry } from '../entry-plan';
+import type { Feature } from '../share';
+import { nftNames, uplinkName, uplinkOf } from '../uplink-plan';
+import { priorities } from './marks';
+import { tableWith } from './tables';
+
+const purpose = 'published';
+const families = ['ipv4', 'ipv6'] as const;
+const protocolNumbers = { tcp: 6, udp: 17 };
+
+/** Agents of other clusters on this host have another prefix. */
+export const portsTable = (netnsPrefix: string): string => `inet ${netnsPrefix}ports`;
+
+export const publishedPorts: Feature = (part, settings) => {
+  if (part.type !== 'service') return [];
+  const { netns, network, service } = part;
+  const entries = entriesOf(network, service, settings.self);
+  if (entries.length === 0) return [];
+  const table = portsTable(settings.netnsPrefix);
+  const routes = uplinkOf(network, settings).families.flatMap(({ family, inner: gateway }) =>
+    entries
+      .filter((entry) => entry.family === family)
+      .map(({ address }): KernelObject => ({
+        ...{ kind: 'route', netns, purpose, device: uplinkName, isOfHostEnd: true },
+        ...{ prefix: `${address}/${family === 'ipv4' ? 32 : 128}`, gateway },
+      })),
+  );
+  return [
+    ...firewall(table),
+    ...entries.flatMap((entry) => ofEntry(table, service.id, entry)),
+    ...routes,
+  ];
+};
+
+const isEntry = families.map((family) => `${nftNames[family].header} daddr @entries-${family}`);
+
+const toPorts = [
+  // Neither can be forwarded. So the client is refused and need not wait, and one of `localhost` tries IPv4.
+  'ip6 daddr ::1 return',
+  'ip6 saddr fe80::/10 return',
+  'fib daddr type local goto ports',
+];
+
+// The kernel refuses a loopback address from outside only after destination NAT.
+const arriving = ['ip daddr 127.0.0.0/8 return', ...toPorts];
+
+// An entry address leads to all ports of its backends.
+const fromHost = [...isEntry.map((match) => `${match} drop`), ...toPorts];
+
+// While its route is missing, an entry address would take the default route.
+const leaving = [
+  'ct state established accept',
+  ...isEntry.map((match) => `${match} oifname != "${hostLinkPrefix}*" drop`),
+];
+
+const translating = families.flatMap((family) => {
+  const ip = nftNames[family].header;
+  const to = `meta nfproto ${family} meta l4proto { tcp, udp } dnat ${ip} addr . port to`;
+  return [
+    `${to} ${ip} daddr . meta l4proto . th dport map @bound-${family}`,
+    `${to} meta l4proto . th dport map @any-${family}`,
+  ];
+});
+
+function firewall(table: string): KernelObject[] {
+  const own = { netns: hostNetns, purpose, table };
+  return [
+    ...tableWith(own, {
+      prerouting: ['nat', 'prerouting', priorities.publishedPorts, arriving],
+      output: ['nat', 'output', priorities.publishedPorts, fromHost],
+      postrouting: ['filter', 'postrouting', priorities.filter, leaving],
+    }),
+    ...families.flatMap((family): KernelObject[] => {
+      const { type } = nftNames[family];
+      const map = `inet_proto . inet_service : ${type} . inet_service`;
+      return [
+        { kind: 'set', ...own, name: `any-${family}`, type: map },
+        { kind: 'set', ...own, name: `bound-${family}`, type: `${type} . ${map}` },
+        { kind: 'set', ...own, name: `entries-${family}`, type },
+      ];
+    }),
+    { kind: 'chain', ...own, name: 'ports', rules: translating },
+  ];
+}
+
+function ofEntry(
+  table: string,
+  serviceId: string,
+  { family, bound, ports, address }: Entry,
+): KernelObject[] {
+  const own = { netns: hostNetns, purpose };
+  const { protocol, first, count, target } = ports;
+  const claim: Claim = {
+    kind: 'claim',
+    ...own,
+    serviceId,
+    address: bound,
+    ports: { protocol, first, count },
+  };
+  const isAny = bound === anyAddress[family];
+  const set = `${isAny ? 'any' : 'bound'}-${family}`;
+  const element = { kind: 'element', ...own, table, set, claim: keyOf(claim) } as const;
+  return [
+    claim,
+    { kind: 'element', ...own, table, set: `entries-${family}`, key: address },
+    ...Array.from({ length: count }, (_, offset) => ({
+      ...element,
+      key: `${isAny ? '' : `${bound} . `}${protocolNumbers[protocol]} . ${first + offset}`,
+      value: `${address} . ${target + offset}`,
+    })),
+    { kind: 'translation', ...own, address: bound, ports, serving: [address], draining: [] },
+  ];
+}

@@ -1,0 +1,15 @@
+// What clients of the scenarios for services get over TCP and UDP in both families.
+
+export const everyWay = <T>(value: T) => ({ tcp4: value, tcp6: value, udp4: value, udp6: value });
+
+/** Those of these backends at port 80. */
+export function answers(backends: readonly string[], client4: string, client6: string) {
+  const to = (client: string) => backends.map((backend) => `${backend} ${client} 80`);
+  return { tcp4: to(client4), tcp6: to(client6), udp4: to(client4), udp6: to(client6) };
+}
+
+/** Without their counts. */
+export function answersOf(counted: Record<string, Record<string, number>>) {
+  const ways = Object.entries(counted);
+  return Object.fromEntries(ways.map(([way, counts]) => [way, Object.keys(counts).sort()]));
+}

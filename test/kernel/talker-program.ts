@@ -1,0 +1,109 @@
+// The program of a `Talker`: a server on the ports in its arguments, and a client on request.
+
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+
+export interface Target {
+  readonly protocol: 'tcp' | 'udp';
+  readonly address: string;
+  readonly port: number;
+}
+
+const [, , name = '', ...ports] = process.argv;
+const received = new Set<string>();
+const timeoutMs = 5_000;
+const plain = (address = ''): string => address.replace('::ffff:', '');
+
+/** Answers each message with its name, the client's address and its own port. It does not answer "wait". */
+async function serve(port: number): Promise<() => void> {
+  const tcp = createServer({ allowHalfOpen: true }, (socket) => {
+    socket.on('error', () => undefined);
+    socket.on('data', (data) => {
+      if (String(data) !== 'wait') socket.write(`${name} ${plain(socket.remoteAddress)} ${port}`);
+    });
+  });
+  const udp = createSocket('udp6');
+  udp.on('message', (message, from) => {
+    received.add(String(message));
+    udp.send(`${name} ${plain(from.address)} ${port}`, from.port, from.address);
+  });
+  await Promise.all([once(tcp.listen(port), 'listening'), once(udp.bind(port), 'listening')]);
+  return () => void [tcp.close(), udp.close()];
+}
+
+/** A connection or flow. `next` gives an answer, the code of an error, or "timeout". */
+function open({ protocol, address, port }: Target) {
+  const events: string[] = [];
+  let wake = (): void => undefined;
+  const tell = (event: unknown): void => {
+    events.push(event instanceof Error ? String((event as { code?: string }).code) : String(event));
+    wake();
+  };
+  const tcp = protocol === 'tcp' ? connect(port, address).on('data', tell) : undefined;
+  const udp = tcp ? undefined : createSocket(address.includes(':') ? 'udp6' : 'udp4');
+  (tcp ?? udp)?.on('error', tell);
+  const ready =
+    udp && new Promise<void>((done) => udp.on('message', tell).connect(port, address, done));
+  return {
+    send: async (text: string): Promise<void> => {
+      await ready;
+      if (udp) udp.send(text);
+      else tcp?.write(text);
+    },
+    end: () => void tcp?.end(),
+    close: () => void (tcp ? tcp.destroy() : udp?.close()),
+    next: async (limitMs = timeoutMs): Promise<string> => {
+      const timer = setTimeout(tell, limitMs, 'timeout');
+      if (events.length === 0) await new Promise<void>((done) => (wake = done));
+      clearTimeout(timer);
+      return events.shift() as string;
+    },
+  };
+}
+
+const opened = new Map<string, ReturnType<typeof open>>();
+const kept = (id: string) => opened.get(id) as ReturnType<typeof open>;
+const servers = new Map<number, () => void>();
+let isTalking = false;
+
+const commands = {
+  /** Over a new connection each time. Counts the answers, and ends at the first timeout. */
+  async ask(target: Target, times = 1, bytes = 3, limitMs = timeoutMs) {
+    const counts: Record<string, number> = {};
+    for (let count = 0; count < times && counts['timeout'] === undefined; count += 1) {
+      const connection = open(target);
+      await connection.send('x'.repeat(bytes));
+      const answer = await connection.next(limitMs);
+      counts[answer] = (counts[answer] ?? 0) + 1;
+      connection.close();
+    }
+    return counts;
+  },
+  open: async (id: string, target: Target) => void opened.set(id, open(target)),
+  send: (id: string, text: string) => kept(id).send(text),
+  end: async (id: string) => kept(id).end(),
+  next: (id: string) => kept(id).next(),
+  say: (id: string) =>
+    kept(id)
+      .send('who')
+      .then(() => kept(id).next()),
+  /** One message after the other until `stopTalking`. Returns the different answers. */
+  async talk(id: string) {
+    const answers = new Set<string>();
+    for (isTalking = true; isTalking;) answers.add(await commands.say(id));
+    return [...answers];
+  },
+  stopTalking: async () => void (isTalking = false),
+  /** The different datagrams that its servers got. */
+  received: async () => [...received],
+  listen: async (port: number) => void servers.set(port, await serve(port)),
+  stopListening: async (port: number) => servers.get(port)?.(),
+};
+export type TalkerCommands = typeof commands;
+
+const listening = Promise.all(ports.map(Number).map(serve));
+process.on('message', ([id, command, ...values]: [number, keyof TalkerCommands, ...unknown[]]) => {
+  const run = commands[command] as (...all: unknown[]) => Promise<unknown>;
+  void listening.then(() => run(...values)).then((result) => process.send?.([id, result]));
+});
