@@ -34,6 +34,7 @@ export {
   type RuntimesOptions,
   type RuntimesReport,
 } from './runtimes/bench-runtimes';
+export { benchServices, type ServicesReport } from './services/bench-services';
 export type { LimitRow } from './limit-rows';
 export { benchAll, type AllReport } from './all/bench-all';
 export { goalGroups, type GoalRow } from './all/goals';

@@ -41,6 +41,8 @@ export async function bench(
       return (await import('./bench-runtimes')).benchRuntimesCommand(settings);
     case 'dataplane':
       return (await import('./bench-dataplane')).benchDataplaneCommand(settings);
+    case 'services':
+      return (await import('./bench-services')).benchServicesCommand(settings);
     case 'scale':
       return (await import('./bench-scale')).benchScaleCommand(settings);
     case 'hosts':

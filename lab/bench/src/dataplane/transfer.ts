@@ -88,7 +88,7 @@ export async function transfer(
   }
 }
 
-function listening(output: NodeJS.ReadableStream | null): Promise<void> {
+export function listening(output: NodeJS.ReadableStream | null): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(
       () => reject(new SkeinError('unavailable', 'the server did not listen')),
