@@ -39,7 +39,7 @@ import { CONFIG, LOGGER } from '@skein/service-boot';
 import { isNamespace } from '@skein/netlink';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
-import { LedgerFile } from './ledger-file';
+import { endpointEntries, LedgerFile } from './ledger-file';
 import { Gossip } from './membership/gossip';
 import { NameFeed } from './names/name-feed';
 import { NetlinkWatch } from './netlink-watch';
@@ -104,7 +104,10 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     });
     this.#ledger = new EndpointLedger({
       ...{ hostId, isOfRuntime, hasSandbox: isNamespace },
-      storage: identityDir === undefined ? undefined : new LedgerFile(identityDir, bootId, unsaved),
+      storage:
+        identityDir === undefined
+          ? undefined
+          : new LedgerFile(endpointEntries, identityDir, bootId, unsaved),
       share: () => this.#programmer.share,
       onRestored: () => runtimes.sendAgain(),
     });

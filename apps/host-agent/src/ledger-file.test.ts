@@ -4,11 +4,11 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { EndpointLedger } from '@skein/agent';
+import { EndpointLedger, ServiceLedger } from '@skein/agent';
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { IdentityFolder } from './identity/identity-folder';
-import { LedgerFile } from './ledger-file';
+import { endpointEntries, LedgerFile, serviceEntries } from './ledger-file';
 import { isOfRuntime } from './runtimes/runtimes';
 import { UnsavedFiles } from './unsaved-files';
 
@@ -50,7 +50,7 @@ function endpoint(id: string, fields: Partial<ShareEndpoint> = {}): ShareEndpoin
 function open(bootId = 'boot-1'): EndpointLedger {
   return new EndpointLedger({
     hostId: 'h1',
-    storage: new LedgerFile(folder, bootId, unsaved),
+    storage: new LedgerFile(endpointEntries, folder, bootId, unsaved),
     share: () =>
       ({ hosts: [], networks: [{ id: 'n1', name: 'web' }], endpoints }) as unknown as Share,
     isOfRuntime,
@@ -135,4 +135,28 @@ it('goes on when its files cannot be written, says so, and saves them later', ()
   rmSync(obstacle, { recursive: true });
   for (const retry of [...retries]) retry();
   expect([identity.credential, unsaved.faults]).toEqual(['renewed', []]);
+});
+
+it('keeps the addresses of services through a restart of the agent, and writes nothing for backends', () => {
+  const service = (name: string, ...addresses: string[]) => ({
+    ...{ id: `n1/${name}`, networkId: 'n1', name, addresses },
+  });
+  const services = [service('api', '10.1.0.9'), service('gone', '10.1.0.8'), service('ports')];
+  const openServices = () =>
+    new ServiceLedger(
+      new LedgerFile(serviceEntries, folder, 'boot-1', unsaved),
+      () => ({ services }) as Share,
+    );
+  const ledger = openServices();
+  ledger.follow(null);
+  ledger.follow([{ before: services[1], after: undefined }]);
+  ledger.follow([{ before: undefined, after: service('db', '10.1.0.7') }]);
+  const saved = readFileSync(join(folder, 'services.jsonl'), 'utf8');
+  ledger.follow([{ before: services[0], after: service('api', '10.1.0.9') }]);
+  expect(readFileSync(join(folder, 'services.jsonl'), 'utf8')).toBe(saved);
+  const restarted = openServices();
+  const names = () => restarted.report({ limit: 10 }).services.map(({ name }) => name);
+  expect(names()).toEqual(['api', 'db']);
+  restarted.follow(null);
+  expect(names()).toEqual(['api', 'gone']);
 });

@@ -2,3 +2,4 @@
 
 export { AddressRouter } from './address-router';
 export { callOptions, NetworkCatalog } from './network-catalog';
+export { addressesOfEachService, sendInParts, unlessRestored } from './network-services';

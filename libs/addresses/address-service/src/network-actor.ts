@@ -17,8 +17,9 @@ import {
   type Transaction,
 } from '@skein/ipam';
 import { onBehalfOf } from '@skein/messaging';
-import { Activation, parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
+import { Activation, parseValue, type CallOptions, type Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
+import { readNetworkContent } from './network-content';
 
 export type NetworkAnswer =
   | { readonly outcome: Outcome<CommandReply>; readonly revision: number }
@@ -225,23 +226,11 @@ export class NetworkActor implements Behavior<NetworkMessage> {
       );
       const isCurrent = actor?.createRevision === this.activation?.fencing;
       if (network === undefined) return { type: 'loaded', content: null, isCurrent };
-      const read = async (prefix: string) =>
-        (await readAll(store, { prefix, revision }, options)).kvs;
-      const [addresses, macs, endpoints, services, detachments] = await Promise.all([
-        read(keys.addresses(networkId)),
-        read(keys.macs(networkId)),
-        read(keys.endpoints(networkId)),
-        read(keys.services(networkId)),
-        read(keys.detachments(networkId)),
-      ]);
+      const records = await readNetworkContent(store, { networkId, revision }, options);
       const content: NetworkContent = {
         network: parseValue(network),
         networkRevision: network.modRevision,
-        addresses,
-        macs,
-        endpoints,
-        services,
-        detachments,
+        ...records,
       };
       return { type: 'loaded', content, isCurrent };
     } catch (failure) {

@@ -90,7 +90,7 @@ function recordFindings({
     contains(cidr(subnet.cidr), address(record.address)),
   );
   if (isInside === false) return [outsideSubnet(network, row)];
-  if (record.state === 'resting') return [];
+  if (record.state === 'resting' || record.service !== undefined) return [];
   if (record.kind !== 'endpoint') return strayReservation(network, row);
   return holderFindings({ network, row, state, limits, isUsed: users.has(sortable) });
 }

@@ -12,6 +12,7 @@ import {
   networkRecordSchema,
   parseRecordKey,
   storedEndpointSchema,
+  storedServiceSchema,
   subnetTableSchema,
   type AddressRecord,
   type DetachmentRecord,
@@ -19,6 +20,7 @@ import {
   type HostRecord,
   type KeyValue,
   type NetworkRecord,
+  type ServiceRecord,
   type SubnetTable,
 } from '@skein/contracts';
 import type { Row } from './finding';
@@ -32,6 +34,7 @@ export interface AuditedNetwork {
   readonly addresses: Map<string, Row<AddressRecord>>;
   readonly names: Map<string, Row<{ endpointId: string }>>;
   readonly macs: Map<string, Row<{ endpointId: string }>>;
+  readonly services: Map<string, Row<ServiceRecord>>;
 }
 
 export interface AuditState {
@@ -71,6 +74,7 @@ export function auditStateOf(kvs: readonly KeyValue[], revision: number): AuditS
       addresses: new Map(),
       names: new Map(),
       macs: new Map(),
+      services: new Map(),
     };
     networks.set(networkId, made);
     return made;
@@ -91,6 +95,9 @@ export function auditStateOf(kvs: readonly KeyValue[], revision: number): AuditS
         return;
       case 'endpointName':
         network(place.networkId).names.set(place.name, rowOf(kv, endpointNameRecordSchema));
+        return;
+      case 'service':
+        network(place.networkId).services.set(place.name, rowOf(kv, storedServiceSchema));
         return;
       case 'mac':
         return void network(place.networkId).macs.set(place.mac, rowOf(kv, macRecordSchema));

@@ -233,7 +233,11 @@ export class Auditor {
         continue;
       }
       // Findings can share a repair: the table of subnets is written only once.
-      const id = repair.releases ?? JSON.stringify(repair.success);
+      const id =
+        repair.releases ??
+        JSON.stringify(
+          repair.settles === undefined ? repair.success : [finding.networkId, repair.settles],
+        );
       const outcome =
         outcomes.get(id) ?? ((await this.#isDone(finding, repair)) ? 'repaired' : 'moved');
       outcomes.set(id, outcome);
@@ -273,8 +277,8 @@ export class Auditor {
   /** Returns false if nothing was done because the state has changed. */
   async #command(networkId: string, command: NetworkCommand): Promise<boolean> {
     try {
-      const { released } = await this.#options.actors.command(networkId, command);
-      return released !== 0;
+      const { released, hasShortage } = await this.#options.actors.command(networkId, command);
+      return released !== 0 && hasShortage !== true;
     } catch (thrown) {
       if (!moved.has(SkeinError.from(thrown).code)) throw thrown;
       return false;
@@ -341,7 +345,7 @@ function report(
   const networks = [...state.networks.values()].filter(
     ({ networkId }) => (wish.networkId ?? networkId) === networkId,
   );
-  const sum = (of: 'endpoints' | 'addresses' | 'names' | 'macs'): number =>
+  const sum = (of: 'endpoints' | 'addresses' | 'names' | 'macs' | 'services'): number =>
     networks.reduce((total, network) => total + network[of].size, 0);
   const counts: Record<string, number> = {};
   for (const { kind } of findings) counts[kind] = (counts[kind] ?? 0) + 1;
@@ -357,6 +361,7 @@ function report(
       addresses: sum('addresses'),
       names: sum('names'),
       macs: sum('macs'),
+      services: sum('services'),
       actors,
       kernels,
     },

@@ -4,6 +4,7 @@ import { auditFindings, auditStateOf, confirmed, findingKinds } from './index';
 import {
   at,
   createNetwork,
+  createService,
   detachment,
   drop,
   held,
@@ -21,6 +22,8 @@ beforeEach(createConsistentState);
 
 describe('an audit of the store', () => {
   it('finds nothing in a correct state', async () => {
+    expect(await look()).toEqual([]);
+    await createService();
     expect(await look()).toEqual([]);
   });
 

@@ -5,6 +5,7 @@ import { addressFindings, type AuditLimits } from './addresses';
 import type { AuditState } from './audit-state';
 import { evidenceOf, type Finding } from './finding';
 import { nameFindings, networkFindings } from './indices';
+import { serviceFindings } from './services';
 
 /**
  * The inconsistencies in the store. Empty if there are none. `networkId` limits the check to one network. Hosts that
@@ -22,7 +23,11 @@ export function auditFindings(
   const ofNetworks = [...state.networks.values()].flatMap((network) =>
     network.record === undefined
       ? []
-      : [...addressFindings(network, state, limits), ...nameFindings(network)],
+      : [
+          ...addressFindings(network, state, limits),
+          ...nameFindings(network),
+          ...serviceFindings(network, network.record),
+        ],
   );
   const all = [...malformed, ...networkFindings(state), ...ofNetworks];
   return networkId === undefined ? all : all.filter((one) => one.networkId === networkId);

@@ -14,6 +14,8 @@ export const findingKinds = [
   'endpoint_on_missing_host',
   'address_of_other_host',
   'address_of_earlier_boot',
+  'address_without_service',
+  'service_without_address',
   'gateway_not_held',
   'reservation_without_subnet',
   'name_without_endpoint',
@@ -49,6 +51,8 @@ export interface Repair {
   readonly success: readonly Exclude<Operation, { type: 'range' | 'txn' }>[];
   /** Instead of `success`: the id of a missing endpoint whose addresses are released. */
   readonly releases?: string;
+  /** Instead of `success`: a service whose record and addresses the actor corrects. */
+  readonly settles?: string;
 }
 
 export interface Finding {

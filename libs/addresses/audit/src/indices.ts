@@ -71,10 +71,11 @@ export function networkFindings(state: AuditState): Finding[] {
 }
 
 /** Records of a network that does not exist. Deleted if there are no endpoints. */
-function ownerless({ networkId, addresses, macs, names, endpoints }: AuditedNetwork): Finding[] {
+function ownerless(network: AuditedNetwork): Finding[] {
+  const { networkId, addresses, macs, names, services, endpoints } = network;
   const guard = absent(keys.network(networkId));
   const kind = 'record_of_missing_network';
-  const loose = [...addresses.values(), ...macs.values(), ...names.values()];
+  const loose = [...addresses.values(), ...macs.values(), ...names.values(), ...services.values()];
   const droppable = endpoints.size === 0;
   return [...loose, ...endpoints.values()].map((row): Finding => {
     const compare = [unchanged(row), guard];

@@ -8,12 +8,14 @@ import type { Finding, Repair } from './finding';
  */
 export function commandOf(
   { kind }: Finding,
-  { compare, success, releases }: Repair,
+  { compare, success, releases, settles }: Repair,
   cause: NetworkCommand['cause'],
 ): NetworkCommand | undefined {
   const conditions = compare.map(({ key, value }) => ({ key, revision: Number(value) }));
   const common = { conditions, cause };
   if (releases !== undefined) return { kind: 'release', endpointIds: [releases], ...common };
+  if (settles !== undefined)
+    return { kind: 'repair', repair: { of: 'service', id: settles }, ...common };
   const [write] = success;
   if (kind === 'record_of_missing_network' || write === undefined) return undefined;
   const record = write.type === 'put' ? JSON.parse(write.value) : null;

@@ -104,4 +104,19 @@ export async function createConsistentState(): Promise<void> {
   await put(at('03'), held('gone', '10.0.0.3', { state: 'resting', until: 2_000 }));
 }
 
+/** Turns service addresses on, and adds the service `api` with 10.0.0.254. */
+export async function createService({ hasAddressRecord = true } = {}): Promise<void> {
+  const [networkId, name, address] = ['web', 'api', '10.0.0.254'];
+  await patch(keys.network(networkId), { services: 'vip' });
+  await put(keys.service(networkId, name), {
+    networkId,
+    name,
+    addresses: [address],
+    created: cause,
+  });
+  const holder = { kind: 'reserved', reservedAs: 'service api', service: name };
+  if (hasAddressRecord)
+    await put(at('fe'), { address, networkId, state: 'held', ...holder, cause });
+}
+
 export const record = (kind: string) => JSON.stringify({ kind });

@@ -4,6 +4,7 @@ import { keys } from '@skein/contracts';
 import {
   at,
   createNetwork,
+  createService,
   detachment,
   drop,
   e1,
@@ -281,5 +282,47 @@ export const faults: [string, () => Promise<unknown>, string[], 'repaired' | 'le
     () => patch(keys.host('h1'), { routes: ['10.0.0.128/25'] }),
     ['subnet_meets_host_route'],
     'left',
+  ],
+  [
+    'a service whose address is not allocated',
+    () => createService({ hasAddressRecord: false }),
+    ['service_without_address'],
+    'repaired',
+  ],
+  [
+    'a service with the address of an endpoint',
+    async () => {
+      await createService({ hasAddressRecord: false });
+      await patch(keys.service('web', 'api'), { addresses: ['10.0.0.2'] });
+    },
+    ['service_without_address'],
+    'repaired',
+  ],
+  [
+    'a service that has a backend and no record',
+    async () => {
+      await patch(keys.network('web'), { services: 'vip' });
+      await patch(e1, { service: 'api' });
+    },
+    ['service_without_address'],
+    'repaired',
+  ],
+  [
+    'an address of a deleted service',
+    async () => {
+      await createService();
+      await drop(keys.service('web', 'api'));
+    },
+    ['address_without_service'],
+    'repaired',
+  ],
+  [
+    'an address of a service in a network without service addresses',
+    async () => {
+      await createService();
+      await patch(keys.network('web'), { services: undefined });
+    },
+    ['address_without_service'],
+    'repaired',
   ],
 ];

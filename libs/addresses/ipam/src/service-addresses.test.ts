@@ -223,10 +223,10 @@ describe('a change of the network', () => {
     expect([service('api'), service('db')?.addresses, held()]).toEqual([undefined, undefined, []]);
     setServices('vip');
     settle();
-    expect(held()).toEqual(['10.0.0.253 held api', '10.0.0.254 held db']);
+    expect(held()).toEqual(['10.0.0.253 held db', '10.0.0.254 held api']);
     setServices('dns');
     settle();
-    expect(held()).toEqual(['10.0.0.253 resting api', '10.0.0.254 resting db']);
+    expect(held()).toEqual(['10.0.0.253 resting db', '10.0.0.254 resting api']);
     expect([service('api'), service('db')]).toEqual([
       undefined,
       { networkId: 'web', name: 'db', created: cause },
@@ -282,9 +282,9 @@ describe('limits', () => {
     const command = { kind: 'settleServices', cause } as const;
     run(command, 0, { maxOperations: 128 });
     expect(held()).toHaveLength(82);
-    for (let hasMore = true; hasMore;) {
-      const outcome = run(command);
-      hasMore = outcome?.ok === true && 'hasMore' in outcome.reply;
+    for (let from: string | undefined = ''; from !== undefined;) {
+      const outcome = run({ ...command, from });
+      from = outcome?.ok === true && 'next' in outcome.reply ? outcome.reply.next : undefined;
     }
     expect(held()).toHaveLength(20_000);
     const refused = { code: 'limit_reached', facts: { limit: 10_000, wanted: 10_001 } };

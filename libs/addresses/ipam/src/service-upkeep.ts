@@ -12,8 +12,13 @@ import {
   type ServiceContext,
 } from './service-addresses';
 
+interface InParts extends Command {
+  /** Skips the services whose names sort before this one. */
+  readonly from?: string | undefined;
+}
+
 /** Gives services the records and addresses that they lack, and releases those that they no longer need. */
-export interface SettleServicesCommand extends Command {
+export interface SettleServicesCommand extends InParts {
   readonly kind: 'settleServices';
   /** Default: all. */
   readonly names?: readonly string[] | undefined;
@@ -22,15 +27,15 @@ export interface SettleServicesCommand extends Command {
 }
 
 /** Gives services exactly these addresses, except those that others hold. */
-export interface RestoreServicesCommand extends Command {
+export interface RestoreServicesCommand extends InParts {
   readonly kind: 'restoreServices';
   readonly services: readonly { readonly name: string; readonly addresses: readonly string[] }[];
 }
 
 export interface UpkeepReply {
   readonly kind: 'settleServices' | 'restoreServices';
-  /** The transaction is full. The same command does the rest. */
-  readonly hasMore?: true;
+  /** The transaction is full. The same command does the rest, `from` this service. */
+  readonly next?: string;
 }
 
 export interface UpkeepContext extends ServiceContext {
@@ -40,10 +45,10 @@ export interface UpkeepContext extends ServiceContext {
 
 export function settleServices(
   view: NetworkView,
-  { kind, names, idleBefore = -Infinity }: SettleServicesCommand,
+  { kind, names, from, idleBefore = -Infinity }: SettleServicesCommand,
   context: UpkeepContext,
 ): Outcome<UpkeepReply> {
-  const rest = whileRoom(view, names ?? view.serviceNames(), context.room, (name) => {
+  const rest = whileRoom(view, names ?? view.serviceNames(), { ...context, from }, (name) => {
     const isDue = (view.endpoints.service(name)?.idleSince ?? Infinity) <= idleBefore;
     const isExpired = isDue && view.endpoints.backendsOf(name) === 0;
     settleService(view, name, context, isExpired ? null : undefined);
@@ -53,12 +58,13 @@ export function settleServices(
 
 export function restoreServices(
   view: NetworkView,
-  { kind, services }: RestoreServicesCommand,
+  { kind, services, from }: RestoreServicesCommand,
   context: UpkeepContext,
 ): Outcome<UpkeepReply> {
-  const rest = whileRoom(view, services, context.room, ({ name, addresses }) => {
+  const addressesOf = new Map(services.map(({ name, addresses }) => [name, addresses]));
+  const rest = whileRoom(view, addressesOf.keys(), { ...context, from }, (name) => {
     const known = view.endpoints.service(name) ?? impliedService(view, name, context);
-    const wanted: ServiceRecord = { ...known, addresses };
+    const wanted: ServiceRecord = { ...known, addresses: addressesOf.get(name) };
     settleService(view, name, { ...context, defersServices: true }, wanted);
   });
   return accept({ kind, ...rest });
@@ -90,22 +96,22 @@ export function checkRoomForServices(content: NetworkContent, now: number): Outc
 }
 
 /** Stops before the change that would exceed `room`, or that would write a key a second time. */
-function whileRoom<Item>(
+function whileRoom(
   view: NetworkView,
-  items: Iterable<Item>,
-  room: number,
-  change: (item: Item) => void,
-): { hasMore?: true } {
+  names: Iterable<string>,
+  { room, from = '' }: { readonly room: number; readonly from: string | undefined },
+  change: (name: string) => void,
+): Omit<UpkeepReply, 'kind'> {
   const written = new Set<string>();
   const start = view.mark;
-  for (const item of items) {
+  for (const name of [...names].filter((each) => each >= from).sort()) {
     const { mark } = view;
-    change(item);
+    change(name);
     if (view.mark === mark) continue;
     for (const { kind, id } of view.changes(mark)) written.add(`${kind} ${id}`);
     if (written.size <= room && written.size === view.mark - start) continue;
     view.rollBack(mark);
-    return { hasMore: true };
+    return { next: name };
   }
   return {};
 }

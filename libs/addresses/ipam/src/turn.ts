@@ -68,7 +68,8 @@ export type CommandReply =
   | DetachReply
   | UpkeepReply
   | { readonly kind: 'release'; readonly released: number }
-  | { readonly kind: 'update' | 'declareService' | 'withdrawService' | 'repair' };
+  | { readonly kind: 'update' | 'declareService' | 'withdrawService' }
+  | { readonly kind: 'repair'; readonly hasShortage?: true };
 
 export interface TurnContext {
   readonly keys: Keyspace;

@@ -23,11 +23,11 @@ export const ledgerEntrySchema = z.object({
 });
 export type LedgerEntry = z.output<typeof ledgerEntrySchema>;
 
-export interface LedgerStorage {
+export interface LedgerStorage<Entry = LedgerEntry> {
   /** Undefined if nothing was saved since the host booted. */
-  read(): Map<string, LedgerEntry> | undefined;
+  read(): Map<string, Entry> | undefined;
   /** Saves the entries, of which only those with these ids have changed. Never throws. */
-  write(entries: ReadonlyMap<string, LedgerEntry>, changed: readonly string[]): void;
+  write(entries: ReadonlyMap<string, Entry>, changed: readonly string[]): void;
 }
 
 export interface EndpointLedgerOptions {

@@ -6,6 +6,7 @@ export {
   type LedgerEntry,
   type LedgerStorage,
 } from './endpoint-ledger';
+export { ServiceLedger } from './service-ledger';
 export { HeartbeatLoop, heartbeatMs, type HeartbeatLoopOptions } from './heartbeat-loop';
 export { gsoMaxBytesOf, hostFeatures, underlayTuning, type HostFacts } from './host-features';
 export { limitReports, type HostReports } from './host-reports';

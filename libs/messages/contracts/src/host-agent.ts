@@ -6,7 +6,13 @@ import { agentFaultSchema } from './faults';
 import { idSchema, revisionSchema } from './names';
 import { page } from './page';
 import { triedWaySchema } from './reachability';
-import { digestSchema, shareDeltaSchema, shareEndpointSchema, shareSchema } from './share';
+import {
+  digestSchema,
+  shareDeltaSchema,
+  shareEndpointSchema,
+  shareServiceSchema,
+  shareSchema,
+} from './share';
 
 const service = 'host-agent';
 
@@ -87,6 +93,25 @@ export const reportEndpointsContract = defineContract({
     endpoints: z.array(shareEndpointSchema).optional(),
     cursor: z.string().optional(),
   }),
+  idempotent: true,
+  perInstance: true,
+});
+
+export const reportedServiceSchema = shareServiceSchema.pick({
+  id: true,
+  networkId: true,
+  name: true,
+  addresses: true,
+});
+export type ReportedService = z.output<typeof reportedServiceSchema>;
+
+export const reportServicesContract = defineContract({
+  service,
+  verb: 'report-services',
+  description:
+    'Lists the addresses of the services that this host has programmed, so that a restored store can keep them.',
+  request: z.strictObject(page),
+  reply: z.object({ services: z.array(reportedServiceSchema), cursor: z.string().optional() }),
   idempotent: true,
   perInstance: true,
 });

@@ -199,6 +199,7 @@ const repairSchema = z.discriminatedUnion('of', [
     id: z.string().min(1).max(256),
     record: z.strictObject({ endpointId: idSchema }).nullable().optional(),
   }),
+  z.strictObject({ of: z.literal('service'), id: endpointNameSchema }),
 ]);
 
 /**
@@ -247,6 +248,7 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
     names: z.array(endpointNameSchema).max(maxBatch).optional(),
     /** Deletes implied services that have had no backend since this time or longer. */
     idleBefore: z.number().optional(),
+    from: endpointNameSchema.optional(),
     ...common,
   }),
   z.strictObject({
@@ -254,6 +256,7 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
     services: z
       .array(z.strictObject({ name: endpointNameSchema, addresses: z.array(addressSchema).max(2) }))
       .max(maxBatch),
+    from: endpointNameSchema.optional(),
     ...common,
   }),
   z.strictObject({
@@ -286,8 +289,10 @@ export const commandContract = defineContract({
     /** They were already detached by an earlier execution of the same command. */
     isRepeated: z.literal(true).optional(),
     released: z.int().optional(),
-    /** Not all services fitted into the transaction. The same command does the rest. */
-    hasMore: z.literal(true).optional(),
+    /** Not all services fitted into the transaction. The same command does the rest, `from` this one. */
+    next: endpointNameSchema.optional(),
+    /** For a repair: the service could not get an address. */
+    hasShortage: z.literal(true).optional(),
     revision: revisionSchema,
   }),
   idempotent: true,

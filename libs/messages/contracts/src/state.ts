@@ -131,7 +131,7 @@ export type RecordKey =
   | { readonly kind: 'networkName'; readonly name: string }
   | { readonly kind: 'vni'; readonly vni: number }
   | { readonly kind: 'subnetTable' }
-  | { readonly kind: 'endpointName'; readonly networkId: string; readonly name: string }
+  | { readonly kind: 'endpointName' | 'service'; readonly networkId: string; readonly name: string }
   | { readonly kind: 'mac'; readonly networkId: string; readonly mac: string }
   | { readonly kind: 'other' };
 
@@ -147,6 +147,7 @@ export function parseRecordKey(key: string): RecordKey {
   if (parts.length === 2 && noun === 'vni') return { kind: 'vni', vni: Number(first) };
   if (parts.length !== 3 || second === undefined) return { kind: 'other' };
   if (noun === 'endpoint-name') return { kind: 'endpointName', networkId: first, name: second };
+  if (noun === 'service') return { kind: 'service', networkId: first, name: second };
   if (noun === 'mac') return { kind: 'mac', networkId: first, mac: second };
   return { kind: 'other' };
 }
