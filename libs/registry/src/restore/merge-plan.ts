@@ -1,11 +1,12 @@
 // Compares the endpoints of a restored store with those that the hosts have, and plans the changes that make the store agree. Pure.
 
-import type { EndpointRecord, ShareEndpoint } from '@skein/contracts';
+import type { EndpointRecord, ReportedService, ShareEndpoint } from '@skein/contracts';
 
 export interface HostReport {
   readonly bootId: string;
   /** Undefined if the agent does not know its endpoints. The stored ones then count as running. */
   readonly endpoints: readonly ShareEndpoint[] | undefined;
+  readonly services: readonly ReportedService[];
 }
 
 export interface MergePlan {
@@ -18,6 +19,7 @@ export interface MergePlan {
 export function planMerge(
   stored: readonly EndpointRecord[],
   reports: ReadonlyMap<string, HostReport>,
+  services: readonly Pick<ReportedService, 'networkId' | 'addresses'>[],
 ): MergePlan {
   const reported = [...reports].flatMap(([hostId, { endpoints = [] }]) =>
     // A host speaks only for itself.
@@ -27,6 +29,9 @@ export function planMerge(
   const reportedIds = new Set(reported.map(({ id }) => id));
   const missing = reported.filter(({ id }) => !storedIds.has(id));
   const needed = new Set(missing.flatMap(claimsOf));
+  for (const { networkId, addresses } of services) {
+    for (const text of addresses) needed.add(`${networkId} address ${text}`);
+  }
   const ended = stored.filter((endpoint) => {
     const { id, host, engine, container } = endpoint;
     if (reportedIds.has(id) || reports.get(host)?.endpoints === undefined) return false;
@@ -41,7 +46,7 @@ export function planMerge(
 function claimsOf(endpoint: EndpointRecord | ShareEndpoint): string[] {
   const { networkId, host, name, addresses, mac, sandbox } = endpoint;
   return [
-    ...[...addresses, mac].map((each) => `address ${each}`),
+    ...[...addresses, mac].map((each) => `address ${each.split('/')[0]}`),
     `name ${name}`,
     ...(sandbox === undefined ? [] : [`sandbox ${host} ${sandbox.netns}`]),
   ].map((claim) => `${networkId} ${claim}`);

@@ -1,11 +1,12 @@
 // A registry on a restored store, with the real ledgers of agents that have seen a later state.
 
-import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { EndpointLedger } from '@skein/agent';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { EndpointLedger, ServiceLedger } from '@skein/agent';
 import {
   agentStatusContract,
   keys,
   reportEndpointsContract,
+  reportServicesContract,
   restoredMark,
   SkeinError,
   stateRoot,
@@ -31,7 +32,7 @@ beforeEach(async () => {
   [absent, older] = [new Set(), new Set()];
   world = await World.open();
   await world.network('n1', 'web');
-  for (const id of hosts) await world.host(id);
+  for (const id of hosts) await world.host(id, { features: ['services'] });
 });
 afterEach(() => world.close());
 
@@ -46,6 +47,7 @@ async function restore(): Promise<void> {
   await before.close();
   world = await World.open();
   const ledgers = new Map<string, EndpointLedger>();
+  const services = new Map<string, ServiceLedger>();
   for (const [hostId, agent] of before.agents) {
     const ledger = new EndpointLedger({
       ...{ hostId, storage: undefined, share: () => agent.kept.toShare() as Share },
@@ -53,6 +55,8 @@ async function restore(): Promise<void> {
     });
     ledger.follow(null);
     ledgers.set(hostId, ledger);
+    services.set(hostId, new ServiceLedger(undefined, () => agent.kept.toShare() as Share));
+    services.get(hostId)?.follow(null);
     world.agents.set(hostId, agent);
     agent.pushes = 0;
   }
@@ -60,7 +64,7 @@ async function restore(): Promise<void> {
     const isUnknown = contract === reportEndpointsContract && older.has(instance);
     if (absent.has(instance) || isUnknown) throw new SkeinError('unavailable', 'no receiver');
     if (contract === agentStatusContract) return { bootId: world.agent(instance).bootId };
-    return ledgers.get(instance)?.report(body);
+    return (contract === reportServicesContract ? services : ledgers).get(instance)?.report(body);
   }) as World['askAgent'];
   const puts = backup
     .filter(({ key }) => !key.startsWith(keys.actors))
@@ -174,3 +178,63 @@ it('keeps more endpoints than fit into one answer', async () => {
   expect(before).toHaveLength(2_500);
   expect(await merged()).toEqual(before);
 }, 60_000);
+
+describe('in a network with service addresses', () => {
+  const network = 'shop';
+  const subnets = [{ cidr: '10.2.0.0/24', gateway: '10.2.0.1', reserved: {} }];
+  const declare = (name: string) =>
+    world.domain.services.declare({ network, name, labels: {} }, context());
+  const withdraw = (service: string) =>
+    world.domain.services.withdraw({ network, service }, context());
+  const addresses = async (): Promise<string[]> => {
+    await merged();
+    await world.domain.serviceUpkeep.settleDue();
+    const { services } = await world.domain.services.list({ network, limit: 100 }, context());
+    return services.map(({ name, addresses }) => `${name} ${addresses}`);
+  };
+
+  beforeEach(async () => {
+    await world.network('n2', network, { vni: 101, subnets, services: 'vip' });
+    for (const host of hosts) await world.attach(network, host);
+  });
+
+  it('keeps the addresses that the hosts balance, whoever has them in the backup', async () => {
+    await declare('stays');
+    await declare('deleted');
+    await declare('renewed');
+    await world.attach(network, 'h1', { name: 'ends', addresses: ['10.2.0.251'] });
+    await takeBackup();
+    await withdraw('deleted');
+    await withdraw('renewed');
+    await world.attach(network, 'h2', { name: 'heir', addresses: ['10.2.0.253'] });
+    await world.domain.detachments.delete({ network, endpoint: 'ends', waitMs: 300 }, context());
+    await world.domain.addressRelease.releaseDue();
+    await declare('sweeps').then(() => withdraw('sweeps'));
+    await world.ipam.send('n2', {
+      kind: 'restoreServices',
+      services: [
+        { name: 'later', addresses: ['10.2.0.252'] },
+        { name: 'renewed', addresses: ['10.2.0.251'] },
+      ],
+      cause: { request: 'test', at: 0 },
+    });
+    await world.attach(network, 'h2', { name: 'api-1', service: 'api' });
+    const before = await addresses();
+    await restore();
+    const after = await addresses();
+    expect(after.filter((line) => !line.startsWith('deleted'))).toEqual(before);
+    expect(after).toContainEqual(expect.stringMatching(/^deleted 10\.2\.0\.(?!253)/));
+    expect(await merged()).toContain('heir h2 10.2.0.253/24');
+  });
+
+  it('gives a service no address until every host has reported', async () => {
+    await takeBackup();
+    await declare('running');
+    for (const host of hosts) absent.add(host);
+    await restore();
+    expect((await declare('early')).addresses).toEqual([]);
+    await world.domain.serviceUpkeep.settleDue();
+    absent.clear();
+    expect(await addresses()).toEqual(['early 10.2.0.253', 'running 10.2.0.254']);
+  });
+});

@@ -1,20 +1,20 @@
-// After a restore, the store lacks the containers that started since the backup. This asks every host for its endpoints and commits them.
+// After a restore, the store lacks the containers that started since the backup. This asks every host for its endpoints and for the
+// addresses of its services, and commits them.
 //
 // Invariant (P1): until all hosts have answered or were removed, nothing is attached, since any free address may be in use.
 // Invariant (P4): until then no host is sent its share, which would unplug those containers. So the reports do not change, and the next
 // active registry can start again.
 
+import { sendInParts } from '@skein/address-service';
 import {
-  agentStatusContract,
   keys,
-  reportEndpointsContract,
+  maxBatch,
   SkeinError,
   type AgentFault,
   type EndpointRecord,
   type ShareEndpoint,
 } from '@skein/contracts';
 import { Deadline, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
-import { withGivenNames } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import { atMost, elapsed, type Time } from '@skein/basics';
 import { isRefusal, waitOf } from '../endpoints/attachments';
@@ -23,7 +23,9 @@ import type { SendCommand } from '../network-commands';
 import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import { askHost } from './host-reports';
 import { planMerge, type HostReport } from './merge-plan';
+import { planServices, type PlannedService } from './service-plan';
 
 export interface RestoreMergeOptions {
   readonly store: Store;
@@ -38,7 +40,6 @@ export interface RestoreMergeOptions {
 }
 
 const retryMs = 300;
-const askTimeoutMs = 3_000;
 const catchUpMs = 2_000;
 /** How long an attach waits for the merge. */
 const attachWaitMs = 2_000;
@@ -109,32 +110,37 @@ export class RestoreMerge {
 
   /** Changes nothing while a report is missing. */
   async #tryMerge(): Promise<void> {
-    const { store, view, fence, onReplaced, logger } = this.#options;
+    const { store, view, messenger, fence, onReplaced, logger } = this.#options;
     // After a quick restore, the lease of the activation still exists, so nothing else shows that its key is gone.
     if (!(await store.txn({ compare: [fence()] })).succeeded) {
       return onReplaced?.('the store was restored');
     }
     await Promise.allSettled(
-      this.#awaited().map(async ({ id }) => this.#reports.set(id, await this.#ask(id))),
+      this.#awaited().map(async ({ id }) => this.#reports.set(id, await askHost(messenger, id))),
     );
     if (this.#awaited().length > 0) return;
     // An earlier attempt may have ended the merge, and hosts may have attached since.
     if ((await store.get(keys.restored)) === undefined) return;
     await view.refresh(keys.allEndpoints, Deadline.after(catchUpMs));
-    const { ended, missing } = planMerge([...view.state.endpoints()], this.#reports);
+    await view.refresh(keys.allServices, Deadline.after(catchUpMs));
+    const stored = view.state.services().flatMap(({ record }) => record ?? []);
+    const { trimmed, moved } = planServices(stored, this.#reports);
+    const { ended, missing } = planMerge([...view.state.endpoints()], this.#reports, moved);
     // First, because running containers may have their addresses and names.
     for (const [networkId, batch] of batchesOf(ended)) {
       const endpointIds = batch.map(({ id }) => id);
       await this.#send(networkId, { kind: 'detach', endpointIds, isSilent: true });
     }
     await this.#releaseUnplugged(new Set(missing.map(({ id }) => id)));
+    await this.#restoreServices(trimmed);
     for (const [networkId, batch] of batchesOf(missing)) await this.#keep(networkId, batch);
+    await this.#restoreServices(moved);
     const { succeeded, revision } = await store.txn({
       compare: [fence()],
       success: [{ type: 'delete', key: keys.restored }],
     });
     if (!succeeded) return;
-    const counts = { ended: ended.length, missing: missing.length };
+    const counts = { ended: ended.length, missing: missing.length, services: moved.length };
     logger.info(counts, 'the store has the endpoints of all hosts');
     await view.reached(revision, catchUpMs);
   }
@@ -145,26 +151,13 @@ export class RestoreMerge {
     return hosts.filter(({ id, bootId }) => this.#reports.get(id)?.bootId !== bootId);
   }
 
-  async #ask(instance: string): Promise<HostReport> {
-    const options = { instance, timeoutMs: askTimeoutMs };
-    const { messenger } = this.#options;
-    // Fails if the agent does not run. If only the next request has no receiver, the agent is of an older release.
-    const { bootId } = await messenger.request(agentStatusContract, {}, options);
-    const endpoints: ShareEndpoint[] = [];
-    let cursor: string | undefined;
-    do {
-      const page = await messenger
-        .request(reportEndpointsContract, { limit: 1_000, cursor }, options)
-        .catch(async (thrown: unknown) => {
-          if (SkeinError.from(thrown).code !== 'unavailable' || cursor !== undefined) throw thrown;
-          await messenger.request(agentStatusContract, {}, options);
-          return undefined;
-        });
-      if (page?.endpoints === undefined) return { bootId, endpoints: undefined };
-      endpoints.push(...page.endpoints.map((each) => withGivenNames(each) as ShareEndpoint));
-      ({ cursor } = page);
-    } while (cursor !== undefined);
-    return { bootId, endpoints };
+  async #restoreServices(services: readonly PlannedService[]): Promise<void> {
+    for (const [networkId, batch] of batchesOf(services, maxBatch)) {
+      if (this.#options.view.state.network(networkId)?.services !== 'vip') continue;
+      const wanted = batch.map(({ name, addresses }) => ({ name, addresses }));
+      const command = { kind: 'restoreServices', services: wanted, cause: this.#cause() } as const;
+      await sendInParts(command, (part) => this.#options.send(networkId, part));
+    }
   }
 
   /** Frees the addresses of endpoints that were being detached at the time of the backup, unless a host still has them. */
@@ -243,12 +236,13 @@ function sharing({ name, aliases, ...endpoint }: Kept): Kept {
 
 function batchesOf<Item extends { readonly networkId: string }>(
   items: readonly Item[],
+  size = batchSize,
 ): [string, Item[]][] {
   const batches: [string, Item[]][] = [];
   const open = new Map<string, Item[]>();
   for (const item of items) {
     let batch = open.get(item.networkId);
-    if (batch === undefined || batch.length === batchSize) {
+    if (batch === undefined || batch.length === size) {
       batch = [];
       open.set(item.networkId, batch);
       batches.push([item.networkId, batch]);
