@@ -1,5 +1,6 @@
 // Parsing of options that many commands have.
 
+import { SkeinError } from '@skein/errors';
 import { InvalidArgumentError } from 'commander';
 
 export type Options = Record<string, unknown>;
@@ -32,3 +33,16 @@ export const hostLabels = (text: string, earlier: Record<string, string> | undef
     throw new InvalidArgumentError('Expected name=value, separated by commas.');
   return { ...earlier, ...Object.fromEntries(pairs.map((pair) => [pair?.[1], pair?.[2] ?? ''])) };
 };
+
+/** `--label` and `--remove-label` as the labels of a PATCH, where null removes one. */
+export function labelChanges(flags: {
+  readonly label?: Record<string, string> | undefined;
+  readonly removeLabel?: string[] | undefined;
+}): Record<string, string | null> {
+  const { label: set = {}, removeLabel: removed = [] } = flags;
+  const both = removed.find((name) => Object.hasOwn(set, name));
+  if (both !== undefined) {
+    throw new SkeinError('invalid_request', `The label ${both} cannot be both set and removed`);
+  }
+  return { ...set, ...Object.fromEntries(removed.map((name) => [name, null])) };
+}

@@ -38,7 +38,7 @@ const networkOptions: Record<keyof HostOptions, NetworkOption> = {
   },
 };
 
-function oneOf(values: readonly string[]): (text: string) => string {
+export function oneOf(values: readonly string[]): (text: string) => string {
   return (text) => {
     const value = text.trim().toLowerCase();
     if (values.includes(value)) return value;

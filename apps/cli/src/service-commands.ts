@@ -1,7 +1,24 @@
 // Commands for services of a network.
 
-import { hostLabels, label } from './command-options';
+import { hostLabels, label, repeat } from './command-options';
+import { oneOf } from './network-options';
 import type { SkeinCommand } from './skein-command';
+
+function withServiceOptions(command: SkeinCommand): SkeinCommand {
+  return command
+    .option(
+      '--affinity <client|none>',
+      'send all connections of a client to one backend',
+      oneOf(['client', 'none']),
+    )
+    .option('--prefer-local', "prefer backends on the client's host")
+    .option('--no-prefer-local', 'turn --prefer-local off')
+    .option(
+      '--check <check|none>',
+      'health check: tcp:PORT or http:PORT/PATH, optionally with ,interval=2s,timeout=1s,failures=3',
+    )
+    .option('--label <name=value>', 'set a label; can be repeated', label);
+}
 
 export function registerServiceCommands(program: SkeinCommand): void {
   const service = program
@@ -19,15 +36,21 @@ export function registerServiceCommands(program: SkeinCommand): void {
     .description('show details of a service')
     .examples('skein service show web api')
     .runs(load, 'show');
-  service
-    .command('create <network> <service>')
+  withServiceOptions(service.command('create <network> <service>'))
     .alias('declare')
     .description(
       'create a service that exists even without backends; the name declare is deprecated',
     )
-    .option('--label <name=value>', 'set a label; can be repeated', label)
-    .examples('skein service create web api')
+    .examples('skein service create web api', 'skein service create web db --check tcp:5432')
     .runs(load, 'declare');
+  withServiceOptions(service.command('update <network> <service>'))
+    .description('change the options and labels of a service, and keep it until it is deleted')
+    .option('--remove-label <name>', 'remove a label; can be repeated', repeat)
+    .examples(
+      'skein service update web api --affinity client',
+      'skein service update web api --check http:8000/health,interval=2s',
+    )
+    .runs(load, 'update');
   const loadPorts = () => import('./commands/service-ports');
   service
     .command('publish <network> <service> <ports...>')

@@ -8,6 +8,7 @@ import {
 } from '@nestjs/common';
 import {
   EndpointLedger,
+  ServiceLedger,
   HeartbeatLoop,
   LeaseGuard,
   limitReports,
@@ -39,7 +40,7 @@ import { CONFIG, LOGGER } from '@skein/service-boot';
 import { isNamespace } from '@skein/netlink';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
-import { endpointEntries, LedgerFile } from './ledger-file';
+import { endpointEntries, LedgerFile, serviceEntries } from './ledger-file';
 import { Gossip } from './membership/gossip';
 import { NameFeed } from './names/name-feed';
 import { NetlinkWatch } from './netlink-watch';
@@ -62,6 +63,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #reconciler: Reconciler;
   readonly #programmer: Programmer;
   readonly #ledger: EndpointLedger;
+  readonly serviceLedger: ServiceLedger;
   readonly #gossip: Gossip;
   readonly #heartbeats: HeartbeatLoop;
   readonly #guard: LeaseGuard;
@@ -111,6 +113,12 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       share: () => this.#programmer.share,
       onRestored: () => runtimes.sendAgain(),
     });
+    this.serviceLedger = new ServiceLedger(
+      identityDir === undefined
+        ? undefined
+        : new LedgerFile(serviceEntries, identityDir, bootId, unsaved),
+      () => this.#programmer.share,
+    );
     const tunnelFaults = tunnelCheck(vtep);
     this.#reconciler = new Reconciler({
       settings: { ...settings, hasProbes: hasIpv6(), anycast: [resolverPrefix] },
@@ -130,7 +138,10 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       onRepair: (repair) => this.#reportRepair(repair),
       onTaken: () => this.#runtimes.shareChanged(),
       onProgrammed: () => this.#guard.refresh(),
-      onShare: (changes) => this.#ledger.follow(changes?.endpoints ?? null),
+      onShare: (changes) => {
+        this.#ledger.follow(changes?.endpoints ?? null);
+        this.serviceLedger.follow(changes?.services ?? null);
+      },
       hostFaults: () => [...tunnelFaults(), ...unsaved.faults, ...this.#ledger.faults()],
       onGuardMended: () => this.#guard.reopen(),
       logger,

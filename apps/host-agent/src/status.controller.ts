@@ -5,6 +5,7 @@ import {
   agentStatusContract,
   agentTrafficContract,
   reportEndpointsContract,
+  reportServicesContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { Serve } from '@skein/service-boot';
@@ -27,5 +28,10 @@ export class AgentStatusController {
   @Serve(reportEndpointsContract)
   reportEndpoints(page: ParsedRequestOf<typeof reportEndpointsContract>) {
     return this.agent.ledger.report(page);
+  }
+
+  @Serve(reportServicesContract)
+  reportServices(page: ParsedRequestOf<typeof reportServicesContract>) {
+    return this.agent.serviceLedger.report(page);
   }
 }

@@ -38,6 +38,8 @@ export class IpamNetworksController {
   async change(request: ParsedRequestOf<typeof changeNetworkContract>, context: RequestContext) {
     const changed = await this.catalog.update(request, context);
     await this.router.renew(changed.network.id);
+    if (request.change.services !== undefined)
+      await this.router.settleServices(changed.network.id, context);
     return changed;
   }
 
@@ -55,6 +57,8 @@ export class IpamNetworksController {
   async addSubnet(request: ParsedRequestOf<typeof addSubnetContract>, context: RequestContext) {
     const added = await this.catalog.addSubnet(request, context);
     await this.router.renew(added.network.id);
+    if (added.network.services === 'vip')
+      await this.router.settleServices(added.network.id, context);
     return added;
   }
 

@@ -26,4 +26,16 @@ export function measureView(meter: Meter, { view, history, isServing }: Measured
       .reduce((sum, { count = 1 }) => sum + count, 0),
   );
   meter.gauge('endpoints', () => [...view.state.endpoints()].length);
+  meter.gauge('services', () => {
+    const counts = { serving: 0, failing: 0, empty: 0 };
+    for (const service of view.state.services()) {
+      const { backends } = service.shared ?? service.describe();
+      if (backends.some(({ state }) => state === 'serving')) counts.serving += 1;
+      else counts[backends.length > 0 ? 'failing' : 'empty'] += 1;
+    }
+    return Object.entries(counts).map(([state, count]) => [{ state }, count]);
+  });
+  meter.gauge('serviceAddresses', () =>
+    view.state.services().reduce((sum, { record }) => sum + (record?.addresses?.length ?? 0), 0),
+  );
 }

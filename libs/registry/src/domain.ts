@@ -30,8 +30,10 @@ import type { Fence, IdGenerator } from './ports';
 import { PortLabels } from './publishing/port-labels';
 import { PortRecords } from './publishing/port-records';
 import { PublishedPorts } from './publishing/published-ports';
+import { deferringServices } from './restore/deferring-services';
 import { RestoreMerge } from './restore/restore-merge';
 import { ServiceCatalog } from './services/service-catalog';
+import { defaultKeepMs, ServiceUpkeep } from './services/service-upkeep';
 import type { HostEntry } from './state/entries';
 import type { FreshView } from './state/fresh-view';
 import { Queries } from './views/queries';
@@ -39,7 +41,12 @@ import { ReachabilityMatrix } from './views/reachability-matrix';
 import { TrafficQuery } from './views/traffic-query';
 
 export interface DomainParts {
-  readonly config: { readonly holdDownMs: number; readonly hostLeaseMs?: number };
+  readonly config: {
+    readonly holdDownMs: number;
+    readonly hostLeaseMs?: number;
+    /** How long an implied service keeps its addresses without backends. */
+    readonly serviceKeepMs?: number;
+  };
   readonly messenger: Pick<Messenger, 'request'>;
   readonly logger: Logger;
   readonly store: Store;
@@ -60,7 +67,13 @@ export type Domain = ReturnType<typeof domainOf>;
 
 export function domainOf(parts: DomainParts, fence: Fence) {
   const { config, messenger, logger, store, view, program, time, ids } = parts;
-  const commands = new CommandFence({ send: parts.send, fence, store, time, logger });
+  const commands = new CommandFence({
+    send: deferringServices(parts.send, view),
+    fence,
+    store,
+    time,
+    logger,
+  });
   const { send } = commands;
   const roster = new Roster(time.monotonicMs());
   const feeds = new Feeds({ view, program, time, logger });
@@ -119,7 +132,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const records = new PortRecords({ store, view, time, fence });
   const portLabels = new PortLabels({ view, records, time, logger });
   const ports = new PublishedPorts({ view, feeds, records, labels: portLabels, restore });
-  const services = new ServiceCatalog({ ports, store, view, time, send });
+  const { serviceKeepMs: keepMs = defaultKeepMs } = config;
+  const services = new ServiceCatalog({ ports, store, view, time, send, keepMs });
   return {
     view,
     feeds,
@@ -145,6 +159,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     services,
     ports,
     portLabels,
+    serviceUpkeep: new ServiceUpkeep({ view, send, keepMs, time, logger }),
     explainer: new Explainer({ store, view, feeds, services, messenger }),
     liveness: new LivenessLoop({
       view,
@@ -169,6 +184,7 @@ export function startDomain({
   addressRelease,
   nameHandover,
   portLabels,
+  serviceUpkeep,
   commands,
   restore,
 }: Domain): () => void {
@@ -179,6 +195,7 @@ export function startDomain({
   addressRelease.start();
   nameHandover.start();
   portLabels.start();
+  serviceUpkeep.start();
   return () => {
     restore.stop();
     fencing.stop();
@@ -186,6 +203,7 @@ export function startDomain({
     addressRelease.stop();
     nameHandover.stop();
     portLabels.stop();
+    serviceUpkeep.stop();
     commands.stop();
     feeds.stop();
   };

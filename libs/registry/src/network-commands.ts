@@ -61,3 +61,22 @@ export function referToActive(answerEach: AnswerEach): AnswerEach {
     throw new SkeinError('not_leader', replaced);
   };
 }
+
+/** The items of each command, with the id of their network. */
+export function batchesOf<Item extends { readonly networkId: string }>(
+  items: readonly Item[],
+  size: number,
+): [string, Item[]][] {
+  const batches: [string, Item[]][] = [];
+  const open = new Map<string, Item[]>();
+  for (const item of items) {
+    let batch = open.get(item.networkId);
+    if (batch === undefined || batch.length === size) {
+      batch = [];
+      open.set(item.networkId, batch);
+      batches.push([item.networkId, batch]);
+    }
+    batch.push(item);
+  }
+  return batches;
+}

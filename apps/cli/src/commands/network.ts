@@ -5,6 +5,7 @@ import { colors, fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import type { HostOptions } from '@skein/share';
 import { programmedText } from './endpoint';
+import { labelChanges } from '../command-options';
 import { optionLines } from '../network-options';
 import { demandConsent, type Session } from '../session';
 
@@ -54,12 +55,8 @@ export async function update(session: Session, network: string, options: UpdateO
     const message = 'Nothing to change: see `skein network update --help` for the options';
     throw new SkeinError('invalid_request', message);
   }
-  const { mtu, label = {}, removeLabel = [], ...rest } = given;
-  const both = removeLabel.find((name) => Object.hasOwn(label, name));
-  if (both !== undefined) {
-    throw new SkeinError('invalid_request', `The label ${both} cannot be both set and removed`);
-  }
-  const labels = { ...label, ...Object.fromEntries(removeLabel.map((name) => [name, null])) };
+  const { mtu, label, removeLabel, ...rest } = given;
+  const labels = labelChanges({ label, removeLabel });
   const body = { ...rest, mtu: mtu === 'auto' ? null : mtu, labels };
   session.out.show(await change(session, network, body, wait), (made) =>
     describe(made, made.behind),
@@ -172,7 +169,10 @@ export async function addresses({ api, out }: Session, network: string) {
       usage.holders.map((each) => [
         each.address,
         each.state,
-        each.endpointId ?? each.reservedAs ?? each.kind,
+        each.endpointId ??
+          (each.service && `service ${each.service}`) ??
+          each.reservedAs ??
+          each.kind,
         each.host,
         time(each.cause?.at),
         each.cause?.request,

@@ -8,8 +8,10 @@ import {
   keys,
   listServicesContract,
   revisionSchema,
+  serviceChangeSchema,
   serviceViewSchema,
   storedServiceSchema,
+  updateServiceContract,
   withdrawServiceContract,
 } from '@skein/contracts';
 import * as z from 'zod';
@@ -30,6 +32,7 @@ const serviceExample = {
   network: 'web',
   networkId: 'n-3f9a',
   name: 'api',
+  addresses: ['10.1.0.254'],
   live: 1,
   suspended: 0,
   backends: [
@@ -80,15 +83,16 @@ export class ServicesController {
     example: serviceExample,
     location: ({ networkId, name }) => `/v1/networks/${networkId}/services/${name}`,
     hasEtag: true,
-    errors: ['network_not_found', 'service_exists', 'limit_reached'],
+    errors: ['network_not_found', 'service_exists', 'limit_reached', 'pool_exhausted'],
     // ipam recognizes the command while the service exists.
     resume: async (earlier, { params: { network }, body: { name } }, { ask, newId }) => {
       const { id } = await ask(getNetworkContract, { network });
       let isDeclared = false;
       for await (const { type, kv } of earlier.changes({ key: keys.service(id, name) })) {
-        if (type === 'put')
-          isDeclared = storedServiceSchema.parse(JSON.parse(kv.value)).created.command === newId();
-        else if (isDeclared) throw undoneSince();
+        if (type === 'put') {
+          const { created, isImplied } = storedServiceSchema.parse(JSON.parse(kv.value));
+          isDeclared = isImplied !== true && created.command === newId();
+        } else if (isDeclared) throw undoneSince();
       }
       return earlier.run();
     },
@@ -97,8 +101,7 @@ export class ServicesController {
     { params, body }: InNetwork & Body<typeof serviceBody>,
     { ask, newId }: RouteContext,
   ) {
-    const { name, labels = {} } = body;
-    return ask(declareServiceContract, { ...params, name, labels, command: newId() });
+    return ask(declareServiceContract, { ...params, labels: {}, ...body, command: newId() });
   }
 
   @Route('GET', '/v1/networks/{network}/services/{service}', {
@@ -115,8 +118,39 @@ export class ServicesController {
     return ask(getServiceContract, params);
   }
 
+  @Route('PATCH', '/v1/networks/{network}/services/{service}', {
+    summary: 'Changes the options and labels of a service.',
+    description:
+      'Fields that are left out stay as they are, and null removes one. The options of a service take precedence over the labels of ' +
+      'its containers. A service that its backends only implied is declared by this, and exists until it is deleted.',
+    role: 'operator',
+    params: serviceParams,
+    body: serviceChangeSchema,
+    needsBody: true,
+    bodyExample: {
+      options: { affinity: null, check: { type: 'http', port: 8_000, path: '/health' } },
+    },
+    returns: 'The changed service.',
+    reply: serviceSchema,
+    example: serviceExample,
+    hasEtag: true,
+    errors: [
+      'network_not_found',
+      'service_not_found',
+      'limit_reached',
+      'precondition_failed',
+      'unknown_outcome',
+    ],
+  })
+  updateService(
+    { params, body, precondition }: Params<typeof serviceParams> & Body<typeof serviceChangeSchema>,
+    { ask }: RouteContext,
+  ) {
+    return ask(updateServiceContract, { ...params, change: body, ...precondition });
+  }
+
   @Route('DELETE', '/v1/networks/{network}/services/{service}', {
-    summary: 'Deletes a service that has no backends.',
+    summary: 'Deletes a service that has no backends, and releases its addresses.',
     role: 'operator',
     params: serviceParams,
     returns: 'Revision of the deletion.',

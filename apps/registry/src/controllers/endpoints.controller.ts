@@ -13,6 +13,7 @@ import {
   updateNetworkContract,
   publishPortsContract,
   unpublishPortsContract,
+  updateServiceContract,
   withdrawServiceContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -81,6 +82,11 @@ export class RegistryEndpointsController {
   @Serve(declareServiceContract, { role: 'active' })
   declare(request: ParsedRequestOf<typeof declareServiceContract>, context: RequestContext) {
     return this.current.domain.services.declare(request, context);
+  }
+
+  @Serve(updateServiceContract, { role: 'active' })
+  updateService(request: ParsedRequestOf<typeof updateServiceContract>, context: RequestContext) {
+    return this.current.domain.services.update(request, context);
   }
 
   @Serve(publishPortsContract, { role: 'active' })

@@ -15,12 +15,16 @@ import {
   servicePublishedEvent,
   serviceUnpublishedEvent,
   type PortsRecord,
+  serviceCreatedEvent,
+  serviceDeletedEvent,
+  serviceUpdatedEvent,
   type EndpointRecord,
   type EventContract,
   type HostRecord,
   type KeyValue,
   type NetworkRecord,
   type RevisionEvents,
+  type ServiceRecord,
   type StoreEvent,
 } from '@skein/contracts';
 import { changeOf } from '@skein/registry';
@@ -64,6 +68,7 @@ function readFacts(revision: RevisionEvents): Fact[] {
 
 function factOf(event: StoreEvent): FactContent | FactContent[] | null {
   if (event.kv.key.startsWith(keys.allPorts)) return portFacts(read<PortsRecord>(event));
+  if (event.kv.key.startsWith(keys.allServices)) return serviceFact(read<ServiceRecord>(event));
   switch (parseStateKey(event.kv.key).kind) {
     case 'network':
       return networkFact(read<NetworkRecord>(event));
@@ -143,6 +148,19 @@ function portFacts({ before, after }: Change<PortsRecord>): FactContent[] {
     ...factOfOnly(serviceUnpublishedEvent, before, after),
     ...factOfOnly(servicePublishedEvent, after, before),
   ];
+}
+
+function serviceFact({ before, after }: Change<ServiceRecord>): FactContent | null {
+  const service = after ?? before;
+  if (service === undefined) return null;
+  const hasSameAddresses = before?.addresses?.join() === after?.addresses?.join();
+  // It has only lost its last backend, or got one again.
+  if (before?.isImplied && after?.isImplied && hasSameAddresses) return null;
+  const changed = before === undefined ? serviceCreatedEvent : serviceUpdatedEvent;
+  const event = after === undefined ? serviceDeletedEvent : changed;
+  const { networkId, name, addresses = [], options, isImplied = false } = service;
+  const facts = { networkId, name, addresses, isDeclared: !isImplied, ...(options && { options }) };
+  return { event, subject: networkId, facts };
 }
 
 function hostFact({ before, after }: Change<HostRecord>): FactContent | null {

@@ -28,6 +28,7 @@ import type { Logger, Messenger, RequestContext, RequestOptions } from '@skein/m
 import type { Store } from '@skein/store-client';
 import { elapsed, type Time } from '@skein/basics';
 import { NetworkActor, type NetworkAnswer, type NetworkMessage } from './network-actor';
+import { sendInParts, unlessRestored } from './network-services';
 
 export interface AddressRouterOptions {
   readonly store: Store;
@@ -151,6 +152,20 @@ export class AddressRouter {
     await this.options.messenger
       .request(actorReloadContract, { network }, options)
       .catch(() => undefined);
+  }
+
+  /**
+   * To be called when the network has got or lost service addresses, or a family. Never rejects: the change is committed, and the
+   * registry finishes what is left.
+   */
+  async settleServices(network: string, context: RequestContext): Promise<void> {
+    const { time, logger } = this.options;
+    const common = { cause: causeOf(context, time), conditions: [unlessRestored] };
+    await sendInParts({ kind: 'settleServices', ...common }, (command) =>
+      this.command({ network, command }, context),
+    ).catch((thrown: unknown) => {
+      logger.warn({ network, error: String(thrown) }, 'failed to update the addresses of services');
+    });
   }
 
   /** Ends all activations, so that other replicas can take over immediately. */

@@ -57,6 +57,7 @@ import {
   planDefaults,
   readDefaults,
 } from './network-options';
+import { demandRoomForServices } from './network-services';
 import { findSharedContainers } from './shared-containers';
 
 /** Attempts to commit a change that conflicts with other changes. */
@@ -149,7 +150,12 @@ export class NetworkCatalog {
     const { reply, revision } = await this.change(context, async (options) => {
       const network = await this.find(request.network, context);
       const plan = planChange(network, request);
-      return demandOfHosts(network.record, plan, { store: this.store, options });
+      const reading = { store: this.store, options };
+      await demandRoomForServices(network.record, plan.reply, {
+        ...reading,
+        now: this.time.wallMs(),
+      });
+      return demandOfHosts(network.record, plan, reading);
     });
     return { network: reply, revision };
   }
@@ -184,6 +190,7 @@ export class NetworkCatalog {
       const plan = await this.decide(options, (directory) =>
         planSubnetAddition(subnet, network, { ...common, directory }),
       );
+      await demandRoomForServices(network.record, plan.reply, { ...reading, now: cause.at });
       return demandOfHosts(network.record, plan, { ...reading, field: 'subnet.cidr' });
     });
     return { network: reply, revision };

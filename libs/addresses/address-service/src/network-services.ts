@@ -2,6 +2,7 @@
 
 import {
   keys,
+  SkeinError,
   type commandContract,
   type NetworkCommand,
   type NetworkRecord,
@@ -9,7 +10,6 @@ import {
 } from '@skein/contracts';
 import { checkRoomForServices } from '@skein/ipam';
 import type { CallOptions, Store } from '@skein/store-client';
-import { replyOrThrow } from './address-router';
 import { readNetworkContent } from './network-content';
 
 type ServicesCommand = Extract<NetworkCommand, { kind: 'settleServices' | 'restoreServices' }>;
@@ -26,7 +26,10 @@ export async function demandRoomForServices(
   if (addressesOfEachService(network) <= addressesOfEachService(before)) return;
   const { revision } = await store.range({ key: keys.network(network.id) }, options);
   const records = await readNetworkContent(store, { networkId: network.id, revision }, options);
-  replyOrThrow(checkRoomForServices({ ...records, network, networkRevision: revision }, now));
+  const room = checkRoomForServices({ ...records, network, networkRevision: revision }, now);
+  if (room.ok) return;
+  const { code, message, facts = {} } = room.refusal;
+  throw new SkeinError(code, message, { field: 'services', facts });
 }
 
 /** Sends the command until all of its services are done. */

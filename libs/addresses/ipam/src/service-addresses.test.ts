@@ -59,8 +59,8 @@ const detach = (...endpointIds: string[]) =>
 const declare = (name: string) =>
   run({ kind: 'declareService', record: { networkId: 'web', name, created: cause }, cause });
 const withdraw = (name: string) => run({ kind: 'withdrawService', name, cause });
-const settle = (now?: number, idleBefore?: number) =>
-  run({ kind: 'settleServices', idleBefore, cause }, now);
+const settle = (now = 0, idleBefore?: number) =>
+  run({ kind: 'settleServices', idleBefore, cause: { ...cause, at: now } }, now);
 const service = (name: string) => {
   const kv = store.get(keys.service('web', name));
   return kv && namedRecordOf<ServiceRecord>(kv);

@@ -54,7 +54,8 @@ export function settleService(
   const found = families.map((family) => addressFor(view, record, family, context));
   const held = found.flatMap((one) => one ?? []);
   releaseOthers(view, name, held.map(sortableAddress), context);
-  const { addresses: _, idleSince = context.now, ...rest } = record;
+  // On the clock of the registry, which also decides when it expires.
+  const { addresses: _, idleSince = context.cause.at, ...rest } = record;
   const next: ServiceRecord = {
     ...rest,
     ...(held.length === 0 ? {} : { addresses: held.map(formatAddress) }),

@@ -1,5 +1,6 @@
 // Events, published after they are committed. Each body contains the revision from which on it is true.
 
+import { serviceOptionsSchema } from '@skein/share';
 import * as z from 'zod';
 import { defineEvent, subjectPrefix, type EventContract } from './contract';
 import { idSchema, revisionSchema, timeSchema } from './names';
@@ -71,6 +72,31 @@ export const endpointDetachedEvent = defineEvent({
   noun: 'endpoint',
   verb: 'detached',
   body: endpointBody,
+});
+
+/** Only for services that are declared or have addresses. */
+const serviceBody = z.object({
+  ...committed,
+  networkId: idSchema,
+  name: z.string(),
+  addresses: z.array(z.string()),
+  isDeclared: z.boolean(),
+  options: serviceOptionsSchema.optional(),
+});
+export const serviceCreatedEvent = defineEvent({
+  noun: 'service',
+  verb: 'created',
+  body: serviceBody,
+});
+export const serviceUpdatedEvent = defineEvent({
+  noun: 'service',
+  verb: 'updated',
+  body: serviceBody,
+});
+export const serviceDeletedEvent = defineEvent({
+  noun: 'service',
+  verb: 'deleted',
+  body: serviceBody,
 });
 
 /** `ports`: those that were added or removed, such as `8080:80/tcp`. */

@@ -2,17 +2,21 @@
 // exists without a record while it has backends. A declared service also exists, and is monitored, without any. A name or
 // alias that several containers share is a service too.
 
+import { serviceOptionsSchema } from '@skein/share';
 import * as z from 'zod';
 import { defineContract } from './contract';
 import {
+  addressSchema,
   anyCaseNameSchema,
   cidrSchema,
   endpointNameSchema,
   idSchema,
+  labelsSchema,
   nameSchema,
   newEndpointNameSchema,
   referenceSchema,
   revisionSchema,
+  timeSchema,
 } from './names';
 import { page, pageReply } from './page';
 import { publishingSchema } from './ports';
@@ -32,6 +36,8 @@ export const backendSchema = z.object({
   reason: z
     .enum(['host_down', ...unreadySchema.options, 'check_failing', 'check_pending'])
     .optional(),
+  /** Why its health check fails. */
+  detail: z.string().optional(),
 });
 export type Backend = z.output<typeof backendSchema>;
 
@@ -41,6 +47,14 @@ export const serviceViewSchema = z.object({
   network: nameSchema,
   networkId: idSchema,
   name: endpointNameSchema,
+  /** One for each family, in a network with `services: vip`. */
+  addresses: z.array(addressSchema).optional(),
+  /** Those in effect: its own, and those of its backends' labels. */
+  options: serviceOptionsSchema.optional(),
+  /** When it is deleted, unless it gets a backend or is declared. */
+  expiresAt: timeSchema.optional(),
+  /** Why it does not work as configured. */
+  faults: z.array(z.string()).optional(),
   /** Who declared it, and when. Absent: it exists only because of its backends. */
   declared: serviceRecordSchema.shape.created.optional(),
   labels: serviceRecordSchema.shape.labels.optional(),
@@ -54,6 +68,25 @@ export const serviceViewSchema = z.object({
   revision: revisionSchema,
 });
 export type ServiceView = z.output<typeof serviceViewSchema>;
+
+const { affinity, prefersLocal, check } = serviceOptionsSchema.shape;
+const newOptionsSchema = z.strictObject({
+  affinity,
+  prefersLocal,
+  check: check.unwrap().strict().optional(),
+});
+
+/** Absent fields stay as they are, and null removes one. */
+export const serviceChangeSchema = z.strictObject({
+  options: z
+    .strictObject({
+      affinity: affinity.nullable(),
+      prefersLocal: prefersLocal.nullable(),
+      check: newOptionsSchema.shape.check.nullable(),
+    })
+    .optional(),
+  labels: z.record(labelsSchema.keyType, labelsSchema.valueType.nullable()).optional(),
+});
 
 const one = { network: referenceSchema, service: anyCaseNameSchema };
 
@@ -81,6 +114,7 @@ export const declareServiceContract = defineContract({
     network: referenceSchema,
     name: newEndpointNameSchema,
     labels: serviceRecordSchema.shape.labels,
+    options: newOptionsSchema.optional(),
     /** An id chosen by the caller, the same for each repetition. It makes the request safe to repeat. */
     command: idSchema.optional(),
   }),
@@ -88,11 +122,19 @@ export const declareServiceContract = defineContract({
   idempotent: true,
   onTimeout: 'unknown_outcome',
 });
+export const updateServiceContract = defineContract({
+  service,
+  verb: 'update-service',
+  description: 'Changes the options and labels of a service. It then exists even without backends.',
+  request: z.strictObject({ ...one, change: serviceChangeSchema, ifRevisions: ifRevisionsSchema }),
+  reply: serviceViewSchema,
+  idempotent: true,
+  onTimeout: 'unknown_outcome',
+});
 export const withdrawServiceContract = defineContract({
   service,
   verb: 'withdraw-service',
-  description:
-    'Deletes a service that was created without an endpoint. Refused while it has backends.',
+  description: 'Deletes a service and releases its addresses. Refused while it has backends.',
   request: z.strictObject({
     ...one,
     /** Revisions of the declaration. */

@@ -149,6 +149,7 @@ export interface PostBodies {
 export interface PatchReplies {
   '/v1/cluster/defaults': ReplyOf<typeof networkDefaultsContract>;
   '/v1/networks/{network}': ReplyOf<typeof updateNetworkContract>;
+  '/v1/networks/{network}/services/{service}': ServiceView;
 }
 
 export interface DeleteReplies {

@@ -19,7 +19,7 @@ import type { Store } from '@skein/store-client';
 import { atMost, elapsed, type Time } from '@skein/basics';
 import { isRefusal, waitOf } from '../endpoints/attachments';
 import { generatedName } from '../endpoints/described-record';
-import type { SendCommand } from '../network-commands';
+import { batchesOf, type SendCommand } from '../network-commands';
 import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -127,13 +127,14 @@ export class RestoreMerge {
     const { trimmed, moved } = planServices(stored, this.#reports);
     const { ended, missing } = planMerge([...view.state.endpoints()], this.#reports, moved);
     // First, because running containers may have their addresses and names.
-    for (const [networkId, batch] of batchesOf(ended)) {
+    for (const [networkId, batch] of batchesOf(ended, batchSize)) {
       const endpointIds = batch.map(({ id }) => id);
       await this.#send(networkId, { kind: 'detach', endpointIds, isSilent: true });
     }
     await this.#releaseUnplugged(new Set(missing.map(({ id }) => id)));
     await this.#restoreServices(trimmed);
-    for (const [networkId, batch] of batchesOf(missing)) await this.#keep(networkId, batch);
+    for (const [networkId, batch] of batchesOf(missing, batchSize))
+      await this.#keep(networkId, batch);
     await this.#restoreServices(moved);
     const { succeeded, revision } = await store.txn({
       compare: [fence()],
@@ -166,7 +167,7 @@ export class RestoreMerge {
       ({ endpointId, host }) =>
         !plugged.has(endpointId) && this.#reports.get(host ?? '')?.endpoints !== undefined,
     );
-    for (const [networkId, batch] of batchesOf(unplugged)) {
+    for (const [networkId, batch] of batchesOf(unplugged, batchSize)) {
       const endpointIds = batch.map(({ endpointId }) => endpointId);
       await this.#send(networkId, { kind: 'release', endpointIds });
     }
@@ -232,22 +233,4 @@ function sharing({ name, aliases, ...endpoint }: Kept): Kept {
     aliases: [],
     shared: { name, aliases },
   };
-}
-
-function batchesOf<Item extends { readonly networkId: string }>(
-  items: readonly Item[],
-  size = batchSize,
-): [string, Item[]][] {
-  const batches: [string, Item[]][] = [];
-  const open = new Map<string, Item[]>();
-  for (const item of items) {
-    let batch = open.get(item.networkId);
-    if (batch === undefined || batch.length === size) {
-      batch = [];
-      open.set(item.networkId, batch);
-      batches.push([item.networkId, batch]);
-    }
-    batch.push(item);
-  }
-  return batches;
 }

@@ -132,6 +132,7 @@ describe('services', () => {
       store,
       view,
       send,
+      keepMs: 1,
       time: { wallMs: () => 1 },
     });
     const { revision } = await repeating.withdraw({ network: 'web', service: 'api' }, context());
@@ -147,6 +148,27 @@ describe('services', () => {
       await catalog.declare({ network: 'web', name, labels }, context());
     const { services } = await catalog.list({ ...page, cursor: 'b' }, context());
     expect(services.map(({ name }) => name)).toEqual(['c']);
+  });
+
+  it('are changed field by field, also by several requests at once', async () => {
+    const check = { type: 'tcp', port: 5_432 } as const;
+    const options = { affinity: 'client', check } as const;
+    await catalog.declare({ network: 'web', name: 'db', labels: { a: '1' }, options }, context());
+    const update = (change: object, ifRevisions?: number[]) =>
+      catalog.update({ network: 'web', service: 'db', change, ifRevisions }, context());
+    await Promise.all([
+      update({ options: { affinity: null } }),
+      update({ options: { prefersLocal: true } }),
+      update({ labels: { a: null, b: '2' } }),
+    ]);
+    const shown = await show('db');
+    expect([shown.options, shown.labels]).toEqual([{ check, prefersLocal: true }, { b: '2' }]);
+    expect(shown.faults).toEqual([expect.stringContaining('options have no effect')]);
+    expect((await update({ labels: { b: '2' } })).revision).toBe(shown.revision);
+    const late = update({ labels: { b: '3' } }, [shown.revision - 1]);
+    await expect(late).rejects.toMatchObject({ code: 'precondition_failed' });
+    await withdraw('db');
+    await expect(update({})).rejects.toMatchObject({ code: 'service_not_found' });
   });
 
   it('are read page by page', async () => {

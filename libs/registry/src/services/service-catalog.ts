@@ -1,35 +1,32 @@
-// Services of a network: names under which endpoints were attached, and declared ones. Backends come from the view. Declarations are read
-// from the store on request.
+// Services of a network: names under which endpoints were attached, declared ones, and those that keep their addresses without backends.
 
 import {
   demandRevision,
   demandWithin,
   jsonBytes,
   keys,
-  maxListedBackends,
   pageOf,
   SkeinError,
-  storedServiceSchema,
   type declareServiceContract,
   type getServiceContract,
-  type KeyValue,
   type listServicesContract,
   type ParsedRequestOf,
   type ReplyOf,
   type ServiceRecord,
   type ServiceView,
+  type updateServiceContract,
   type withdrawServiceContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import type { ServiceBackend } from '@skein/share';
-import { readAll, type Store } from '@skein/store-client';
+import { canonicalJson } from '@skein/share';
+import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { Repeats } from '../endpoints/attachments';
-import type { SendCommand } from '../network-commands';
+import { unknownOutcome, type SendCommand } from '../network-commands';
 import type { PublishedPorts } from '../publishing/published-ports';
-import type { EndpointEntry, NetworkEntry } from '../state/entries';
+import type { KnownService, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { backendOf } from './backends';
+import { serviceView } from './service-view';
 
 export interface ServiceCatalogOptions {
   readonly store: Store;
@@ -37,9 +34,14 @@ export interface ServiceCatalogOptions {
   readonly time: Pick<Time, 'wallMs'>;
   readonly send: SendCommand;
   readonly ports: Pick<PublishedPorts, 'describe' | 'clear'>;
+  /** How long an implied service keeps its addresses without backends. */
+  readonly keepMs: number;
 }
 
-type Declared = ServiceRecord & { readonly revision: number };
+/** How often a change is tried while others change the same record. */
+const maxAttempts = 5;
+/** A change is committed, so it is answered even if the view does not get it within this time. */
+const catchUpMs = 2_000;
 
 export class ServiceCatalog {
   readonly #options: ServiceCatalogOptions;
@@ -50,16 +52,14 @@ export class ServiceCatalog {
 
   async list(
     { network: reference, ...page }: ParsedRequestOf<typeof listServicesContract>,
-    context: RequestContext,
+    { deadline }: RequestContext,
   ): Promise<ReplyOf<typeof listServicesContract>> {
-    const { store, view } = this.#options;
-    const network = await view.findNetwork(reference, context.deadline);
-    const { kvs } = await readAll(store, { prefix: keys.services(network.id) }, { context });
-    const declared = new Map(kvs.map(declaredOf).map((each) => [each.name, each]));
-    const names = new Set([...declared.keys(), ...view.state.servicesOf(network.id).keys()]);
-    const viewOf = (name: string) =>
-      this.#view(network, name, declared.get(name), this.#backendsOf(network, name));
-    const { items: services, ...rest } = pageOf(names, (name) => name, page, viewOf);
+    const { view } = this.#options;
+    const network = await view.findNetwork(reference, deadline);
+    if (page.cursor === undefined) await view.refresh(keys.services(network.id), deadline);
+    const all = view.state.servicesOf(network.id).values();
+    const viewOf = (service: KnownService) => this.#view(network, service);
+    const { items: services, ...rest } = pageOf(all, ({ name }) => name, page, viewOf);
     return { services, ...rest, revision: view.revision };
   }
 
@@ -68,123 +68,140 @@ export class ServiceCatalog {
     context: RequestContext,
   ): Promise<ServiceView> {
     const network = await this.#options.view.findNetwork(reference, context.deadline);
-    const { declared, backends } = await this.#check(network, service, context);
-    const found = this.#view(network, service, declared, backends);
-    if (declared === undefined && backends.length === 0 && !found.publishing)
-      throw notFound(network, service);
-    return found;
+    return this.#view(network, await this.#find(network, service, context));
   }
 
   async declare(
-    { network: reference, name, labels, command }: ParsedRequestOf<typeof declareServiceContract>,
+    { network: reference, command, ...wanted }: ParsedRequestOf<typeof declareServiceContract>,
     context: RequestContext,
   ): Promise<ServiceView> {
-    const { view, time, send } = this.#options;
-    demandWithin('recordLabelBytes', jsonBytes(labels), {
-      field: 'labels',
-      message: 'The labels are too large',
-    });
-    const network = await view.findNetwork(reference, context.deadline);
-    const created = {
-      request: context.requestId,
-      at: time.wallMs(),
-      ...(command === undefined ? {} : { command }),
-    };
-    const record: ServiceRecord = { networkId: network.id, name, labels, created };
-    const { revision } = await send(
-      network.id,
-      { kind: 'declareService', record, cause: created },
-      context,
-    );
-    const backends = this.#backendsOf(network, name);
-    return this.#view(network, name, { ...record, revision }, backends);
+    const network = await this.#options.view.findNetwork(reference, context.deadline);
+    const created = { ...this.#cause(context), ...(command === undefined ? {} : { command }) };
+    return this.#write(network, { ...wanted, networkId: network.id, created }, context);
+  }
+
+  /** An implied service becomes a declared one, so that its options do not expire. */
+  async update(
+    request: ParsedRequestOf<typeof updateServiceContract>,
+    context: RequestContext,
+  ): Promise<ServiceView> {
+    const { service: name, change, ifRevisions } = request;
+    const network = await this.#options.view.findNetwork(request.network, context.deadline);
+    for (let attempt = 1; ; attempt += 1) {
+      const service = await this.#find(network, name, context);
+      const shown = this.#view(network, service);
+      const { labels = {}, options = {}, revision = 0 } = service.record ?? {};
+      const next = {
+        labels: patched(labels, change.labels),
+        options: patched(options, change.options),
+      };
+      const isDone =
+        shown.declared !== undefined && canonicalJson(next) === canonicalJson({ labels, options });
+      // An earlier attempt may have made the change.
+      if (!isDone || attempt === 1) demandRevision(shown.revision, ifRevisions);
+      if (isDone) return shown;
+      const created = shown.declared ?? this.#cause(context);
+      const record = { networkId: network.id, name, ...next, created };
+      try {
+        return await this.#write(network, record, context, revision);
+      } catch (thrown) {
+        const isChanged = SkeinError.from(thrown).code === 'precondition_failed';
+        if (!isChanged || attempt === maxAttempts) throw thrown;
+      }
+    }
   }
 
   async withdraw(
     request: ParsedRequestOf<typeof withdrawServiceContract>,
     context: RequestContext,
   ): Promise<{ revision: number }> {
-    const { view, store, send, time } = this.#options;
+    const { view, store, send, ports } = this.#options;
     const network = await view.findNetwork(request.network, context.deadline);
-    const { declared, backends } = await this.#check(network, request.service, context);
-    const isPublished =
-      view.state.servicesOf(network.id).get(request.service)?.published !== undefined;
-    const clearPorts = () => this.#options.ports.clear(network.id, request.service, context);
-    if (declared === undefined && backends.length === 0) {
-      if (!isPublished) throw notFound(network, request.service);
-      return { revision: await clearPorts() };
-    }
-    if (declared !== undefined) demandRevision(declared.revision, request.ifRevisions);
-    if (declared === undefined || backends.length > 0) throw inUse(request.service, backends);
-    const cause = { request: context.requestId, at: time.wallMs() };
-    const wanted = { name: request.service, ifRevision: declared.revision };
-    const command = { kind: 'withdrawService', ...wanted, cause } as const;
+    const service = await this.#find(network, request.service, context);
+    const { name, record, published } = service;
+    if (record !== undefined) demandRevision(record.revision, request.ifRevisions);
+    const backends = service.describe().backends.map(({ endpoint }) => endpoint.name);
+    if (backends.length > 0) throw inUse(name, backends);
+    const clearPorts = () => ports.clear(network.id, name, context);
+    if (record === undefined) return { revision: await clearPorts() };
+    // The upkeep changes the record of an implied service shortly after its last backend has left.
+    const isCompared = record.isImplied !== true || request.ifRevisions !== undefined;
+    const wanted = { name, ...(isCompared && { ifRevision: record.revision }) };
+    const command = { kind: 'withdrawService', ...wanted, cause: this.#cause(context) } as const;
     const repeats = new Repeats(context);
     const { revision } = await send(network.id, command, repeats.context).catch(
       (thrown: unknown) => {
         // An earlier attempt of the command has withdrawn it.
         const isGone = SkeinError.from(thrown).code === 'service_not_found';
         if (!isGone || !repeats.mayFollow(thrown)) throw thrown;
-        return store.range({ key: keys.service(network.id, request.service) }, { context });
+        return store.range({ key: keys.service(network.id, name) }, { context });
       },
     );
-    return { revision: isPublished ? await clearPorts() : revision };
+    await view.reached(revision, catchUpMs);
+    return { revision: published === undefined ? revision : await clearPorts() };
   }
 
-  async #check(network: NetworkEntry, name: string, context: RequestContext) {
-    const kv = await this.#options.store.get(keys.service(network.id, name), { context });
-    const declared = kv === undefined ? undefined : declaredOf(kv);
-    return { declared, backends: this.#backendsOf(network, name) };
-  }
-
-  #backendsOf({ id }: NetworkEntry, name: string): ServiceBackend<EndpointEntry>[] {
-    return this.#options.view.state.servicesOf(id).get(name)?.describe().backends ?? [];
-  }
-
-  #view(
+  async #write(
     network: NetworkEntry,
-    name: string,
-    declared: Declared | undefined,
-    backends: readonly ServiceBackend<EndpointEntry>[],
-  ): ServiceView {
-    const all = backends.map(backendOf);
-    all.sort((a, b) => (a.name < b.name ? -1 : 1));
-    const live = all.filter((each) => each.state === 'live').length;
-    const publishing = this.#options.ports.describe(network, name);
-    return {
-      network: network.name,
-      networkId: network.id,
-      name,
-      ...(declared === undefined ? {} : { declared: declared.created, labels: declared.labels }),
-      live,
-      suspended: all.length - live,
-      backends: all.slice(0, maxListedBackends),
-      ...(publishing && { publishing }),
-      revision: backends.reduce(
-        (latest, { endpoint }) => Math.max(latest, endpoint.revision),
-        declared?.revision ?? 0,
-      ),
-    };
+    { options = {}, ...rest }: ServiceRecord,
+    context: RequestContext,
+    ifRevision?: number,
+  ): Promise<ServiceView> {
+    demandWithin('recordLabelBytes', jsonBytes(rest.labels), {
+      field: 'labels',
+      message: 'The labels are too large',
+    });
+    const record = { ...rest, ...(Object.keys(options).length > 0 && { options }) };
+    const compared =
+      ifRevision === undefined
+        ? { cause: record.created }
+        : { ifRevision, cause: this.#cause(context) };
+    await this.#options.send(network.id, { kind: 'declareService', record, ...compared }, context);
+    const service = await this.#find(network, record.name, context).catch(unknownOutcome);
+    return this.#view(network, service);
+  }
+
+  /** With the record that the store has now. */
+  async #find(network: NetworkEntry, name: string, context: RequestContext): Promise<KnownService> {
+    const { store, view } = this.#options;
+    const known = () => view.state.servicesOf(network.id).get(name);
+    const key = keys.service(network.id, name);
+    const { kvs, revision } = await store.range({ key, keysOnly: true }, { context });
+    if (kvs[0]?.modRevision !== known()?.record?.revision) {
+      await view.demandReached(kvs[0]?.modRevision ?? revision, context.deadline);
+    }
+    return known() ?? notFound(network, name);
+  }
+
+  #view(network: NetworkEntry, service: KnownService): ServiceView {
+    const { time, keepMs, ports } = this.#options;
+    const publishing = ports.describe(network, service.name);
+    const view = serviceView(network, service, { nowMs: time.wallMs(), keepMs });
+    return { ...view, ...(publishing && { publishing }) };
+  }
+
+  #cause({ requestId }: RequestContext): ServiceRecord['created'] {
+    return { request: requestId, at: this.#options.time.wallMs() };
   }
 }
 
-function declaredOf(kv: KeyValue): Declared {
-  return { ...storedServiceSchema.parse(JSON.parse(kv.value)), revision: kv.modRevision };
+/** Sets the fields of `change`, and removes those that are null. */
+function patched<Fields extends object>(fields: Fields, change: object = {}): Fields {
+  const given = Object.entries(change).filter(([, value]) => value !== undefined);
+  const all = new Map([...Object.entries(fields), ...given]);
+  return Object.fromEntries([...all].filter(([, value]) => value !== null)) as Fields;
 }
 
-function notFound({ name: network }: NetworkEntry, service: string): SkeinError {
-  return new SkeinError(
-    'service_not_found',
-    `Service '${service}' not found on network ${network}`,
-    {
-      field: 'service',
-      facts: { network, service },
-    },
-  );
+function notFound({ name: network }: NetworkEntry, service: string): never {
+  const message = `Service '${service}' not found on network ${network}`;
+  throw new SkeinError('service_not_found', message, {
+    field: 'service',
+    facts: { network, service },
+  });
 }
 
-function inUse(service: string, backends: readonly ServiceBackend[]): SkeinError {
-  const names = backends.slice(0, 5).map(({ endpoint }) => endpoint.name);
+function inUse(service: string, backends: readonly string[]): SkeinError {
+  const names = backends.slice(0, 5);
   const message = `Service '${service}' has ${backends.length} backend(s): ${names.join(', ')}`;
   const facts = { backends: backends.length, names };
   return new SkeinError('service_in_use', message, { field: 'service', facts });

@@ -5,7 +5,7 @@ import { addressesOfEachService, sendInParts, unlessRestored } from '@skein/addr
 import { every, type Time } from '@skein/basics';
 import { maxBatch } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import type { SendCommand } from '../network-commands';
+import { batchesOf, type SendCommand } from '../network-commands';
 import type { KnownService } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 
@@ -20,20 +20,28 @@ export interface ServiceUpkeepOptions {
 
 export const defaultKeepMs = 24 * 3_600_000;
 const intervalMs = 2_000;
-/** A new registry deletes nothing during this part of `keepMs`: after a long power cut, the containers are still starting. */
+/** Of `keepMs`, for services that were idle before this registry became active. After a long power cut, containers are still starting. */
 const gracePart = 0.01;
+
+interface Idle {
+  readonly service: KnownService;
+  /** On the wall clock. */
+  readonly since: number;
+  /** On the monotonic clock, so that a clock jump does not end the time early. */
+  readonly keptUntilMs: number;
+}
 
 export class ServiceUpkeep {
   readonly #options: ServiceUpkeepOptions;
-  readonly #startedMs: number;
   #cancel: (() => void) | undefined;
   #isRunning = false;
-  /** Nothing was due at this revision, and nothing expires before this time. */
-  #settled = { revision: -1, idleSince: Infinity };
+  /** The view's revision when no service differed, or none could be helped. */
+  #settledRevision: number | undefined;
+  /** By the service's id. Undefined before the first look. */
+  #idle: Map<string, Idle> | undefined;
 
   constructor(options: ServiceUpkeepOptions) {
     this.#options = options;
-    this.#startedMs = options.time.monotonicMs();
   }
 
   start(): void {
@@ -46,46 +54,61 @@ export class ServiceUpkeep {
 
   /** Never rejects. */
   async settleDue(): Promise<void> {
-    const { view, keepMs, time, logger } = this.#options;
-    const isNew = time.monotonicMs() - this.#startedMs < keepMs * gracePart;
-    const idleBefore = isNew ? 0 : time.wallMs() - keepMs;
-    const { revision, idleSince } = this.#settled;
+    const { view, keepMs, time } = this.#options;
     if (this.#isRunning || view.isRestored) return;
-    if (view.revision === revision && idleSince > idleBefore) return;
     this.#isRunning = true;
-    const settled = (this.#settled = { revision: view.revision, idleSince: Infinity });
-    for (const network of view.state.networks()) {
-      const due: string[] = [];
-      const families = addressesOfEachService(network);
-      for (const service of view.state.servicesOf(network.id).values()) {
-        const since = service.record?.idleSince ?? Infinity;
-        settled.idleSince = Math.min(settled.idleSince, since);
-        if (since <= idleBefore || this.#differs(service, families)) due.push(service.name);
-      }
-      await this.#settle(network.id, due, idleBefore).catch((thrown: unknown) => {
-        settled.revision = -1;
-        const facts = { network: network.name, error: String(thrown) };
-        logger.warn(facts, 'failed to update the addresses of services: trying again');
-      });
+    if (view.revision !== this.#settledRevision) {
+      this.#settledRevision = view.revision;
+      const services = view.state.services();
+      this.#noteIdle(services);
+      await this.#settle(services.filter((service) => this.#differs(service)));
     }
+    const [nowMs, idleBefore] = [time.monotonicMs(), time.wallMs() - keepMs];
+    const expired = [...(this.#idle?.values() ?? [])]
+      .filter(({ since, keptUntilMs }) => since <= idleBefore && keptUntilMs <= nowMs)
+      .map(({ service }) => service);
+    await this.#settle(expired, { idleBefore });
     this.#isRunning = false;
   }
 
-  #differs({ networkId, name, record, members }: KnownService, families: number): boolean {
+  #noteIdle(services: readonly KnownService[]): void {
+    const { keepMs, time } = this.#options;
+    const before = this.#idle;
+    const keptUntilMs = time.monotonicMs() + keepMs * (before === undefined ? gracePart : 1);
+    this.#idle = new Map();
+    for (const service of services) {
+      const since = service.record?.idleSince;
+      if (since === undefined) continue;
+      const known = before?.get(service.id);
+      this.#idle.set(service.id, known?.since === since ? known : { service, since, keptUntilMs });
+    }
+  }
+
+  #differs({ networkId, name, record, members }: KnownService): boolean {
+    const { view } = this.#options;
+    const network = view.state.network(networkId);
+    if (network === undefined) return false;
+    const families = addressesOfEachService(network);
     if (record === undefined) return families > 0 && members.size > 0;
     if ((record.addresses?.length ?? 0) !== families) return true;
     if (record.isImplied !== true) return false;
-    const isIdle = members.size === 0 && !this.#options.view.endpointNamed(networkId, name);
+    const isIdle = members.size === 0 && !view.endpointNamed(networkId, name);
     return families === 0 || isIdle !== (record.idleSince !== undefined);
   }
 
-  async #settle(networkId: string, due: readonly string[], idleBefore: number): Promise<void> {
-    const { send, time } = this.#options;
-    for (let start = 0; start < due.length; start += maxBatch) {
-      const names = due.slice(start, start + maxBatch);
+  async #settle(services: readonly KnownService[], expiry?: { idleBefore: number }): Promise<void> {
+    const { send, time, logger } = this.#options;
+    for (const [networkId, batch] of batchesOf(services, maxBatch)) {
+      const names = batch.map(({ name }) => name);
       const cause = { request: 'service-upkeep', at: time.wallMs() };
-      const command = { names, idleBefore, cause, conditions: [unlessRestored] };
-      await sendInParts({ kind: 'settleServices', ...command }, (part) => send(networkId, part));
+      const command = { names, ...expiry, cause, conditions: [unlessRestored] };
+      try {
+        await sendInParts({ kind: 'settleServices', ...command }, (part) => send(networkId, part));
+      } catch (thrown) {
+        this.#settledRevision = undefined;
+        const facts = { network: networkId, error: String(thrown) };
+        logger.warn(facts, 'failed to update the addresses of services: trying again');
+      }
     }
   }
 }

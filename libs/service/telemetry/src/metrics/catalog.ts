@@ -164,6 +164,18 @@ export const catalog = {
     'Number of published ports. Each port of a range counts.',
   ),
   endpoints: gauge('skein_endpoints', ['registry'], [], 'Number of endpoints in all networks.'),
+  services: gauge(
+    'skein_services',
+    ['registry'],
+    ['state'],
+    'Number of services: serving, failing (no backend can serve) or empty (no backends).',
+  ),
+  serviceAddresses: gauge(
+    'skein_service_addresses',
+    ['registry'],
+    [],
+    'Number of addresses that services hold.',
+  ),
   historyBytes: gauge(
     'skein_history_bytes',
     ['registry'],
