@@ -417,6 +417,25 @@ describe('connection', () => {
     expect(states).toEqual(['disconnected', 'connected']);
   });
 
+  it('loses no request when it reconnects for a new credential', async () => {
+    const { client, provider } = await openPair();
+    let release: () => void = () => undefined;
+    const held = new Promise<void>((resolve) => (release = resolve));
+    provider.serve(echo, ({ text }) => held.then(() => ({ text })));
+    await provider.flush();
+    const asked = client.request(echo, { text: 'before' });
+    const reconnected = client.reconnect();
+    await provider.flush();
+    expect(client.connected).toBe(true);
+    release();
+    expect(await asked).toEqual({ text: 'before' });
+    await reconnected;
+    // Sent now, it would be discarded and time out.
+    expect((await faultOf(client.request(echo, { text: 'during' }))).code).toBe('unavailable');
+    const again = client.request(echo, { text: 'after' }, { retryUnavailable: true });
+    expect(await again).toEqual({ text: 'after' });
+  });
+
   it('waits for a server that starts later, until its timeout', async () => {
     await server.pause();
     const early = Messenger.connect({

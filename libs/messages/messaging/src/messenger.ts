@@ -1,11 +1,13 @@
 // One connection to NATS. The base class sends and receives over it.
 
 import type { NatsConnection } from '@nats-io/transport-node';
+import type { Contract, ReplyOf, RequestOf } from '@skein/contracts';
 import { followStatus, openConnection, pause, type ConnectionStatus } from './connection';
 import { Conversations } from './conversations';
 import { Deadline } from './deadline';
 import { silentLogger, type Logger } from './logger';
 import { natsTransport } from './nats-transport';
+import type { RequestOptions } from './requester';
 import type { NatsSettings } from './settings';
 
 /** How long a reconnection waits for pending replies, and the interval of its checks. */
@@ -16,6 +18,8 @@ export class Messenger extends Conversations {
   readonly #connection: NatsConnection;
   readonly #listeners = new Set<(status: ConnectionStatus) => void>();
   #status: ConnectionStatus = 'connected';
+  /** The number of this process's requests that wait for a reply. */
+  #asking = 0;
   #drained: Promise<void> | undefined;
 
   private constructor(connection: NatsConnection, settings: NatsSettings, logger: Logger) {
@@ -39,6 +43,15 @@ export class Messenger extends Conversations {
     return this.#status === 'connected';
   }
 
+  override request<C extends Contract>(
+    contract: C,
+    body: RequestOf<C>,
+    options?: RequestOptions,
+  ): Promise<ReplyOf<C>> {
+    this.#asking += 1;
+    return super.request(contract, body, options).finally(() => (this.#asking -= 1));
+  }
+
   /** Calls back at each change of the connection. Returns a function that ends this. */
   onStatus(listener: (status: ConnectionStatus) => void): () => void {
     this.#listeners.add(listener);
@@ -46,14 +59,16 @@ export class Messenger extends Conversations {
   }
 
   /**
-   * Reconnects with the current credentials and keeps the subscriptions. First waits a while for pending replies, since the server accepts
-   * a reply only on the connection that received the request.
+   * Reconnects with the current credentials and keeps the subscriptions. First waits a while for pending replies. The server accepts this
+   * process's replies only on the connection that received the request, and drops replies to it while it is away.
    */
   async reconnect(): Promise<void> {
     const limit = Deadline.after(pendingTimeoutMs);
-    const isBusy = () => this.services.some((service) => service.pending > 0);
+    const isBusy = () => this.#asking > 0 || this.services.some((service) => service.pending > 0);
     while (isBusy() && !limit.expired) await pause(pendingPollMs);
     if (!this.connected) return;
+    // The client reports this only later, and discards the requests that it gets meanwhile.
+    this.#changed('disconnected');
     await this.#connection.reconnect().catch((thrown: unknown) => {
       // The connection is being closed.
       this.logger.info({ error: String(thrown) }, 'failed to reconnect to NATS');
