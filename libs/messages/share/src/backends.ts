@@ -45,23 +45,35 @@ function joins(holder: EndpointFact, { name, members, isBalanced }: Candidates<E
   return holder.name !== name || members.some((each) => sharedNamesOf(each).includes(name));
 }
 
+interface Described {
+  readonly name: string;
+  readonly options?: ServiceOptions | undefined;
+  readonly isBalanced: boolean;
+}
+
 export function backendStates<Endpoint extends EndpointFact>(
-  { name, options }: { readonly name: string; readonly options?: ServiceOptions | undefined },
+  { name, options, isBalanced }: Described,
   endpoints: readonly Endpoint[],
   hostOf: (hostId: string) => HostFact | undefined,
 ): ServiceBackend<Endpoint>[] {
+  // Hosts check only the services in their share.
+  const isChecked = isBalanced && options?.check !== undefined;
   const resultOf = ({ checks }: Endpoint) =>
-    options?.check !== undefined && Object.hasOwn(checks ?? {}, name) ? checks?.[name] : undefined;
-  const faultOf = (endpoint: Endpoint): BackendReason | undefined => {
-    if (hostOf(endpoint.host)?.state !== 'up') return 'host_down';
-    return endpoint.unready ?? (resultOf(endpoint) === 'failing' ? 'check_failing' : undefined);
-  };
+    isChecked && Object.hasOwn(checks ?? {}, name) ? checks?.[name] : undefined;
+  const ownFaultOf = (endpoint: Endpoint): BackendReason | undefined =>
+    endpoint.unready ?? (resultOf(endpoint) === 'failing' ? 'check_failing' : undefined);
+  const faultOf = (endpoint: Endpoint): BackendReason | undefined =>
+    hostOf(endpoint.host)?.state === 'up' ? ownFaultOf(endpoint) : 'host_down';
   const onePasses = endpoints.some((each) => resultOf(each) === 'passing' && !faultOf(each));
+  const oneServes = endpoints.some((each) => !faultOf(each));
   return endpoints.map((endpoint) => {
     const isPending = onePasses && resultOf(endpoint) === undefined;
     const reason = faultOf(endpoint) ?? (isPending ? 'check_pending' : undefined);
     if (reason === undefined) return { endpoint, state: 'serving' };
-    const isGone = reason === 'host_down' || reason === 'stopped';
+    // Containers outlive their agent (P4). Nothing watches them, so they are only the last choice.
+    const isUnwatched = isBalanced && hostOf(endpoint.host)?.isAgentStopped === true;
+    if (isUnwatched && !oneServes && !ownFaultOf(endpoint)) return { endpoint, state: 'serving' };
+    const isGone = (reason === 'host_down' && !isUnwatched) || endpoint.unready === 'stopped';
     return { endpoint, state: isGone ? 'gone' : 'draining', reason };
   });
 }

@@ -32,6 +32,7 @@ describe('the backends of a service', () => {
     { checks: { web: 'failing' } },
   ] as const;
   const other = { service: undefined };
+  const stoppedAgent = host('h2', { features, state: 'down', isAgentStopped: true });
   it.each<[string, StateChange[], string[]]>([
     ['are sorted', [backend('b', 'h1'), backend('a', 'h2')], ['a serving', 'b serving']],
     ['drain while they stop', [backend('a', 'h1', { unready: 'stopping' })], ['a draining']],
@@ -40,6 +41,22 @@ describe('the backends of a service', () => {
       'are gone with their host',
       [backend('a', 'h1'), backend('b', 'h2'), host('h2', { features, state: 'down' })],
       ['a serving', 'b gone'],
+    ],
+    [
+      'drain while their agent is stopped',
+      [backend('a', 'h1'), backend('b', 'h2'), stoppedAgent],
+      ['a serving', 'b draining'],
+    ],
+    [
+      'serve while their agent is stopped, if no other can',
+      [
+        backend('a', 'h1', { unready: 'starting' }),
+        backend('b', 'h2'),
+        backend('c', 'h2', { unready: 'unhealthy' }),
+        backend('d', 'h2', { unready: 'stopped' }),
+        stoppedAgent,
+      ],
+      ['a draining', 'b serving', 'c draining', 'd gone'],
     ],
     [
       'include the only holder of an alias',

@@ -64,9 +64,8 @@ export class ServiceState<
     ];
     const endpoints = backendEndpoints({ name, members, holder, isBalanced });
     const options = optionsOf(this.record, endpoints);
-    // Hosts check only the services in their share.
-    const checked = { name, options: isBalanced ? options : undefined };
-    return { options, backends: backendStates(checked, endpoints, (id) => this.around.host(id)) };
+    const service = { name, options, isBalanced };
+    return { options, backends: backendStates(service, endpoints, (id) => this.around.host(id)) };
   }
 
   /** Derives the item again. */
