@@ -42,6 +42,8 @@ export async function startHttp(
     requestTimeout: requestTimeoutMs,
     clientErrorHandler: answerUnreadable,
     bodyLimit: bodyLimitBytes,
+    // The gateway has no middleware.
+    skipMiddie: true,
     // Requests that arrive on open connections during a shutdown are answered.
     return503OnClosing: false,
     genReqId: (request: IncomingMessage) => requestId(request.headers['x-request-id']),

@@ -34,7 +34,7 @@ export interface AddressesAt {
 
 const retryMs = 500;
 /** Under load, revisions are collected for this long, unless a request waits for one of them. */
-const gatherMs = 250;
+const gatherMs = 1_000;
 /** Maximum number of revisions in a batch. */
 const maxBatchRevisions = 512;
 /** Maximum number of batches that are written as one. */

@@ -146,6 +146,14 @@ describe('the check for drift', () => {
     expect(looks.length).toBeGreaterThanOrEqual(8);
   });
 
+  it('reads only once in four intervals while pushes follow each other closely', async () => {
+    for (let ms = 0; ms < 9 * reconcileMs; ms += 20) {
+      void push();
+      await pass(20);
+    }
+    expect(looks).toEqual([4 * reconcileMs, 8 * reconcileMs]);
+  });
+
   it('runs as soon as the kernel is free, if it was due during a change', async () => {
     programMs = reconcileMs * 1.5;
     void push();

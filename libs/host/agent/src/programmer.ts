@@ -60,6 +60,8 @@ const maxFaults = 2_000;
 
 /** After this many checks whose result could not be used, pushes wait for the next one. */
 const maxDiscardedLooks = 3;
+/** A push this recent is probably followed by another, which would outdate a check. So that check is not even made. */
+const recentPushMs = 50;
 
 /** The first push usually arrives just before the answer to the registration, and waits this long for it. */
 const registrationWaitMs = 500;
@@ -77,6 +79,7 @@ export class Programmer {
   /** The check became due while the kernel was being changed. */
   #isLookDue = false;
   #pushes = 0;
+  #pushedAt = -Infinity;
   /** Checks in a row whose result was outdated by a push. */
   #discarded = 0;
   #cancelLook: (() => void) | undefined;
@@ -176,6 +179,7 @@ export class Programmer {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ push, resolve, reject });
       this.#pushes += 1;
+      this.#pushedAt = this.#options.time.monotonicMs();
       void this.#work();
     });
   }
@@ -283,10 +287,14 @@ export class Programmer {
    * a row.
    */
   async #lookAndMend(): Promise<void> {
-    const { reconciler, onRepair } = this.#options;
+    const { reconciler, onRepair, time } = this.#options;
     const pushes = this.#pushes;
     let isOwner = this.#discarded >= maxDiscardedLooks;
     if (isOwner) this.#isBusy = true;
+    else if (time.monotonicMs() - this.#pushedAt < recentPushMs) {
+      this.#discarded += 1;
+      return;
+    }
     try {
       const look = await reconciler.look();
       const isStale = !isOwner && (this.#isBusy || pushes !== this.#pushes);

@@ -14,7 +14,7 @@ import type { Request } from './codec';
 import type { Firewalls } from './firewalls';
 import { changeForwarding } from './forwarding';
 import type { Libc } from './libc';
-import { loopbackIndex, setLink, type FoundLink } from './link-messages';
+import { loopbackIndex, setLink } from './link-messages';
 import type { NamespaceFiles } from './namespace-files';
 import { maxRequestsPerSend } from './netlink-socket';
 import type { OpenNamespace } from './open-namespace';
@@ -129,7 +129,7 @@ export class ChangeRun {
       case 'single':
         return this.#put(namespace, first);
       case 'rows':
-        return this.#writeRows(namespace, changes, (device) => namespace.link(device));
+        return this.#writeRows(namespace, changes, (device) => namespace.indexOf(device));
       case 'host routes':
         return this.#writeHostRoutes(namespace, changes);
       case 'link removals': {
@@ -182,7 +182,7 @@ export class ChangeRun {
     within(this.#machine.open, hostNetns, (host) =>
       this.#writeRows(host, changes, (device) => {
         const veth = namespace.link(device);
-        return veth && namespace.peerOf(veth, host);
+        return veth && namespace.peerOf(veth, host)?.index;
       }),
     );
     this.#indexes.clear();
@@ -191,10 +191,10 @@ export class ChangeRun {
   #writeRows(
     namespace: OpenNamespace,
     changes: readonly Change[],
-    linkOf: (device: string) => FoundLink | undefined,
+    lookUp: (device: string) => number | undefined,
   ): void {
     const indexOf = (device: string): number | undefined => {
-      if (!this.#indexes.has(device)) this.#indexes.set(device, linkOf(device)?.index);
+      if (!this.#indexes.has(device)) this.#indexes.set(device, lookUp(device));
       return this.#indexes.get(device);
     };
     const requests: Request[] = [];

@@ -26,6 +26,7 @@ export interface Libc {
     to: Buffer,
     toSize: number,
   ): number;
+  ioctl(descriptor: number, request: number, data: Buffer): number;
   /** Returns 0 on failure. */
   if_nametoindex(name: string): number;
   errno(): number;
@@ -61,6 +62,7 @@ export function loadLibc(): Promise<Libc> {
       sendto: libc.func(
         'long sendto(int, const uint8_t *, size_t, int, const uint8_t *, uint32_t)',
       ),
+      ioctl: libc.func('int ioctl(int, unsigned long, void *)'),
       if_nametoindex: libc.func('uint32_t if_nametoindex(const char *)'),
       errno: () => koffi.errno(),
       strerror: libc.func('const char *strerror(int)'),

@@ -2,8 +2,9 @@
 // socket would keep it alive after its network or container is gone.
 
 import { closeSync, fstatSync, openSync } from 'node:fs';
-import { Attributes, struct, u32 } from './codec';
-import { inNamespace, type Libc } from './libc';
+import { constants } from 'node:os';
+import { Attributes, numberAt, struct, u32 } from './codec';
+import { check, inNamespace, type Libc } from './libc';
 import { getLink, parseLink, type FoundLink } from './link-messages';
 import { isNamespace } from './namespace-files';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
@@ -11,6 +12,10 @@ import { NETLINK, NetlinkSocket } from './netlink-socket';
 // From linux/rtnetlink.h and net_namespace.h.
 const RTM_GETNSID = 90;
 const NETNSA = { NSID: 1, FD: 3 };
+// From linux/sockios.h and if.h.
+const SIOCGIFINDEX = 0x8933;
+const IFNAMSIZ = 16;
+const ifreq = Buffer.alloc(40);
 
 export class OpenNamespace {
   readonly #libc: Libc;
@@ -62,6 +67,15 @@ export class OpenNamespace {
 
   link(nameOrIndex: string | number): FoundLink | undefined {
     return this.socket.get(getLink(nameOrIndex), parseLink);
+  }
+
+  /** Much cheaper than `link`, whose answer has all attributes and statistics. */
+  indexOf(name: string): number | undefined {
+    ifreq.fill(0).write(name, 0, IFNAMSIZ);
+    const result = this.#libc.ioctl(this.socket.descriptor, SIOCGIFINDEX, ifreq);
+    if (result < 0 && this.#libc.errno() === constants.errno.ENODEV) return undefined;
+    check(this.#libc, 'ioctl', result);
+    return numberAt(ifreq, IFNAMSIZ, 4);
   }
 
   links(): Promise<FoundLink[]> {

@@ -56,7 +56,8 @@ export class RequestBatcher<C extends Contract> {
       const found = known ?? { queue: [], inFlight: 0, isScheduled: false };
       if (known === undefined) this.#lanes.set(lane, found);
       const characters = JSON.stringify(request.body).length;
-      found.queue.push({ ...request, characters, resolve, reject });
+      // V8 is ten times slower if fields follow the spread.
+      found.queue.push({ characters, resolve, reject, ...request });
       this.#schedule(lane, found);
     });
   }

@@ -30,11 +30,11 @@ const maxUnpackedBytes = 64 * 1_048_576;
 /** Reserved for headers within the server's message limit, in bytes. */
 export const headerRoomBytes = 1_024;
 
-const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
+/** Small buffers come from Node's pool, which `TextEncoder` does not use. */
 export function encodeJson(body: unknown): Uint8Array {
-  return encoder.encode(JSON.stringify(body));
+  return Buffer.from(JSON.stringify(body) ?? '');
 }
 
 /** An empty body means `{}`, so that `nats req <subject> ''` works for requests without fields. */
