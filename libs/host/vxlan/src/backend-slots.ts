@@ -35,8 +35,31 @@ export function slotsOf(
   }
   const chosen = options?.prefersLocal === true && local.length > 0 ? local : serving;
   if (options?.affinity !== 'client' || chosen.length < 2)
-    return { choice: 'random', targets: chosen, serving, draining };
+    return { choice: 'random', targets: settled(chosen), serving, draining };
   return { choice: 'client', targets: rendezvous(chosen), serving, draining };
+}
+
+/** Up to this many addresses, it costs little if all of them change their slot. */
+const fewSlots = 16;
+
+/** Orders the addresses so that few change their slot when one comes or goes: each takes the first free slot in a sequence of its own. */
+function settled(addresses: readonly string[]): readonly string[] {
+  const { length } = addresses;
+  if (length <= fewSlots) return addresses;
+  // The sequences must not depend on the number of addresses, so they also have slots that do not exist.
+  const bits = Math.max(10, Math.ceil(Math.log2(length)));
+  const slots = new Array<string>(length);
+  for (const address of addresses) {
+    for (let state = hash32(address); ;) {
+      // It passes all 32-bit numbers (Numerical Recipes), so it finds the last free slot too.
+      state = Math.imul(state, 1_664_525) + 1_013_904_223;
+      const slot = state >>> (32 - bits);
+      if (slot >= length || slots[slot] !== undefined) continue;
+      slots[slot] = address;
+      break;
+    }
+  }
+  return slots;
 }
 
 /**

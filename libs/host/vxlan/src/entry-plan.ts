@@ -3,6 +3,7 @@
 
 import { address, addressBytes, addressFromBytes, formatAddress } from '@skein/ip';
 import type { Family, PortRange } from '@skein/kernel';
+import { bindingNumber } from '@skein/share';
 import { canonical } from './address-text';
 import { hash32 } from './names';
 import type { OverlayNetwork, OverlayPort, OverlayService } from './share';
@@ -37,19 +38,13 @@ export function entriesOf(network: OverlayNetwork, service: OverlayService, self
   );
 }
 
-/** The last 17 bits are protocol and port. Those before them tell the addresses of the host apart. */
+/** The last 17 bits are protocol and port. Those before them tell the addresses of the host apart; the registry refuses two that they don't. */
 function entryAddress(family: Family, bound: string, { protocol, port }: OverlayPort): string {
   const bytes = Uint8Array.from(addressBytes(address(entryRanges[family].replace(/\/.*/, ''))));
   const view = new DataView(bytes.buffer);
   const ofPort = (protocol === 'udp' ? 0x1_0000 : 0) + port;
-  if (family === 'ipv4') view.setUint32(0, view.getUint32(0) + (numberOf(bound) << 17) + ofPort);
+  if (family === 'ipv4')
+    view.setUint32(0, view.getUint32(0) + (bindingNumber(bound) << 17) + ofPort);
   else view.setBigUint64(8, (BigInt(hash32(bound)) << 32n) + BigInt(ofPort));
   return formatAddress(addressFromBytes(bytes));
-}
-
-/** Nine bits. They differ for all addresses of a /24, and between loopback and other addresses. */
-function numberOf(bound: string): number {
-  const at = bound.lastIndexOf('.');
-  const own = (hash32(bound.slice(0, at)) + Number(bound.slice(at + 1))) % 256;
-  return bound.startsWith('127.') ? 256 + own : own;
 }

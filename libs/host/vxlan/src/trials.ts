@@ -50,6 +50,10 @@ export function trialsOf(settings: OverlaySettings): Trials {
     [
       balancer({ ...place, type: 'network' }, settings),
       balancer({ ...place, type: 'service', service }, settings),
+      balancer(
+        { ...place, type: 'service', service: { ...service, options: { affinity: 'client' } } },
+        settings,
+      ).filter(({ kind }) => kind === 'chain'),
     ].map(firewallOf);
   const name = 'net/bridge/bridge-nf-call-iptables';
   return {

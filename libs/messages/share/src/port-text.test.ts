@@ -52,6 +52,8 @@ it.each([
   ['0.0.0.0:80 192.0.2.2:80', true],
   ['0.0.0.0:80 [::]:80', false],
   ['[::]:80 [2001:db8::1]:80', true],
+  ['192.0.2.32:80 192.0.3.1:80', true],
+  ['192.0.2.32:80 192.0.3.2:80', false],
 ])('overlap of %s: %s', (text, expected) => {
   const [one, other] = parsePorts(text);
   expect([portsOverlap(one!, other!), portsOverlap(other!, one!)]).toEqual([expected, expected]);

@@ -73,13 +73,24 @@ export function formatPort({ protocol, address, port, targetPort, count = 1 }: S
   return `${host}${range(port)}:${range(targetPort)}/${protocol}`;
 }
 
-/** Whether a connection to a host could be meant for both. */
+/**
+ * Nine bits by which a host tells its IPv4 addresses apart when it forwards a port. They differ for all addresses of a /24, and between
+ * loopback and other addresses.
+ */
+export function bindingNumber(address: string): number {
+  const bytes = address.split('.').map(Number);
+  return (bytes[0] === 127 ? 256 : 0) + (bytes.reduce((sum, byte) => sum * 31 + byte) % 256);
+}
+
+/** Whether a connection to a host could be meant for both, or the host could not tell them apart. */
 export function portsOverlap(one: SharedPort, other: SharedPort): boolean {
   if (one.protocol !== other.protocol) return false;
   if (one.port >= other.port + (other.count ?? 1) || other.port >= one.port + (one.count ?? 1))
     return false;
   const [a, b] = [one.address, other.address];
   if (a === undefined || b === undefined || a === b) return true;
+  const isIpv4 = !a.includes(':') && !b.includes(':');
+  if (isIpv4 && one.port === other.port && bindingNumber(a) === bindingNumber(b)) return true;
   return (
     a.includes(':') === b.includes(':') &&
     [a, b].some((each) => each === '::' || each === '0.0.0.0')

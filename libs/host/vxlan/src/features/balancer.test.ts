@@ -49,6 +49,13 @@ describe('affinity', () => {
   });
 });
 
+it('each of 1,000 backends has one slot, and few slots change when one leaves', () => {
+  const slots = (list: OverlayBackend[]) => slotsOf(service(0, { backends: list }), 'ipv4', 'h1');
+  const [before, after] = [slots(backends(1_000)), slots(backends(1_000).slice(1))];
+  expect(after.targets.toSorted()).toEqual(after.serving.toSorted());
+  expect(after.targets.filter((each, at) => each !== before.targets[at]).length).toBeLessThan(50);
+});
+
 it('a backend gets no slot in a family that it lacks', () => {
   const both = backend(9, { addresses: ['10.1.0.9', 'fd00:0::9'] });
   const { targets } = slotsOf(service(0, { backends: [backend(2), both] }), 'ipv6', 'h1');
