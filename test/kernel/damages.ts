@@ -149,7 +149,6 @@ export function damagesOf(object: KernelObject): Damages {
 
 function otherValue(value: string): [kind: string, value: string] {
   if (value.startsWith('goto ')) return ['verdict', 'accept'];
-  if (value.includes(' . ')) return ['port', value.replace(/\d+$/, '7')];
   return ['value', value.replace(/.$/, (last) => (last === '9' ? '8' : '9'))];
 }
 

@@ -48,7 +48,7 @@ describe('the trials of a kernel', () => {
     ['meta time >=', { canFence: false }, 'remove'],
     ['gsoMaxBytes', { takesBigTcp: false }, 'remove'],
     ['bridge-nf-call', { canBalance: false }, 'remove'],
-    ['addr . port', { canPublish: false }, 'remove'],
+    ['fib daddr', { canPublish: false }, 'remove'],
     ['"translation"', { canBalance: false, canPublish: false }, 'remove'],
     ['"namespace"', { takesBigTcp: false }, 'put'],
   ])('that refuses %s', async (refused, abilities, lastAction) => {

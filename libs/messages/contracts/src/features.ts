@@ -60,7 +60,7 @@ export const featureNeeds = [
     option: 'published ports',
     // Services need it, not their network.
     isNeededBy: () => false,
-    remedy: 'upgrade the agent; the host needs Linux 5.6 and nftables 0.9.4',
+    remedy: 'upgrade the agent; the kernel needs NAT in nftables',
   },
   {
     feature: 'routing',

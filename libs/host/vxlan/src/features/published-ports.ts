@@ -57,13 +57,14 @@ const leaving = [
   ...isEntry.map((match) => `${match} oifname != "${hostLinkPrefix}*" drop`),
 ];
 
+// Address and port have a map each, since nftables 0.9.8 refuses one from a concatenation to another.
 const translating = families.flatMap((family) => {
   const ip = nftNames[family].header;
-  const to = `meta nfproto ${family} meta l4proto { tcp, udp } dnat ${ip} addr . port to`;
-  return [
-    `${to} ${ip} daddr . meta l4proto . th dport map @bound-${family}`,
-    `${to} meta l4proto . th dport map @any-${family}`,
-  ];
+  const keys = { bound: `${ip} daddr . meta l4proto . th dport`, any: 'meta l4proto . th dport' };
+  return Object.entries(keys).map(([binding, key]) => {
+    const lookUp = (map: string): string => `${key} map @${binding}-${family}-${map}`;
+    return `meta nfproto ${family} meta l4proto { tcp, udp } dnat ${ip} to ${lookUp('address')} : ${lookUp('port')}`;
+  });
 });
 
 function firewall(table: string): KernelObject[] {
@@ -76,10 +77,15 @@ function firewall(table: string): KernelObject[] {
     }),
     ...families.flatMap((family): KernelObject[] => {
       const { type } = nftNames[family];
-      const map = `inet_proto . inet_service : ${type} . inet_service`;
+      const keys = {
+        bound: `${type} . inet_proto . inet_service`,
+        any: 'inet_proto . inet_service',
+      };
       return [
-        { kind: 'set', ...own, name: `any-${family}`, type: map },
-        { kind: 'set', ...own, name: `bound-${family}`, type: `${type} . ${map}` },
+        ...Object.entries(keys).flatMap(([binding, key]): KernelObject[] => [
+          { kind: 'set', ...own, name: `${binding}-${family}-address`, type: `${key} : ${type}` },
+          { kind: 'set', ...own, name: `${binding}-${family}-port`, type: `${key} : inet_service` },
+        ]),
         { kind: 'set', ...own, name: `entries-${family}`, type },
       ];
     }),
@@ -103,15 +109,17 @@ function ofEntry(
   };
   const isAny = bound === anyAddress[family];
   const set = `${isAny ? 'any' : 'bound'}-${family}`;
-  const element = { kind: 'element', ...own, table, set, claim: keyOf(claim) } as const;
+  const element = { kind: 'element', ...own, table, claim: keyOf(claim) } as const;
   return [
     claim,
     { kind: 'element', ...own, table, set: `entries-${family}`, key: address },
-    ...Array.from({ length: count }, (_, offset) => ({
-      ...element,
-      key: `${isAny ? '' : `${bound} . `}${protocolNumbers[protocol]} . ${first + offset}`,
-      value: `${address} . ${target + offset}`,
-    })),
+    ...Array.from({ length: count }, (_, offset) => {
+      const key = `${isAny ? '' : `${bound} . `}${protocolNumbers[protocol]} . ${first + offset}`;
+      return [
+        { ...element, set: `${set}-address`, key, value: address },
+        { ...element, set: `${set}-port`, key, value: String(target + offset) },
+      ];
+    }).flat(),
     { kind: 'translation', ...own, address: bound, ports, serving: [address], draining: [] },
   ];
 }

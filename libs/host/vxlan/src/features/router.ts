@@ -18,7 +18,7 @@ export const router: Feature = (part) => {
     const own = { kind: 'neighbor', netns, endpointId: id, device: bridgeName, mac } as const;
     return addresses.filter(isIpv6).map((each) => ({ ...own, address: bareAddress(each) }));
   }
-  if (part.type !== 'network' || !hasUplink(part.network)) return [];
+  if (part.type !== 'network') return [];
   const sysctl = (name: string, value: string, device?: string): KernelObject => ({
     ...{ kind: 'sysctl', netns, purpose: 'router', name: `net/${name}`, value },
     ...(device !== undefined && { device }),
