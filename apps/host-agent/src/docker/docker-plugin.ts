@@ -230,7 +230,8 @@ export class DockerPlugin implements RuntimePlugin {
         await this.#attaching.get(action.id)?.catch(() => undefined);
         return null;
       case 'plug':
-        await this.#plug(action.id, deadline);
+        // The container's resolver is opened while the hosts program the endpoint.
+        await Promise.all([this.#tellSandboxes(), this.#plug(action.id, deadline)]);
         return null;
       case 'declare':
         await this.#declare(action.network, deadline);

@@ -95,8 +95,6 @@ export function join(body: CallOf<'NetworkDriver.Join'>, known: CallContext): Ac
   }
   const network = known.find(hold.network);
   if (network === undefined && !known.isFresh) return { kind: 'ask' };
-  // Otherwise the engine would not find the interface.
-  if (!hold.isPlugged) return { kind: 'plug', id: hold.id };
   const others = known.pluginState.inSandbox(sandbox).filter(({ id }) => id !== hold.id);
   const refusal = refuseOverlap(network, others, known);
   if (refusal !== undefined) return refusal;
@@ -104,6 +102,8 @@ export function join(body: CallOf<'NetworkDriver.Join'>, known: CallContext): Ac
   let nth = hold.resolverRoute ?? 0;
   while (taken.has(nth)) nth += 1;
   known.pluginState.put({ ...hold, sandbox, resolverRoute: nth });
+  // Otherwise the engine would not find the interface.
+  if (!hold.isPlugged) return { kind: 'plug', id: hold.id };
   return reply({
     InterfaceName: { SrcName: sourceName(hold.id), DstPrefix: interfacePrefix },
     StaticRoutes: routesOf(hold, network, nth),
