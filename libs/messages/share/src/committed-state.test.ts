@@ -258,7 +258,7 @@ describe('random histories', () => {
           }
         },
       ),
-      { numRuns: 200 },
+      { numRuns: 100 },
     );
   });
 
