@@ -89,6 +89,10 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     systemctl: 'test/deploy/units.test.ts',
   },
   'docs/runbooks/rotate-secrets.md': { 'docker-compose': 'test/deploy/compose.test.ts' },
+  'docs/services.md': {
+    'skein service publish': 'test/stack/published-ports.test.ts',
+    'skein service unpublish': 'test/stack/published-ports.test.ts',
+  },
   'docs/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.test.ts' },
   'docs/runbooks/replace-a-manager.md': { 'skein cluster promote': 'test/stack/operators.test.ts' },
 };

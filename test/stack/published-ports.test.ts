@@ -1,4 +1,4 @@
-// Services and their published ports on a whole cluster: from the command line and from labels to the agents and their resolvers.
+// Services and their published ports on a whole cluster: from the command line and from labels to the resolvers and kernels of the hosts.
 
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { eventually } from '../support/eventually';
 import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 
-jest.setTimeout(60_000);
+jest.setTimeout(120_000);
 
 let stack: Stack;
 let commands: CommandHost;
@@ -86,6 +86,47 @@ it('publishes a port on every host, also on one without endpoints, and removes i
   expect(await skein('service publish shop my_api 18080:80 --hosts zone=none')).toContain(
     'No host accepts',
   );
+});
+
+it('leads a client through a host without a backend, and names a host where a program has the port', async () => {
+  const { control } = stack.cluster;
+  const node = (code: string) => [process.execPath, '-e', code];
+  const server = (port: number) =>
+    node(`net.createServer((s) => s.end(s.remoteAddress)).listen(${port}, '0.0.0.0')`);
+  const places = [{ container: 'ports-a' }, { container: 'ports-b' }, { netns: 'host-h2' }];
+  const servers = places.map((place, at) =>
+    control.call('run', {
+      ...place,
+      argv: server('netns' in place ? 18081 : 80),
+      tag: `ports-${at}`,
+      timeoutMs: 120_000,
+    }),
+  );
+  const vtepOf = async (host: string): Promise<string> =>
+    (await stack.call('GET', `/v1/hosts/${host}`)).body.vtep;
+  const ask = async (host: string, port: number): Promise<string> => {
+    const argv = node(`net.connect(${port}, '${await vtepOf(host)}').pipe(process.stdout)`);
+    return (await control.call('run', { argv, timeoutMs: 5_000 })).stdout;
+  };
+  try {
+    await eventually(async () => (await ask('h2', 18081)) !== '', 30_000);
+    const client = await ask('h2', 18081);
+    expect(await skein('service publish shop my_api 18081:80')).toMatch(
+      /not yet on h2\nHost h2: .*18081/,
+    );
+    await eventually(async () => (await ask('h3', 18081)) === '10.81.0.1', 30_000);
+    await skein('network update shop --outbound');
+    await eventually(
+      async () => !(await skein('service show shop my_api')).includes('hidden'),
+      30_000,
+    );
+    await eventually(async () => (await ask('h3', 18081)) === client, 30_000);
+    await skein('service unpublish shop my_api 18081');
+    expect(await ask('h3', 18081)).toBe('');
+  } finally {
+    for (const at of places.keys()) await control.call('interrupt', { tag: `ports-${at}` });
+    await Promise.allSettled(servers);
+  }
 });
 
 it('publishes the port of a label as soon as it is free, and removes it with its network', async () => {

@@ -130,16 +130,16 @@ export const shareServiceSchema = z.object({
 });
 export type ShareService = z.output<typeof shareServiceSchema>;
 
-/** Checks an item, and keeps the fields of later releases, since the digest covers them. */
-function whole<Item>(schema: z.ZodType<Item>, message: string) {
-  return z.custom<Item>((value) => schema.safeParse(value).success, message);
+/** Keeps the fields of later releases, since the digest covers them. */
+function whole<Schema extends z.ZodObject>(schema: Schema): Schema {
+  return schema.loose() as unknown as Schema;
 }
 
 export const shareSchema = z.object({
   hosts: z.array(shareHostSchema),
-  networks: z.array(whole(shareNetworkSchema, 'expected a network')),
+  networks: z.array(whole(shareNetworkSchema)),
   endpoints: z.array(z.custom<ShareEndpoint>(isShareEndpoint, 'expected an endpoint')),
-  services: z.array(whole(shareServiceSchema, 'expected a service')).optional(),
+  services: z.array(whole(shareServiceSchema)).optional(),
 });
 export type Share = z.output<typeof shareSchema>;
 

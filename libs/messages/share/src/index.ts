@@ -2,6 +2,7 @@
 // digests with which registry and agent check that they have the same.
 
 export { serviceNamesOf, type BackendReason, type ServiceBackend } from './backends';
+export { lackedForPorts, selects } from './entry-hosts';
 export * from './facts';
 export type { ServiceState } from './service-state';
 export { labelOf, withGivenNames, withLabels } from './given-names';

@@ -1,7 +1,7 @@
 // Converts committed records to the items of a share. Only the endpoint's own host gets its sandbox and engine (P5).
 
-import type { ServiceBackend } from './backends';
 import type {
+  BackendState,
   EndpointFact,
   HostFact,
   NetworkFact,
@@ -66,7 +66,7 @@ export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetw
   return { id, name, vni, mtu, internal, subnets, ...options, entryHosts: [hostId] };
 }
 
-export function sharedBackend({ endpoint, state }: ServiceBackend): SharedBackend {
+export function sharedBackend(endpoint: EndpointFact, state: BackendState): SharedBackend {
   const { id: endpointId, host, mac } = endpoint;
   const addresses = usedAddressesOf(endpoint).map((text) => text.replace(/\/.*/, ''));
   return { endpointId, host, mac, addresses, state };

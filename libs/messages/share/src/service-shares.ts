@@ -3,10 +3,10 @@
 // publishes and the hosts of their backends (P5).
 
 import { addHash, canonicalJson, hashPorts, subtractHash, zeroHash } from './digest';
+import { acceptedPorts } from './entry-hosts';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
 import type { HostState } from './host-state';
 import type { NetworkState } from './network-state';
-import { acceptedPorts } from './published-port';
 import type { ServiceState } from './service-state';
 import type { TouchedByHost } from './touched';
 

@@ -78,7 +78,7 @@ export class ServiceState<
       ({ endpoint }) =>
         addresses.length > 0 || this.around.host(endpoint.host)?.features?.includes('ports'),
     );
-    const listed = withinLimit(usable).map(sharedBackend);
+    const listed = withinLimit(usable).map(({ endpoint, state }) => sharedBackend(endpoint, state));
     const item = { id, networkId, name, addresses, ...(options && { options }), backends: listed };
     this.shared = this.isBalanced ? item : undefined;
     this.hash = this.shared === undefined ? zeroHash : hashService(this.shared);

@@ -163,14 +163,15 @@ export class ServiceCatalog {
 
   /** With the record that the store has now. */
   async #find(network: NetworkEntry, name: string, context: RequestContext): Promise<KnownService> {
-    const { store, view } = this.#options;
+    const { store, view, ports } = this.#options;
     const known = () => view.state.servicesOf(network.id).get(name);
     const key = keys.service(network.id, name);
     const { kvs, revision } = await store.range({ key, keysOnly: true }, { context });
     if (kvs[0]?.modRevision !== known()?.record?.revision) {
       await view.demandReached(kvs[0]?.modRevision ?? revision, context.deadline);
     }
-    return known() ?? notFound(network, name);
+    // A container whose label was refused has no service of its name.
+    return known() ?? notFound(network, name, ports.describe(network, name)?.labelFaults);
   }
 
   #view(network: NetworkEntry, service: KnownService): ServiceView {
@@ -192,8 +193,13 @@ function patched<Fields extends object>(fields: Fields, change: object = {}): Fi
   return Object.fromEntries([...all].filter(([, value]) => value !== null)) as Fields;
 }
 
-function notFound({ name: network }: NetworkEntry, service: string): never {
-  const message = `Service '${service}' not found on network ${network}`;
+function notFound(
+  { name: network }: NetworkEntry,
+  service: string,
+  labelFaults: readonly string[] = [],
+): never {
+  const why = labelFaults.map((fault) => `. Label skein.publish has no effect: ${fault}`).join('');
+  const message = `Service '${service}' not found on network ${network}${why}`;
   throw new SkeinError('service_not_found', message, {
     field: 'service',
     facts: { network, service },

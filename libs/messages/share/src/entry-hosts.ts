@@ -1,0 +1,34 @@
+// Which hosts accept a published port.
+
+import type { HostFact, NetworkFact } from './facts';
+import type { PublishedPort, SharedPort } from './published-port';
+
+/** Whether the port is meant for this host. */
+export function selects({ hosts = {} }: PublishedPort, { labels }: HostFact): boolean {
+  return Object.entries(hosts).every(([name, value]) =>
+    value === '' ? Object.hasOwn(labels ?? {}, name) : labels?.[name] === value,
+  );
+}
+
+/** The features that a host needs to accept ports of the network, and lacks. */
+export function lackedForPorts(
+  { features = [] }: HostFact,
+  { subnets }: NetworkFact,
+): ('ports' | 'ipv6')[] {
+  const needed: ('ports' | 'ipv6')[] = subnets.some(({ cidr }) => cidr.includes(':'))
+    ? ['ports', 'ipv6']
+    : ['ports'];
+  return needed.filter((feature) => !features.includes(feature));
+}
+
+export function acceptedPorts(
+  ports: readonly PublishedPort[],
+  host: HostFact | undefined,
+  network: NetworkFact | undefined,
+): SharedPort[] {
+  if (host === undefined || network === undefined || network.internal) return [];
+  if (lackedForPorts(host, network).length > 0) return [];
+  return ports
+    .filter((port) => selects(port, host))
+    .map(({ hosts: _hosts, fromLabel: _fromLabel, ...port }) => port);
+}
