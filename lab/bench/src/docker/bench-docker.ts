@@ -9,12 +9,13 @@ import { describeMachine, type Machine } from '../machine';
 import { ofPairs, type Ratio } from '../ratio';
 import { interruptible } from '../stack/bench-stack';
 import { ConnectBench, connectMeasures, worstMeasures, type ConnectKind } from './connect-figures';
+import { relativeStartMeasure, startMeasure, timeStart } from './container-starts';
 import { EngineStack } from './engine-stack';
 import { manyMeasures, runMany } from './many-containers';
-import { localBridge, type Overlay, skeinOverlay, swarmOverlay } from './overlay';
+import { localBridge, outboundOverlay, type Overlay, skeinOverlay, swarmOverlay } from './overlay';
 
 /** The default groups. `quiet` is not included, since it takes a minute per round. */
-export const dockerGroups = ['warm', 'cold', 'lone', 'many'] as const;
+export const dockerGroups = ['warm', 'cold', 'lone', 'start', 'many'] as const;
 const allGroups = [...dockerGroups, 'quiet'] as const;
 type DockerGroup = (typeof allGroups)[number];
 
@@ -104,6 +105,8 @@ class DockerBench {
         return this.#connects('lone', 'connect, container without another network', null);
       case 'quiet':
         return this.#connects('quiet', 'connect, after a minute without one', null);
+      case 'start':
+        return this.#starts();
       case 'many':
         return this.#many();
     }
@@ -138,6 +141,35 @@ class DockerBench {
     return [
       ...limitRows(head, measures, samples, 'swarm'),
       ...limitRows(head, worstMeasures, worsts, 'swarm'),
+    ];
+  }
+
+  /** Each network has a container on the host already, since a bridge exists as soon as it was created. */
+  async #starts(): Promise<LimitRow[]> {
+    const title = 'container on an outbound network';
+    const others = this.overlays.filter(({ name }) => name !== 'skein');
+    const overlays = [await outboundOverlay(this.stack), ...others];
+    for (const { network } of overlays) {
+      await this.stack.container('h1', `${network}-first`, '--network', network);
+    }
+    const samples: Samples = {};
+    const relative: Sample[] = [];
+    for (let round = 1; round <= this.options.rounds; round += 1) {
+      this.signal.throwIfAborted();
+      for (const { name, network } of round % 2 === 0 ? overlays.toReversed() : overlays) {
+        const sample = await timeStart(this.stack, network);
+        (samples[name] ??= []).push(sample);
+        this.#print(`${title}, round ${round}, ${name}`, sample, [startMeasure]);
+      }
+      const last = (name: Overlay['name']): number => samples[name]?.at(-1)?.['start'] ?? NaN;
+      relative.push({
+        [relativeStartMeasure.name]: (100 * last('skein')) / last("docker's bridge"),
+      });
+    }
+    const head = { figure: 'start', title };
+    return [
+      ...limitRows(head, [startMeasure], samples, 'swarm'),
+      ...limitRows(head, [relativeStartMeasure], { skein: relative }, 'swarm'),
     ];
   }
 

@@ -16,11 +16,22 @@ export interface Overlay {
   readonly crossesHosts: boolean;
 }
 
-export async function skeinOverlay({ stack, engines }: EngineStack): Promise<Overlay> {
-  const name = 'bench';
-  const prefix = '10.251.7';
+export function skeinOverlay(stack: EngineStack): Promise<Overlay> {
+  return createNetwork(stack, 'bench', '10.251.7', {});
+}
+
+export function outboundOverlay(stack: EngineStack): Promise<Overlay> {
+  return createNetwork(stack, 'bench-outbound', '10.251.8', { outbound: true });
+}
+
+async function createNetwork(
+  { stack, engines }: EngineStack,
+  name: string,
+  prefix: string,
+  options: object,
+): Promise<Overlay> {
   const cidr = `${prefix}.0/24`;
-  await stack.ask('POST', '/v1/networks', { name, subnets: [{ cidr }] });
+  await stack.ask('POST', '/v1/networks', { name, subnets: [{ cidr }], ...options });
   await haveObjects(engines, name);
   return { name: 'skein', network: name, prefix, crossesHosts: true };
 }

@@ -16,7 +16,7 @@ import {
 import { cgroupParentOf, findProgram, identityDir } from '@skein/local-cluster';
 import { resolverAddress } from '@skein/names';
 import { EngineStack } from '../docker/engine-stack';
-import { localBridge, skeinOverlay } from '../docker/overlay';
+import { localBridge, outboundOverlay, skeinOverlay } from '../docker/overlay';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import { describeMachine, type Machine } from '../machine';
 import { ofPairs } from '../ratio';
@@ -43,6 +43,8 @@ interface Runtime {
   readonly name: string;
   /** The runtime's own bridge. */
   readonly ownNetwork: string;
+  /** Default: a network without options. */
+  readonly skeinNetwork?: string;
   start(name: string, network: string): Promise<void>;
   remove(name: string): Promise<void>;
 }
@@ -103,7 +105,7 @@ async function measured(
   for (let round = 0; round <= rounds; round += 1) {
     signal.throwIfAborted();
     for (const [side, on] of [
-      ['skein', network],
+      ['skein', runtime.skeinNetwork ?? network],
       ['peer', runtime.ownNetwork],
     ] as const) {
       const name = `${side}-${round}`;
@@ -120,7 +122,7 @@ async function measured(
 
 /**
  * On every network but its default bridge, Docker starts a resolver for the container. So a bridge of `docker network create`, which has
- * names like a Skein network, is compared too.
+ * names like a Skein network, is compared too, with an outbound network.
  */
 async function dockerRuntimes(stack: EngineStack): Promise<Runtime[]> {
   const docker = stack.engines.h1;
@@ -136,7 +138,8 @@ async function dockerRuntimes(stack: EngineStack): Promise<Runtime[]> {
     },
   };
   const { network: ownNetwork } = await localBridge(stack);
-  return [runtime, { ...runtime, name: 'Docker (user-defined bridge)', ownNetwork }];
+  const { network: skeinNetwork } = await outboundOverlay(stack);
+  return [runtime, { ...runtime, name: 'Docker (user-defined bridge)', ownNetwork, skeinNetwork }];
 }
 
 function podmanRuntime(podman: Podman): Runtime {
