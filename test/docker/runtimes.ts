@@ -36,6 +36,8 @@ export interface ContainerSpec {
   readonly mac?: string;
   /** The port of the host for port 80 of the container. */
   readonly port?: number;
+  /** Podman and containerd get no bridge of their own for the port. */
+  readonly hasNoBridge?: boolean;
 }
 
 /** The methods reject with the runtime's error. */
@@ -179,12 +181,13 @@ function swarmRuntime({ engines }: DockerStack, host: HostId): Runtime {
 function podmanRuntime(podman: Podman, host: CniHost): Runtime {
   return {
     ...commonCommands((...args) => output(podman.run(...args))),
-    start: ({ name, network, secondNetwork, alias, address, mac, port }) => {
+    start: ({ name, network, secondNetwork, alias, address, mac, port, hasNoBridge }) => {
       const own = given({ alias, ip: address, mac }).join();
       const options = [
         `--network=${own === '' ? network : `${network}:${own}`}`,
         ...given({ '--network': secondNetwork }),
-        ...(port === undefined ? [] : ['--network=podman', `--publish=${port}:80`]),
+        ...(port === undefined || hasNoBridge ? [] : ['--network=podman']),
+        ...(port === undefined ? [] : [`--publish=${port}:80`]),
       ];
       return output(podman.start(name, options, server));
     },
@@ -204,7 +207,7 @@ function containerdRuntime(containerd: Containerd): Runtime {
   let execs = 0;
   const remove = (name: string): Promise<string> => output(containerd.remove(name));
   return {
-    start: ({ name, network, secondNetwork, alias, address, mac, port }) => {
+    start: ({ name, network, secondNetwork, alias, address, mac, port, hasNoBridge }) => {
       const portMappings =
         port === undefined ? [] : [{ hostPort: port, containerPort: 80, protocol: 'tcp' }];
       const runtimeConfig = {
@@ -215,7 +218,7 @@ function containerdRuntime(containerd: Containerd): Runtime {
       };
       const own = { ...containerd.installed(network), runtimeConfig };
       const plugins: object[] =
-        port === undefined
+        port === undefined || hasNoBridge
           ? [own]
           : [...standardChain(portMappings), { ...own, interface: 'eth1' }];
       if (secondNetwork !== undefined) {

@@ -32,18 +32,27 @@ const commands = ['ADD', 'DEL', 'CHECK', 'GC', 'STATUS'] as const;
 
 const interfaceName = /^(?!\.{1,2}$)[^\s/:]{1,15}$/;
 
-const portSchema = z.object({
-  hostPort: z.int(),
-  containerPort: z.int(),
-  protocol: z.string().default('tcp'),
-});
+const portSchema = z
+  .object({
+    hostPort: z.int(),
+    containerPort: z.int(),
+    protocol: z.string().default('tcp'),
+    hostIP: z.string().optional(),
+  })
+  .transform(({ hostIP: hostAddress, ...port }) => ({ ...port, hostAddress }));
 /** containerd begins the names of the fields with capitals. Plugins in Go do not notice that. */
 const capitalPortSchema = z
-  .object({ HostPort: z.int(), ContainerPort: z.int(), Protocol: z.string() })
-  .transform(({ HostPort, ContainerPort, Protocol }) => ({
+  .object({
+    HostPort: z.int(),
+    ContainerPort: z.int(),
+    Protocol: z.string(),
+    HostIP: z.string().optional(),
+  })
+  .transform(({ HostPort, ContainerPort, Protocol, HostIP }) => ({
     hostPort: HostPort,
     containerPort: ContainerPort,
     protocol: Protocol,
+    hostAddress: HostIP,
   }));
 
 const attachments = z

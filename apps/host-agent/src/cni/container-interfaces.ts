@@ -14,7 +14,6 @@ import type { Logger } from '@skein/messaging';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
 import type { Time } from '@skein/basics';
 import { skeinLabels } from '../runtimes/container-labels';
-import { routesField } from '../runtimes/default-routes';
 import {
   noLimit,
   type AttachRequest,
@@ -24,6 +23,7 @@ import {
 } from '../runtimes/host-endpoints';
 import { portLabels, type PublishedPort } from '../runtimes/published-ports';
 import { hasInterface } from './sandbox-checks';
+import { reportWayOut } from './way-out';
 
 /** An interface of a container, as its runtime names it. */
 export interface InterfaceKey {
@@ -195,7 +195,7 @@ export class ContainerInterfaces {
             return ask({ endpointId: ids.unnamed });
           }));
       if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed, isWanted);
-      await this.#reportRoutes(endpoint, netns);
+      await reportWayOut(this.#options, endpoint, spec, this.#withinLimit(isWanted));
       return this.#describe(endpoint, runtime);
     } catch (thrown) {
       await detachOwn().catch(() => undefined);
@@ -219,20 +219,6 @@ export class ContainerInterfaces {
     if (!taken.some(({ name }) => name === request.name)) return;
     const facts = { container: spec.containerId, taken };
     logger.warn(facts, 'another endpoint has the name of a container too');
-  }
-
-  /** Before the container starts, so that its first connections show their clients. After a failure, `DefaultRoutes` reports them. */
-  async #reportRoutes(
-    { id: endpointId, networkId: network, mac }: CommittedEndpoint,
-    netns: string,
-  ): Promise<void> {
-    const { hostId: host, endpoints } = this.#options;
-    const { defaultRoutes = [] } = await routesField(endpoints.network(network), netns, mac);
-    if (defaultRoutes.length === 0) return;
-    const request = { host, network, endpointId, defaultRoutes };
-    await endpoints
-      .ask(({ messenger }) => messenger.request(describeOwnContract, request))
-      .catch(() => undefined);
   }
 
   #describe(

@@ -32,6 +32,7 @@ const newNetworkSchema = networkSchema.extend({
 type NewNetwork = z.output<typeof newNetworkSchema>;
 
 export const portsSchema = z.object({
+  host_ip: z.string().optional(),
   host_port: z.int(),
   container_port: z.int(),
   /** One or several, with commas. */
@@ -152,6 +153,7 @@ export function portsOf(ports: z.output<typeof portsSchema>): PublishedPort[] {
       hostPort: ports.host_port + at,
       containerPort: ports.container_port + at,
       protocol,
+      hostAddress: ports.host_ip,
     })),
   );
 }

@@ -20,7 +20,8 @@ const youngMs = 5_000;
 const readsPerTick = 25;
 const leastRoundMs = 1_000;
 
-function hasOutsideClients(network: ShareNetwork | undefined): boolean {
+function hasOutsideClients(network: ShareNetwork | undefined, hasHostPorts: boolean): boolean {
+  if (hasHostPorts && network?.outbound === true) return true;
   return network?.hostAccess === true || network?.entryHosts !== undefined;
 }
 
@@ -29,8 +30,9 @@ export async function routesField(
   network: ShareNetwork | undefined,
   netns: string | null | undefined,
   mac: string,
+  hasHostPorts = false,
 ): Promise<{ defaultRoutes?: ('ipv4' | 'ipv6')[] }> {
-  if (!hasOutsideClients(network) || !netns) return {};
+  if (!hasOutsideClients(network, hasHostPorts) || !netns) return {};
   const defaultRoutes = await defaultRoutesOf(netns, mac).catch(() => null);
   return defaultRoutes === null ? {} : { defaultRoutes };
 }
@@ -83,14 +85,14 @@ export class DefaultRoutes implements RuntimePlugin {
 
   #readShare(cluster: ClusterSide, nowMs: number): void {
     this.#isShareNew = false;
-    const networks = new Set(
-      cluster
-        .share()
-        .networks.filter(hasOutsideClients)
-        .map(({ id }) => id),
+    const { networks: all, endpoints } = cluster.share();
+    const networks = new Map(
+      all.filter((each) => hasOutsideClients(each, true)).map((each) => [each.id, each]),
     );
-    const own = (networks.size === 0 ? [] : cluster.share().endpoints).filter(
-      ({ networkId, sandbox }) => sandbox !== undefined && networks.has(networkId),
+    const own = (networks.size === 0 ? [] : endpoints).filter(
+      ({ networkId, sandbox, hostPorts }) =>
+        sandbox !== undefined &&
+        hasOutsideClients(networks.get(networkId), hostPorts !== undefined),
     );
     this.#watched = new Map(
       own.map(({ id }) => [id, this.#watched.get(id) ?? { sinceMs: nowMs, readAtMs: 0 }]),
@@ -113,6 +115,7 @@ export class DefaultRoutes implements RuntimePlugin {
         cluster.share().networks.find(({ id }) => id === network),
         sandbox?.netns,
         mac,
+        endpoint.hostPorts !== undefined,
       );
       if (defaultRoutes.join() === known.join()) return;
       await cluster.messenger.request(describeOwnContract, {

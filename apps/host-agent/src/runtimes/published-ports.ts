@@ -1,9 +1,11 @@
-// The ports that a container asks its runtime to publish, as a label of its endpoints. Skein publishes none itself.
+// The ports that a container asks its runtime to publish, as a label of its endpoints.
 
 export interface PublishedPort {
   readonly hostPort: number;
   readonly containerPort: number;
   readonly protocol: string;
+  /** Absent or empty: all addresses of the host. */
+  readonly hostAddress?: string | undefined;
 }
 
 const portsLabel = 'skein.ports';

@@ -26,6 +26,7 @@ import {
   containerSchema,
   defaultRoutesSchema,
   engineSchema,
+  hostPortsSchema,
   networkRecordSchema,
   sandboxSchema,
   subnetRecordSchema,
@@ -133,6 +134,7 @@ export const describeOwnContract = defineContract({
     readiness: readinessSchema.optional(),
     isIpv6Disabled: z.literal(true).optional(),
     defaultRoutes: defaultRoutesSchema.optional(),
+    hostPorts: hostPortsSchema.optional(),
     /** Replace all earlier results. */
     checks: checksSchema.optional(),
     checkFaults: checkFaultsSchema.optional(),

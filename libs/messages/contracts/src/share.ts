@@ -66,6 +66,7 @@ export const shareEndpointSchema = z.object({
   engine: engineSchema.optional(),
   /** Only for the endpoint's own host: the families in which the container's default route uses it. */
   defaultRoutes: z.array(z.enum(['ipv4', 'ipv6'])).optional(),
+  hostPorts: z.array(sharedPortSchema).optional(),
 });
 export type ShareEndpoint = z.output<typeof shareEndpointSchema>;
 

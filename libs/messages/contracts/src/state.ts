@@ -3,7 +3,12 @@
 
 import { withGivenNames } from '@skein/share';
 import * as z from 'zod';
-import { hostOptionsSchema, publishedPortSchema, serviceOptionsSchema } from '@skein/share';
+import {
+  sharedPortSchema,
+  hostOptionsSchema,
+  publishedPortSchema,
+  serviceOptionsSchema,
+} from '@skein/share';
 import {
   addressSchema,
   cidrSchema,
@@ -278,6 +283,9 @@ export const unreadySchema = z.enum(['starting', 'unhealthy', 'paused', 'stoppin
 
 /** The families in which the default route of a sandbox uses the endpoint. */
 export const defaultRoutesSchema = z.array(z.enum(['ipv4', 'ipv6'])).max(2);
+export const maxHostPorts = 128;
+/** Ports of an endpoint's own host that lead to it, in the families of its default routes. */
+export const hostPortsSchema = z.array(sharedPortSchema).max(maxHostPorts);
 /** The results of the health checks that an endpoint's host runs, by service. */
 export const checksSchema = z.record(endpointNameSchema, z.enum(['passing', 'failing']));
 /** Why each failing check has begun to fail, by service. */
@@ -305,6 +313,8 @@ export const endpointRecordSchema = z.object({
   isIpv6Disabled: z.literal(true).optional(),
   /** Absent: none, or not reported. Hosts report it only in networks that get connections from outside. */
   defaultRoutes: defaultRoutesSchema.optional(),
+  /** For the port mappings of Podman and CNI runtimes. */
+  hostPorts: hostPortsSchema.optional(),
   /** A service is absent until its check has a result. */
   checks: checksSchema.optional(),
   checkFaults: checkFaultsSchema.optional(),

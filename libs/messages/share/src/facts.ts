@@ -63,6 +63,7 @@ export interface EndpointFact {
   readonly engine?: 'docker' | undefined;
   /** The families in which the container's default route uses this endpoint. */
   readonly defaultRoutes?: AddressFamily[] | undefined;
+  readonly hostPorts?: SharedPort[] | undefined;
   /** The results of the health checks of its services, by their names. */
   readonly checks?: Readonly<Record<string, 'passing' | 'failing'>> | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
@@ -129,6 +130,7 @@ export interface SharedEndpoint {
   sandbox?: SandboxFact | undefined;
   engine?: 'docker' | undefined;
   defaultRoutes?: AddressFamily[] | undefined;
+  hostPorts?: SharedPort[] | undefined;
 }
 
 /** `draining`: it gets no new connections, and open ones stay. `gone`: its connections are reset. */

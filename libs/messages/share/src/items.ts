@@ -75,7 +75,7 @@ export function sharedBackend(endpoint: EndpointFact, state: BackendState): Shar
 /** `hostId`: the host whose share contains the item. */
 export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEndpoint {
   const { id, networkId, host, name, service, mac } = endpoint;
-  const { sandbox, engine, shared, unready, defaultRoutes } = endpoint;
+  const { sandbox, engine, shared, unready, defaultRoutes, hostPorts } = endpoint;
   const addresses = usedAddressesOf(endpoint);
   const aliases = shared ? [...endpoint.aliases, ...sharedNamesOf(endpoint)] : endpoint.aliases;
   const given: SharedEndpoint = { id, networkId, host, name, aliases, addresses, mac };
@@ -85,6 +85,7 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   if (sandbox !== undefined && host === hostId) item.sandbox = sandbox;
   if (engine !== undefined && host === hostId) item.engine = engine;
   if (defaultRoutes !== undefined && host === hostId) item.defaultRoutes = defaultRoutes;
+  if (hostPorts !== undefined && host === hostId) item.hostPorts = hostPorts;
   return item;
 }
 

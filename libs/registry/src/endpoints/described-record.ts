@@ -16,7 +16,7 @@ export interface TakenName {
 }
 
 export function describedRecord(
-  { shared, unready, defaultRoutes, checks, checkFaults, ...record }: EndpointRecord,
+  { shared, unready, defaultRoutes, hostPorts, checks, checkFaults, ...record }: EndpointRecord,
   description: Description,
   holderOf: (name: string) => string | undefined,
 ): { readonly next: EndpointRecord; readonly taken: TakenName[] } {
@@ -50,6 +50,7 @@ export function describedRecord(
     ...(readiness === 'ready' ? {} : { unready: readiness }),
     ...withoutEmpty({
       defaultRoutes: description.defaultRoutes?.toSorted() ?? defaultRoutes,
+      hostPorts: description.hostPorts ?? hostPorts,
       checks: description.checks ?? checks,
       checkFaults: description.checkFaults ?? checkFaults,
     }),

@@ -1,0 +1,100 @@
+// Containers with one outbound network: they reach an "internet" beyond their host, and are reached at their ports.
+
+import { expect } from '@jest/globals';
+import { imageName } from '@skein/docker-engines';
+import { netnsOfContainer } from '@skein/local-cluster';
+import type { DockerStack } from './docker-stack';
+import { outside, useOutsideServer } from './lookup/lookup-programs';
+import { forEach, soon } from './runtime-steps';
+import { exceptSwarm, output, type HostRuntimes } from './runtimes';
+import { hostAddresses } from './swarm-stack';
+
+const router = '192.0.2.200';
+const internet = outside['example.com'];
+const server = ['httpd', '-f', '-p', '80', '-h', '/etc'];
+const wget = (url: string): string[] => ['wget', '-q', '-T', '5', '-O', '-', url];
+
+/** Creates the network `open`, and a namespace with a web server that only h2 has a route to. It has no route to any container. */
+export async function openInternet(docker: DockerStack): Promise<void> {
+  const { control } = docker.stack.cluster;
+  await control.call('addContainer', { name: 'internet' });
+  const script = [
+    'ip link add to-internet type veth peer name eth0 netns "$0"',
+    'ip link set to-internet master underlay up',
+    `ip -n "$0" addr add ${router}/24 dev eth0; ip -n "$0" link set eth0 up`,
+    `ip -n "$0" addr add ${internet}/32 dev lo`,
+    `ip -n host-h2 route add ${internet} via ${router}`,
+    'ip netns exec "$0" busybox httpd -p 80 -h /proc/sys/kernel >/dev/null 2>&1',
+  ];
+  const argv = ['sh', '-ec', script.join('\n'), netnsOfContainer('internet')];
+  await output(control.call('run', { world: true, argv }));
+  await docker.network('open', '10.84.9.0/24', { outbound: true });
+}
+
+function fromInternet({ stack }: DockerStack, port: number | string): Promise<string> {
+  const argv = ['busybox', ...wget(`http://${hostAddresses.h2}:${port}/resolv.conf`)];
+  return output(stack.cluster.control.call('run', { container: 'internet', argv }));
+}
+
+export async function reachOutsideWithOneNetwork(
+  docker: DockerStack,
+  runtimes: HostRuntimes,
+  folder: string,
+): Promise<void> {
+  await useOutsideServer(docker, folder);
+  const lives = forEach(exceptSwarm, async (name) => {
+    const runtime = runtimes[name];
+    const port = 9_080 + exceptSwarm.indexOf(name);
+    const published = name === 'docker' ? {} : { port, hasNoBridge: true };
+    await runtime.start({ name: `out-${name}`, network: 'open', ...published });
+    expect((await runtime.exec(`out-${name}`, 'ip', '-o', 'link')).match(/eth\d/g)).toEqual([
+      'eth0',
+    ]);
+    await soon(async () => {
+      expect(await runtime.exec(`out-${name}`, ...wget('http://example.com/ostype'))).toContain(
+        'Linux',
+      );
+    });
+    if (name !== 'docker') expect(await fromInternet(docker, port)).toContain('nameserver');
+    await runtime.remove(`out-${name}`);
+    await soon(() => expect(fromInternet(docker, port)).rejects.toThrow('refused'));
+  });
+  expect(await lives.start()).toEqual([]);
+  // The bridge takes the default route, and publishes the port.
+  await runtimes.podman.start({ name: 'both', network: 'open', port: 9_090 });
+  await soon(() => fromInternet(docker, 9_090));
+  await runtimes.podman.remove('both');
+}
+
+export async function leaveOutGatewayBridge(docker: DockerStack): Promise<void> {
+  const { h2 } = docker.engines;
+  const run = (name: string, ...options: string[]) =>
+    h2.run('run', '-d', '--name', name, '--network', 'open', ...options, imageName, ...server);
+  const expectRoutes = (name: string, families?: readonly string[]) =>
+    soon(async () => {
+      const { body } = await docker.stack.call('GET', `/v1/networks/open/endpoints/${name}`);
+      expect([body.name, body.defaultRoutes]).toEqual([name, families]);
+    });
+  await Promise.all([run('direct'), run('mapped', '-p', '80')]);
+  expect((await h2.run('exec', 'direct', 'ip', '-o', 'link')).match(/eth\d/g)).toEqual(['eth0']);
+  for (const name of ['direct', 'mapped']) {
+    expect(await h2.run('exec', name, ...wget(`http://${internet}/ostype`))).toBe('Linux');
+  }
+  const [port = ''] = /\d+$/m.exec(await h2.run('port', 'mapped', '80')) ?? [];
+  expect(await fromInternet(docker, port)).toContain('nameserver');
+
+  await expectRoutes('direct');
+  expect((await docker.stack.call('PATCH', '/v1/networks/open', { hostAccess: true })).status).toBe(
+    200,
+  );
+  await expectRoutes('direct', ['ipv4']);
+  await expectRoutes('mapped');
+  // Docker takes the gateway of the network with the first name.
+  await h2.run('network', 'create', '--subnet', '172.30.9.0/24', 'a-bridge');
+  await h2.run('network', 'connect', 'a-bridge', 'direct');
+  await expectRoutes('direct');
+  await h2.run('network', 'disconnect', 'a-bridge', 'direct');
+  await expectRoutes('direct', ['ipv4']);
+  await h2.run('rm', '-f', 'direct', 'mapped');
+  await h2.run('network', 'rm', 'a-bridge');
+}
