@@ -12,6 +12,7 @@ import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
 import { endpointDifferences, hundredRuns, unreachable } from './hundred-runs';
 import { whyKept } from './kept-network';
+import { leaveOutGatewayBridge, openInternet } from './outside';
 import { keepAddressesOfDocker } from './restarts';
 import { chosenEngine, type TestedEngine } from './tested-engine';
 import { capture } from './wire';
@@ -450,5 +451,14 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       expect(reasons).toEqual([]);
     },
     3 * timeoutMs,
+  );
+
+  it(
+    'containers of an outbound network need no bridge of Docker, except to publish ports',
+    async () => {
+      await openInternet(docker);
+      await leaveOutGatewayBridge(docker);
+    },
+    timeoutMs,
   );
 }

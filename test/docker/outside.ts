@@ -6,7 +6,7 @@ import { netnsOfContainer } from '@skein/local-cluster';
 import type { DockerStack } from './docker-stack';
 import { outside, useOutsideServer } from './lookup/lookup-programs';
 import { forEach, soon } from './runtime-steps';
-import { exceptSwarm, output, type HostRuntimes } from './runtimes';
+import { exceptSwarm, output, runtimeNames, type HostRuntimes } from './runtimes';
 import { hostAddresses } from './swarm-stack';
 
 const router = '192.0.2.200';
@@ -44,7 +44,7 @@ export async function reachOutsideWithOneNetwork(
   await useOutsideServer(docker, folder);
   const lives = forEach(exceptSwarm, async (name) => {
     const runtime = runtimes[name];
-    const port = 9_080 + exceptSwarm.indexOf(name);
+    const port = 9_080 + runtimeNames.indexOf(name);
     const published = name === 'docker' ? {} : { port, hasNoBridge: true };
     await runtime.start({ name: `out-${name}`, network: 'open', ...published });
     expect((await runtime.exec(`out-${name}`, 'ip', '-o', 'link')).match(/eth\d/g)).toEqual([

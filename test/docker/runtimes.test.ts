@@ -11,6 +11,8 @@ import { DockerStack, type EndpointAnswer } from './docker-stack';
 import { InterruptedCalls, type Calls } from './interrupted-calls';
 import { killDuringAttach, killDuringJoinAndLeave, killUnreported } from './leftovers';
 import { killDuringCheckAndGc, killDuringNetworkCreation } from './network-calls';
+import { openInternet, reachOutsideWithOneNetwork } from './outside';
+import { keepAddressWhileStopped } from './restarts';
 import { restoreBackup, takeBackup, untilMerged } from './restore';
 import { forEach, soon, unawaited } from './runtime-steps';
 import {
@@ -24,6 +26,7 @@ import {
   type HostRuntimes,
   type RuntimeName,
 } from './runtimes';
+import { checkBackends } from './service-checks';
 import { hostAddresses, networkForServices, startSwarm } from './swarm-stack';
 import { chosenEngine } from './tested-engine';
 
@@ -93,7 +96,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
     docker = await DockerStack.start(path, { gossipPreset: 'wan' });
     interrupted = new InterruptedCalls(docker.stack, 'h2');
     [runtimes, onH3] = await Promise.all([
-      openRuntimes(docker, 'h2', { folder, path, networks: ['web', 'side'] }),
+      openRuntimes(docker, 'h2', { folder, path, networks: ['web', 'side', 'open', 'checked'] }),
       openRuntimes(docker, 'h3', { folder, path, networks: ['lost'] }),
       startSwarm(docker),
     ]);
@@ -386,6 +389,31 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       await expectAttached('new');
       expect(await removals('new').start()).toEqual([]);
       await expectReleased();
+    },
+    timeoutMs,
+  );
+
+  it(
+    'podman: keep their address through a stop',
+    async () => {
+      await runtimes.podman.start({ name: 'again', network: 'web' });
+      await keepAddressWhileStopped(docker, runtimes.podman, 'again');
+      await runtimes.podman.remove('again');
+    },
+    timeoutMs,
+  );
+
+  it(
+    'get the health checks that their labels ask for',
+    () => checkBackends(docker, runtimes.podmanClient),
+    timeoutMs,
+  );
+
+  it(
+    'reach the internet by name and publish ports with one outbound network',
+    async () => {
+      await openInternet(docker);
+      await reachOutsideWithOneNetwork(docker, runtimes, folder);
     },
     timeoutMs,
   );
