@@ -26,14 +26,18 @@ export const isEntryHost = ({ entryHosts = [] }: OverlayNetwork, self: string): 
 /** Only in the families of the network: clients of the other one find the host's port closed. */
 export function entriesOf(network: OverlayNetwork, service: OverlayService, self: string): Entry[] {
   if (service.ports === undefined || !isEntryHost(network, self)) return [];
+  return entriesOfPorts(network, service.ports);
+}
+
+export function entriesOfPorts(network: OverlayNetwork, ports: readonly OverlayPort[]): Entry[] {
   const families = familiesOf(network);
-  return service.ports.flatMap((port) =>
+  return ports.flatMap((port) =>
     families.flatMap((family): Entry[] => {
       const bound = canonical(port.address ?? anyAddress[family]);
       if (familyOfAddress(bound) !== family) return [];
       const { protocol, port: first, count = 1, targetPort: target } = port;
-      const ports = { protocol, first, count, target };
-      return [{ family, bound, ports, address: entryAddress(family, bound, port) }];
+      const range = { protocol, first, count, target };
+      return [{ family, bound, ports: range, address: entryAddress(family, bound, port) }];
     }),
   );
 }

@@ -38,6 +38,8 @@ export interface OverlayEndpoint {
   readonly engine?: 'docker' | undefined;
   /** The families in which the default route of its sandbox uses this endpoint. Known only on its own host. */
   readonly defaultRoutes?: readonly Family[] | undefined;
+  /** Ports of its own host that lead to it. */
+  readonly hostPorts?: readonly OverlayPort[] | undefined;
 }
 
 export interface OverlayService {

@@ -2,6 +2,7 @@
 
 import type { Feature } from '../share';
 import { balancer } from './balancer';
+import { containerPorts } from './container-ports';
 import { fencing } from './fencing';
 import { memberFilter } from './member-filter';
 import { overlay } from './overlay';
@@ -21,6 +22,7 @@ export const features: readonly Feature[] = [
   probes,
   balancer,
   publishedPorts,
+  containerPorts,
   router,
   uplink,
   uplinkHost,

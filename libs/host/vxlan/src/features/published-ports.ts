@@ -3,7 +3,7 @@
 
 import { hostLinkPrefix, hostNetns, keyOf, type Claim, type KernelObject } from '@skein/kernel';
 import { anyAddress, entriesOf, type Entry } from '../entry-plan';
-import type { Feature } from '../share';
+import type { Feature, InNetwork, OverlaySettings } from '../share';
 import { nftNames, uplinkName, uplinkOf } from '../uplink-plan';
 import { priorities } from './marks';
 import { tableWith } from './tables';
@@ -17,9 +17,17 @@ export const portsTable = (netnsPrefix: string): string => `inet ${netnsPrefix}p
 
 export const publishedPorts: Feature = (part, settings) => {
   if (part.type !== 'service') return [];
-  const { netns, network, service } = part;
-  const entries = entriesOf(network, service, settings.self);
-  if (entries.length === 0) return [];
+  const entries = entriesOf(part.network, part.service, settings.self);
+  return entries.length === 0 ? [] : hostSide(part, entries, settings, part.service.id);
+};
+
+/** With `serviceId`, a port is used only while no program has it. */
+export function hostSide(
+  { netns, network }: InNetwork,
+  entries: readonly Entry[],
+  settings: OverlaySettings,
+  serviceId?: string,
+): KernelObject[] {
   const table = portsTable(settings.netnsPrefix);
   const routes = uplinkOf(network, settings).families.flatMap(({ family, inner: gateway }) =>
     entries
@@ -31,10 +39,10 @@ export const publishedPorts: Feature = (part, settings) => {
   );
   return [
     ...firewall(table),
-    ...entries.flatMap((entry) => ofEntry(table, service.id, entry)),
+    ...entries.flatMap((entry) => ofEntry(table, serviceId, entry)),
     ...routes,
   ];
-};
+}
 
 const isEntry = families.map((family) => `${nftNames[family].header} daddr @entries-${family}`);
 
@@ -95,23 +103,31 @@ function firewall(table: string): KernelObject[] {
 
 function ofEntry(
   table: string,
-  serviceId: string,
+  serviceId: string | undefined,
   { family, bound, ports, address }: Entry,
 ): KernelObject[] {
   const own = { netns: hostNetns, purpose };
   const { protocol, first, count, target } = ports;
-  const claim: Claim = {
-    kind: 'claim',
-    ...own,
-    serviceId,
-    address: bound,
-    ports: { protocol, first, count },
-  };
+  const claim: Claim | undefined =
+    serviceId === undefined
+      ? undefined
+      : {
+          kind: 'claim',
+          ...own,
+          serviceId,
+          address: bound,
+          ports: { protocol, first, count },
+        };
   const isAny = bound === anyAddress[family];
   const set = `${isAny ? 'any' : 'bound'}-${family}`;
-  const element = { kind: 'element', ...own, table, claim: keyOf(claim) } as const;
+  const element = {
+    kind: 'element',
+    ...own,
+    table,
+    ...(claim && { claim: keyOf(claim) }),
+  } as const;
   return [
-    claim,
+    ...(claim ? [claim] : []),
     { kind: 'element', ...own, table, set: `entries-${family}`, key: address },
     ...Array.from({ length: count }, (_, offset) => {
       const key = `${isAny ? '' : `${bound} . `}${protocolNumbers[protocol]} . ${first + offset}`;
