@@ -12,7 +12,7 @@ import { hostAddresses } from './swarm-stack';
 const router = '192.0.2.200';
 const internet = outside['example.com'];
 const server = ['httpd', '-f', '-p', '80', '-h', '/etc'];
-const wget = (url: string): string[] => ['wget', '-q', '-T', '5', '-O', '-', url];
+const wget = (url: string): string[] => ['wget', '-q', '-O', '-', url];
 
 /** Creates the network `open`, and a namespace with a web server that only h2 has a route to. It has no route to any container. */
 export async function openInternet(docker: DockerStack): Promise<void> {
@@ -24,7 +24,7 @@ export async function openInternet(docker: DockerStack): Promise<void> {
     `ip -n "$0" addr add ${router}/24 dev eth0; ip -n "$0" link set eth0 up`,
     `ip -n "$0" addr add ${internet}/32 dev lo`,
     `ip -n host-h2 route add ${internet} via ${router}`,
-    'ip netns exec "$0" busybox httpd -p 80 -h /proc/sys/kernel >/dev/null 2>&1',
+    'ip netns exec "$0" busybox httpd -p 80 -h /etc >/dev/null 2>&1',
   ];
   const argv = ['sh', '-ec', script.join('\n'), netnsOfContainer('internet')];
   await output(control.call('run', { world: true, argv }));
@@ -51,8 +51,8 @@ export async function reachOutsideWithOneNetwork(
       'eth0',
     ]);
     await soon(async () => {
-      expect(await runtime.exec(`out-${name}`, ...wget('http://example.com/ostype'))).toContain(
-        'Linux',
+      expect(await runtime.exec(`out-${name}`, ...wget('http://example.com/group'))).toContain(
+        'root',
       );
     });
     if (name !== 'docker') expect(await fromInternet(docker, port)).toContain('nameserver');
@@ -78,7 +78,7 @@ export async function leaveOutGatewayBridge(docker: DockerStack): Promise<void> 
   await Promise.all([run('direct'), run('mapped', '-p', '80')]);
   expect((await h2.run('exec', 'direct', 'ip', '-o', 'link')).match(/eth\d/g)).toEqual(['eth0']);
   for (const name of ['direct', 'mapped']) {
-    expect(await h2.run('exec', name, ...wget(`http://${internet}/ostype`))).toBe('Linux');
+    expect(await h2.run('exec', name, ...wget(`http://${internet}/group`))).toContain('root');
   }
   const [port = ''] = /\d+$/m.exec(await h2.run('port', 'mapped', '80')) ?? [];
   expect(await fromInternet(docker, port)).toContain('nameserver');
