@@ -12,7 +12,7 @@ import { hostAddresses } from './swarm-stack';
 const router = '192.0.2.200';
 const internet = outside['example.com'];
 const server = ['httpd', '-f', '-p', '80', '-h', '/etc'];
-const wget = (url: string): string[] => ['wget', '-q', '-O', '-', url];
+const wget = (url: string): string[] => ['timeout', '10', 'wget', '-q', '-O', '-', url];
 
 /** Creates the network `open`, and a namespace with a web server that only h2 has a route to. It has no route to any container. */
 export async function openInternet(docker: DockerStack): Promise<void> {
