@@ -19,8 +19,14 @@ export async function describeEndpoint(
   try {
     return await messenger.request(describeOwnContract, description);
   } catch (thrown) {
+    const { code } = SkeinError.from(thrown);
+    if (code === 'pool_exhausted' || code === 'limit_reached') {
+      // Its service has got no address. The container still gets its own name and its sandbox.
+      const { service: _service, aliases: _aliases, ...own } = description;
+      await messenger.request(describeOwnContract, own);
+    }
     const { readiness, defaultRoutes: _, ...older } = description;
-    if (readiness === undefined || SkeinError.from(thrown).code !== 'invalid_request') throw thrown;
+    if (readiness === undefined || code !== 'invalid_request') throw thrown;
     return messenger.request(describeOwnContract, older);
   }
 }
