@@ -56,7 +56,8 @@ export async function reachOutsideWithOneNetwork(
       );
     });
     // It is only a namespace. The server ends with the cluster.
-    if (name === 'netavark') await runtime.exec(`out-${name}`, 'httpd', '-p', '80', '-h', '/etc');
+    if (name === 'netavark')
+      await runtime.exec(`out-${name}`, 'sh', '-c', 'busybox httpd -p 80 -h /etc >/dev/null 2>&1');
     if (name !== 'docker') await soon(() => fromInternet(docker, port));
     await runtime.remove(`out-${name}`);
     await soon(() => expect(fromInternet(docker, port)).rejects.toThrow('refused'));
