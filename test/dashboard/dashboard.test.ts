@@ -142,7 +142,7 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     await page.getByRole('row', { name: /^after web h1/ }).waitFor();
   });
 
-  it.each(['Topology', 'Raft', 'Addresses', 'Hosts', 'Timeline'])(
+  it.each(['Topology', 'Services', 'Raft', 'Addresses', 'Hosts', 'Timeline'])(
     'has no accessibility problems in %s, in light and dark mode, on desktop and phone',
     async (title) => {
       const { page } = await view(title);

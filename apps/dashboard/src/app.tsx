@@ -6,7 +6,7 @@ import { Frame, type ViewEntry } from './frame';
 import { Live } from './gateway/live';
 import { SourceContext, type Source } from './gateway/live-context';
 import { ErrorBoundary } from './parts/error-boundary';
-import { AddressesIcon, HostsIcon, RaftIcon, TimelineIcon, TopologyIcon } from './parts/icons';
+import { AddressesIcon, HostsIcon, RaftIcon, ServicesIcon, TimelineIcon, TopologyIcon } from './parts/icons';
 import { SignIn } from './session/sign-in';
 import { forgetToken, keepToken, loadToken } from './session/token';
 
@@ -20,6 +20,12 @@ const views: readonly View[] = [
     title: 'Topology',
     Icon: TopologyIcon,
     Component: lazy(() => import('./views/topology/topology-view')),
+  },
+  {
+    path: 'services',
+    title: 'Services',
+    Icon: ServicesIcon,
+    Component: lazy(() => import('./views/services/services-view')),
   },
   {
     path: 'raft',

@@ -29,6 +29,16 @@ export const TopologyIcon = () => (
   </Icon>
 );
 
+export const ServicesIcon = () => (
+  <Icon>
+    <circle cx="5" cy="12" r="2.6" fill="currentColor" />
+    <path d="M7.6 12H17M7 10.4 17 5.5M7 13.6l10 4.9" />
+    <circle cx="19" cy="4.6" r="2" />
+    <circle cx="19" cy="12" r="2" />
+    <circle cx="19" cy="19.4" r="2" />
+  </Icon>
+);
+
 export const RaftIcon = () => (
   <Icon>
     <circle cx="12" cy="12" r="9" />

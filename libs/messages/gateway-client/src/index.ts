@@ -4,3 +4,4 @@ export { GatewayClient, GatewayUnreachable, newKey } from './client';
 export { readEvents, type StreamedEvent } from './event-stream';
 export type { HttpReply, HttpRequest, SendHttp } from './http';
 export type * from './replies';
+export { portsText, reasonText, serviceWarnings } from './service-text';
