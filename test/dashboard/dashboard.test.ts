@@ -142,6 +142,22 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     await page.getByRole('row', { name: /^after web h1/ }).waitFor();
   });
 
+  it('shows a service with its address, its port and its backends', async () => {
+    await stack.call('PATCH', '/v1/networks/db', { services: 'vip' });
+    const { page } = await view('Services');
+    await page.getByText('No services').waitFor();
+    for (const host of ['h1', 'h2'])
+      await stack.call('POST', '/v1/networks/db/endpoints', {
+        host,
+        name: `pg-${host}`,
+        service: 'pg',
+      });
+    await stack.call('POST', '/v1/networks/db/services/pg/ports', { ports: ['15432:5432'] });
+    await page.getByRole('row', { name: /^pg 10\.[\d.]+ 15432:5432\/tcp 2 of 2 live/ }).waitFor();
+    await page.getByRole('row', { name: /^pg-h2 h2 .* live/ }).waitFor();
+    await browser.screenshot('services');
+  });
+
   it.each(['Topology', 'Services', 'Raft', 'Addresses', 'Hosts', 'Timeline'])(
     'has no accessibility problems in %s, in light and dark mode, on desktop and phone',
     async (title) => {

@@ -69,6 +69,25 @@ it('resolves a service to its address, with or without backends, and tasks to th
   await eventually(async () => (await resolve('empty.shop.skein.internal')) === '');
 });
 
+it('traces a path through the address of a service, by name and by address', async () => {
+  for (const [from, to] of [
+    ['ports-a', 'my_api'],
+    ['10.81.0.2', '10.81.0.254'],
+  ]) {
+    const traced = await skein(`explain shop ${from} ${to}`);
+    expect(traced).toContain('Service my_api has 10.81.0.254 and leads to 2 of 2 backends');
+    expect(traced).toMatch(
+      /Host h1 sends connections for 10.81.0.254 to 10.81.0.[23], 10.81.0.[23]\n/,
+    );
+    expect(traced).toContain('the path is complete');
+  }
+  expect(await skein('explain shop ports-a tasks.my_api')).not.toContain('balancer');
+  expect(await skein('explain shop 203.0.113.9 my_api')).toContain(
+    'Service my_api has no published port',
+  );
+  expect(await skein('explain shop 203.0.113.9 ports-a')).toContain('ports-a is no service');
+});
+
 it('publishes a port on every host, also on one without endpoints, and removes it again', async () => {
   const before = await namespaces();
   expect(await skein('service publish shop My_API 18080:80 127.0.0.1:17000-17009/udp')).toMatch(
@@ -79,6 +98,9 @@ it('publishes a port on every host, also on one without endpoints, and removes i
   expect(await skein('service show shop my_api')).toContain(
     'address is hidden from ports-a, ports-b',
   );
+  const traced = await skein('explain shop 203.0.113.9 my_api');
+  expect(traced).toContain('Host h3 sends connections for port 18080:80/tcp to 10.81.0.');
+  expect(traced).toContain('the path is complete');
   expect(await skein('service publish shop my_api 80:http')).toContain("Invalid port '80:http'");
   expect(await skein('service unpublish shop my_api 18081')).toContain('port_not_found');
   expect(await skein('service unpublish shop my_api all')).toContain('publishes no ports');

@@ -285,8 +285,10 @@ function history(program: SkeinCommand): void {
     .runs(load, 'show');
   program
     .command('explain <network> <from> <to>')
-    .description('trace the path between two endpoints or services')
-    .examples('skein explain web a b')
+    .description(
+      'trace the path between two endpoints, services or addresses, or from an outside address to a published service',
+    )
+    .examples('skein explain web a b', 'skein explain web 203.0.113.9 api')
     .runs(load, 'explain');
   program
     .command('events')

@@ -6,7 +6,14 @@ import { Frame, type ViewEntry } from './frame';
 import { Live } from './gateway/live';
 import { SourceContext, type Source } from './gateway/live-context';
 import { ErrorBoundary } from './parts/error-boundary';
-import { AddressesIcon, HostsIcon, RaftIcon, ServicesIcon, TimelineIcon, TopologyIcon } from './parts/icons';
+import {
+  AddressesIcon,
+  HostsIcon,
+  RaftIcon,
+  ServicesIcon,
+  TimelineIcon,
+  TopologyIcon,
+} from './parts/icons';
 import { SignIn } from './session/sign-in';
 import { forgetToken, keepToken, loadToken } from './session/token';
 

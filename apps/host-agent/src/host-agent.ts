@@ -282,7 +282,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     const dropped: [string, number][] = [];
     for (const { network, netns } of networks) {
       const found = await this.#reconciler.read(netns);
-      rows.push(statusRows(network.id, found).filter(({ key }) => keys?.includes(key) ?? true));
+      rows.push(statusRows(network.id, found, keys));
       dropped.push([network.name, spoofedIn(found)]);
     }
     const asked = new Set(networks.map(({ network: { id } }) => id));

@@ -1,23 +1,13 @@
 // skein service …: names for several endpoints of a network.
 
-import type { Backend, ServiceView } from '@skein/contracts';
-import { colors, fields, time } from '@skein/cli-output';
+import type { ServiceView } from '@skein/contracts';
+import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
+import { portsText, reasonText } from '@skein/gateway-client';
 import { formatServiceCheck, parseServiceCheck } from '@skein/share';
 import { labelChanges } from '../command-options';
 import { demandConsent, type Session } from '../session';
-import { portsText, portWarnings } from './service-ports';
-
-const reasons: Readonly<Record<NonNullable<Backend['reason']>, string>> = {
-  host_down: 'its host is down',
-  starting: 'starting: its health check has not passed yet',
-  unhealthy: 'unhealthy: its health check fails',
-  paused: 'paused',
-  stopping: 'stopping',
-  stopped: 'stopped',
-  check_failing: "the service's health check fails",
-  check_pending: "the service's health check has no result yet",
-};
+import { warningLines } from './service-ports';
 
 interface ServiceFlags {
   readonly affinity?: 'client' | 'none';
@@ -64,9 +54,10 @@ export async function declare(
   const made = await api.post('/v1/networks/{network}/services', body, { network });
   const addresses = made.addresses?.length ? ` with ${made.addresses.join(', ')}` : '';
   out.show(made, () =>
-    [`service ${name} created at revision ${made.revision}${addresses}`, ...warnings(made)].join(
-      '\n',
-    ),
+    [
+      `service ${name} created at revision ${made.revision}${addresses}`,
+      ...warningLines(made),
+    ].join('\n'),
   );
 }
 
@@ -130,21 +121,14 @@ function describe(service: ServiceView, out: Session['out']): string {
   ]);
   const backends = out.table(
     ['backend', 'host', 'addresses', 'state', 'reason'],
-    service.backends.map(({ name, host, addresses, state, reason, detail }) => [
-      name,
-      host,
-      addresses.join(', '),
-      state,
-      reason && `${reasons[reason]}${detail === undefined ? '' : `: ${detail}`}`,
+    service.backends.map((each) => [
+      each.name,
+      each.host,
+      each.addresses.join(', '),
+      each.state,
+      reasonText(each),
     ]),
     'no backends',
   );
-  return [facts, backends, warnings(service).join('\n')].filter(Boolean).join('\n\n');
-}
-
-function warnings({ faults = [], publishing }: ServiceView): string[] {
-  return [
-    ...faults.map((fault) => `${colors.yellow('warning:')} ${fault}`),
-    ...portWarnings(publishing),
-  ];
+  return [facts, backends, warningLines(service).join('\n')].filter(Boolean).join('\n\n');
 }

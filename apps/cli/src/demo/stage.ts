@@ -68,9 +68,13 @@ export class Stage {
   }
 
   /** Creates a container (an empty network namespace) on `host` and attaches it to the network with the same name. */
-  async attachContainer(name: string, host: string): Promise<Container> {
+  async attachContainer(
+    name: string,
+    host: string,
+    more: { service?: string } = {},
+  ): Promise<Container> {
     const { netns } = await this.cluster.control.call('addContainer', { name });
-    const endpoint = await this.attach({ host, name, sandbox: { netns } });
+    const endpoint = await this.attach({ host, name, sandbox: { netns }, ...more });
     must(
       (endpoint.faults ?? []).length === 0,
       `attach of ${name}: ${endpoint.faults?.[0]?.message}`,

@@ -2,6 +2,7 @@
 
 import type { Observation } from './report';
 import type { Stage } from './stage';
+import { redeployService } from './step-service';
 import * as attach from './steps-attach';
 import * as failure from './steps-failure';
 
@@ -22,6 +23,7 @@ export const demoSteps = (members: string): readonly Step[] => [
   { id: 'kill-agent', title: 'Kill and restart the agent of a host', run: failure.killAgent },
   { id: 'repair', title: 'Delete a forwarding entry by hand', run: failure.repairRow },
   { id: 'refuse', title: 'Request an address that is in use', run: failure.refuseTaken },
+  { id: 'redeploy', title: 'Replace the backend of a service', run: redeployService },
   { id: 'leave', title: 'Detach all endpoints', run: failure.leave },
   {
     id: 'restart',

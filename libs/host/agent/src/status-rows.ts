@@ -3,14 +3,19 @@
 import type { z } from 'zod';
 import type { rowSchema } from '@skein/contracts';
 import type { KernelObject, Link } from '@skein/kernel';
-import { probeDevice, probePort, rowText, serviceMac } from '@skein/vxlan';
+import { probeDevice, probePort, rowText, serviceMac, targetsIn } from '@skein/vxlan';
 
 export type StatusRow = z.output<typeof rowSchema>;
 
 /** The MAC of the row for broadcasts. */
 const everybody = '00:00:00:00:00:00';
 
-export function statusRows(networkId: string, found: readonly KernelObject[]): StatusRow[] {
+/** With `keys`, only the rows that have one of them. */
+export function statusRows(
+  networkId: string,
+  found: readonly KernelObject[],
+  keys?: readonly string[],
+): StatusRow[] {
   const rows: StatusRow[] = [];
   const add = (kind: StatusRow['kind'], key: string, value: string): void =>
     void rows.push({ networkId, kind, key, value });
@@ -31,7 +36,10 @@ export function statusRows(networkId: string, found: readonly KernelObject[]): S
       add('fdb', row.mac, rowText(row.port, row.tunnel ? [row.tunnel.destination] : []));
   }
   for (const row of ofEndpoints) if (row.kind === 'neighbor') add('neighbor', row.address, row.mac);
-  return rows;
+  if (keys === undefined) return rows;
+  for (const [address, targets] of targetsIn(found, keys))
+    add('balancer', address, [...targets].join(' '));
+  return rows.filter(({ key }) => keys.includes(key));
 }
 
 function linkText(link: Link, upPorts: ReadonlySet<string>): string {

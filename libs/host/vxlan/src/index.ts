@@ -1,7 +1,10 @@
 // What a host's kernel should hold for its share: the features in features/, as pure functions that return the objects of libs/host/kernel.
 
 export { bareAddress } from './address-text';
+export { slotsOf } from './backend-slots';
 export { DesiredState, type EndpointChange, type ServiceChange } from './desired-state';
+export { entriesOf } from './entry-plan';
+export { targetsIn } from './features/balancer';
 export { guardedNetworks, guardRenewal, type GuardedNetwork } from './features/fencing';
 export { receivedIn, strangersIn } from './features/member-filter';
 export { probeDevice, probeOf, probePort, probePrefix, type Probe } from './features/probes';
@@ -11,4 +14,4 @@ export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
 export type { OverlayEndpoint, OverlayService, OverlaySettings, OverlayShare } from './share';
 export { bigTcpBytes, trialsOf } from './trials';
-export { hasOutbound, hasUplink, uplinkOf } from './uplink-plan';
+export { familyOfAddress, hasOutbound, hasUplink, uplinkOf } from './uplink-plan';

@@ -118,7 +118,8 @@ export const reportServicesContract = defineContract({
 
 export const rowSchema = z.object({
   networkId: idSchema,
-  kind: z.enum(['fdb', 'neighbor', 'link']),
+  /** `balancer`: from a service address to those of its backends. Only for `keys`, since older registries refuse it. */
+  kind: z.enum(['fdb', 'neighbor', 'link', 'balancer']),
   key: z.string(),
   value: z.string(),
 });

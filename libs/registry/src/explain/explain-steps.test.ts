@@ -30,6 +30,7 @@ function end(name: Name, host: string, other: Name, ways: TriedWay[]): End {
   const record = { state: 'held', endpointId: name } as End['records'][number]['record'];
   return {
     endpoint,
+    hostId: host,
     host: {
       id: host,
       name: host,

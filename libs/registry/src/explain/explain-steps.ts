@@ -5,7 +5,7 @@ import { maxStatusRows, type ReplyOf, type explainContract } from '@skein/contra
 import { usedAddressesOf } from '@skein/share';
 import { isPluggedRow } from '@skein/vxlan';
 import type { NetworkEntry } from '../state/entries';
-import { step, unknownStep, type End, type Step } from './step';
+import { step, unknownStep, type End, type HostEnd, type Step } from './step';
 import { mtuStep, probeStep } from './way-steps';
 
 export interface Findings {
@@ -28,6 +28,18 @@ export function stepsOf({ network, mtu, from, to }: Findings): Step[] {
     ...[from, to].flatMap((end) => pluggedSteps(network, end)),
     ...rowSteps(network, from, to),
     ...probeSteps(network, from, to),
+  ];
+}
+
+/** For a connection from outside that `entry` accepts and sends to `backend`. */
+export function entrySteps(network: NetworkEntry, entry: HostEnd, backend: End): Step[] {
+  return [
+    committedStep(backend),
+    holderStep(backend),
+    hostStep(backend),
+    programmedStep(network, backend, backend.endpoint.revision),
+    ...pluggedSteps(network, backend),
+    ...(entry.hostId === backend.hostId ? [] : [probeStep(network, entry, backend)]),
   ];
 }
 

@@ -1,5 +1,5 @@
 // Traces the path between two endpoints: reads the records of their addresses from the store, asks both agents for their entries, and
-// evaluates the steps (P8). For a service, traces the paths to its backends.
+// evaluates the steps (P8). For a service, traces the paths to its backends, also from a client outside of the network.
 
 import {
   addressRecordSchema,
@@ -8,19 +8,28 @@ import {
   SkeinError,
   type ParsedRequestOf,
   type ReplyOf,
+  type ServiceView,
   type explainContract,
 } from '@skein/contracts';
-import { parsePrefixedAddress, sortableAddress } from '@skein/ip';
+import { cidr, contains, formatAddress, parseAddress, sortableAddress } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { networkMtu } from '@skein/share';
+import { formatPort, networkMtu } from '@skein/share';
 import type { Store } from '@skein/store-client';
+import { entriesOf, familyOfAddress, slotsOf } from '@skein/vxlan';
 import type { Feeds } from '../feeds/feeds';
 import type { ServiceCatalog } from '../services/service-catalog';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { rowKeysOf, stepsOf, verdictOf } from './explain-steps';
-import { serviceStep, tracedBackends } from './service-step';
-import type { AgentStatus, End, Step } from './step';
+import { entrySteps, rowKeysOf, stepsOf, verdictOf } from './explain-steps';
+import {
+  balancerStep,
+  maxTraced,
+  portSteps,
+  serviceStep,
+  tracedBackends,
+  type Balanced,
+} from './service-step';
+import type { AgentStatus, End, HostEnd, Step } from './step';
 
 export interface ExplainerOptions {
   readonly store: Store;
@@ -31,12 +40,15 @@ export interface ExplainerOptions {
 }
 
 type Request = ParsedRequestOf<typeof explainContract>;
+type Place = Pick<EndpointEntry, 'host' | 'networkId'>;
 type Pair = readonly [EndpointEntry, EndpointEntry];
 
 /** The endpoints that a name in the request stands for. */
 interface Side {
   readonly endpoints: readonly EndpointEntry[];
-  readonly steps: readonly Step[];
+  readonly service?: ServiceView;
+  /** The name resolves to the backends, not to the service's addresses. */
+  readonly isDirect?: boolean;
 }
 
 const agentTimeoutMs = 2_000;
@@ -54,45 +66,130 @@ export class Explainer {
   ): Promise<ReplyOf<typeof explainContract>> {
     const { view } = this.#options;
     const network = await view.findNetwork(request.network, context.deadline);
-    const sources = await this.#side(network.id, 'from', request, context);
-    const targets = await this.#side(network.id, 'to', request, context);
-    const paths = await Promise.all(
-      pairsOf(sources.endpoints, targets.endpoints).map((pair) =>
-        this.#trace(network, pair, context),
-      ),
-    );
+    const client = outsideAddress(network, request.from);
+    const all = await (client === undefined
+      ? this.#inside(network, request, context)
+      : this.#fromOutside(network, { client, request }, context));
     // Paths to the backends of a service have steps in common.
-    const all = [...sources.steps, ...targets.steps, ...paths.flat()];
-    const steps =
-      paths.length === 1 ? all : [...new Map(all.map((each) => [each.detail, each])).values()];
+    const hasService = all.some(({ step }) => step === 'service');
+    const steps = hasService ? [...new Map(all.map((each) => [each.detail, each])).values()] : all;
     return { revision: view.revision, ...verdictOf(steps), steps };
   }
 
-  /** The endpoint with this id or name, else the backends of the service or shared alias, else the endpoint with this alias. */
+  async #inside(network: NetworkEntry, request: Request, context: RequestContext): Promise<Step[]> {
+    const sources = await this.#side(network.id, 'from', request, context);
+    const targets = await this.#side(network.id, 'to', request, context);
+    const { service } = targets;
+    const balancing = service === undefined || targets.isDirect ? [] : sources.endpoints;
+    const steps = await Promise.all([
+      ...[...new Set(balancing.map(({ host }) => host))].map(async (hostId) => {
+        const wanted = service ? this.#balanced(service, hostId, 'address') : [];
+        if (wanted.length === 0) return [];
+        return (await this.#balancer(network, { hostId, wanted }, context)).steps;
+      }),
+      ...pairsOf(sources.endpoints, targets.endpoints).map((pair) =>
+        this.#trace(network, pair, context),
+      ),
+    ]);
+    const services = [sources.service, service].flatMap((each) => (each ? serviceStep(each) : []));
+    return [...services, ...steps.flat()];
+  }
+
+  async #fromOutside(
+    network: NetworkEntry,
+    { client, request }: { readonly client: string; readonly request: Request },
+    context: RequestContext,
+  ): Promise<Step[]> {
+    const { state } = this.#options.view;
+    const { service, endpoints } = await this.#side(network.id, 'to', request, context, true);
+    if (service === undefined) {
+      const message = `${client} is outside of network ${network.name}, so it reaches only the published ports of services, and ${request.to} is no service`;
+      throw new SkeinError('service_not_found', message, { field: 'to' });
+    }
+    const accepting = state.servicesOf(network.id).get(service.name)?.accepted.keys() ?? [];
+    const up = [...accepting].filter((id) => state.host(id)?.state === 'up').sort();
+    const entries = await Promise.all(
+      up.slice(0, maxTraced).map((hostId) => {
+        const wanted = this.#balanced(service, hostId, 'port');
+        return this.#balancer(network, { hostId, wanted }, context);
+      }),
+    );
+    const backends = await Promise.all(
+      endpoints.map((endpoint) => this.#end(endpoint, rowKeysOf([endpoint]), context)),
+    );
+    return [
+      serviceStep(service),
+      ...portSteps(service, client),
+      ...entries.flatMap(({ steps }) => steps),
+      ...entries.flatMap(({ end }) => backends.flatMap((each) => entrySteps(network, end, each))),
+    ];
+  }
+
+  /** What the host's kernel should hold for the service's addresses, or for its first ports. */
+  #balanced({ networkId, name }: ServiceView, hostId: string, by: 'address' | 'port'): Balanced[] {
+    const { state } = this.#options.view;
+    const shared = state.servicesOf(networkId).get(name)?.sharedWith(hostId);
+    const network = state.network(networkId);
+    if (shared === undefined || network === undefined) return [];
+    const entering = { ...network, mtu: 0, entryHosts: [hostId] };
+    const destinations =
+      by === 'address'
+        ? shared.addresses.map((address) => ({ text: address, address }))
+        : (shared.ports ?? []).flatMap((port) =>
+            entriesOf(entering, { ...shared, ports: [port] }, hostId).map(({ address }) => ({
+              text: `port ${formatPort(port)}`,
+              address,
+            })),
+          );
+    return destinations.slice(0, maxTraced).map((each) => {
+      const { targets } = slotsOf(shared, familyOfAddress(each.address), hostId);
+      return { ...each, targets: [...new Set(targets)] };
+    });
+  }
+
+  async #balancer(
+    { id: networkId }: NetworkEntry,
+    { hostId, wanted }: { readonly hostId: string; readonly wanted: readonly Balanced[] },
+    context: RequestContext,
+  ): Promise<{ end: HostEnd; steps: Step[] }> {
+    const keys = wanted.map(({ address }) => address);
+    const end = await this.#hostEnd({ host: hostId, networkId }, keys, context);
+    return { end, steps: wanted.map((each) => balancerStep(end, each)) };
+  }
+
+  /**
+   * The endpoint with this id, name or address, else the backends of the service or shared alias, else the endpoint with this alias. With
+   * `prefersService`, a container that is the only backend of its own name stands for that service.
+   */
   async #side(
     networkId: string,
     field: 'from' | 'to',
     request: Request,
     context: RequestContext,
+    prefersService = false,
   ): Promise<Side> {
     const { view, services } = this.#options;
-    const name = request[field].toLowerCase();
-    const known = view.endpoint(networkId, request[field]);
-    const isEndpoint = known?.name === name || known?.id === request[field];
+    const { record } = await this.#record(networkId, request[field]);
+    const holder = record?.state === 'held' ? (record.service ?? record.endpointId) : undefined;
+    const reference = holder ?? request[field];
+    const name = reference.toLowerCase();
+    const known = view.endpoint(networkId, reference);
+    const isEndpoint = known?.name === name || known?.id === reference;
     const asked = { network: networkId, service: name.replace(/^tasks\./, '') };
-    const service = isEndpoint
-      ? undefined
-      : await services.get(asked, context).catch((thrown: unknown) => {
-          if (SkeinError.from(thrown).code !== 'service_not_found') throw thrown;
-          return undefined;
-        });
+    const service =
+      isEndpoint && !prefersService && record?.service === undefined
+        ? undefined
+        : await services.get(asked, context).catch((thrown: unknown) => {
+            if (SkeinError.from(thrown).code !== 'service_not_found') throw thrown;
+            return undefined;
+          });
     if (service === undefined) {
-      return { endpoints: [await this.#endpoint(networkId, field, request, context)], steps: [] };
+      return { endpoints: [await this.#endpoint(networkId, field, reference, context)] };
     }
     const endpoints = tracedBackends(service).flatMap(
       ({ endpointId }) => view.state.endpoint(endpointId) ?? [],
     );
-    return { endpoints, steps: [serviceStep(service)] };
+    return { endpoints, service, isDirect: asked.service !== name };
   }
 
   async #trace(
@@ -114,11 +211,11 @@ export class Explainer {
   async #endpoint(
     networkId: string,
     field: 'from' | 'to',
-    request: Request,
+    reference: string,
     { deadline }: RequestContext,
   ): Promise<EndpointEntry> {
     try {
-      return await this.#options.view.findEndpoint(networkId, request[field], deadline);
+      return await this.#options.view.findEndpoint(networkId, reference, deadline);
     } catch (thrown) {
       const { code, message, facts } = SkeinError.from(thrown);
       if (code !== 'endpoint_not_found') throw thrown;
@@ -127,38 +224,42 @@ export class Explainer {
   }
 
   async #end(endpoint: EndpointEntry, rowKeys: string[], context: RequestContext): Promise<End> {
-    const { view, feeds } = this.#options;
-    const [records, status] = await Promise.all([
+    const [records, end] = await Promise.all([
       Promise.all(endpoint.addresses.map((address) => this.#record(endpoint.networkId, address))),
-      this.#status(endpoint, rowKeys, context),
+      this.#hostEnd(endpoint, rowKeys, context),
     ]);
+    return { ...end, endpoint, records };
+  }
+
+  async #hostEnd(place: Place, rowKeys: string[], context: RequestContext): Promise<HostEnd> {
+    const { view, feeds } = this.#options;
+    const status = await this.#status(place, rowKeys, context);
     return {
-      endpoint,
-      host: view.state.host(endpoint.host),
-      records,
+      hostId: place.host,
+      host: view.state.host(place.host),
       status,
-      digest: view.state.digestOf(endpoint.host),
-      acked: feeds.feed(endpoint.host)?.acked ?? 0,
+      digest: view.state.digestOf(place.host),
+      acked: feeds.feed(place.host)?.acked ?? 0,
     };
   }
 
-  async #record(networkId: string, prefixed: string): Promise<End['records'][number]> {
-    const parsed = parsePrefixedAddress(prefixed);
-    if (!parsed.ok) return { address: prefixed, record: null };
-    const address = prefixed.slice(0, prefixed.indexOf('/'));
-    const key = keys.address(networkId, sortableAddress(parsed.value.address));
+  /** `text`: an address, with or without prefix length. Anything else has no record. */
+  async #record(networkId: string, text: string): Promise<End['records'][number]> {
+    const [address = ''] = text.split('/');
+    const parsed = parseAddress(address);
+    if (!parsed.ok) return { address, record: null };
+    const key = keys.address(networkId, sortableAddress(parsed.value));
     const kv = await this.#options.store.get(key);
     if (kv === undefined) return { address, record: null };
     return { address, record: addressRecordSchema.safeParse(JSON.parse(kv.value)).data ?? null };
   }
 
   async #status(
-    endpoint: EndpointEntry,
+    { host: instance, networkId: network }: Place,
     rowKeys: string[],
     context: RequestContext,
   ): Promise<End['status']> {
     const timeoutMs = Math.min(agentTimeoutMs, context.deadline.remainingMs() / 2);
-    const { host: instance, networkId: network } = endpoint;
     const { requestId } = context;
     const ask = (filter: { keys?: string[] }): Promise<AgentStatus> =>
       this.#options.messenger.request(
@@ -176,6 +277,14 @@ export class Explainer {
       return { unreachable: SkeinError.from(thrown).message };
     }
   }
+}
+
+/** The text in canonical form, if it is an address outside of the network's subnets. */
+function outsideAddress({ subnets }: NetworkEntry, text: string): string | undefined {
+  const parsed = parseAddress(text);
+  if (!parsed.ok || subnets.some((each) => contains(cidr(each.cidr), parsed.value)))
+    return undefined;
+  return formatAddress(parsed.value);
 }
 
 /** As few pairs as are needed for each endpoint to be in one. */

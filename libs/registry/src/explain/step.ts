@@ -11,17 +11,21 @@ import type { EndpointEntry, HostEntry } from '../state/entries';
 export type Step = ReplyOf<typeof explainContract>['steps'][number];
 export type AgentStatus = ReplyOf<typeof agentStatusContract>;
 
-export interface End {
-  readonly endpoint: EndpointEntry;
+export interface HostEnd {
+  readonly hostId: string;
   readonly host: HostEntry | undefined;
-  /** Record of each address in the store. */
-  readonly records: readonly { readonly address: string; readonly record: AddressRecord | null }[];
   /** Expected digest of the host's share. */
   readonly digest: string;
   /** Revision up to which the agent has acknowledged its share. */
   readonly acked: number;
   /** Status of the agent, or why there is none. */
   readonly status: AgentStatus | { readonly unreachable: string };
+}
+
+export interface End extends HostEnd {
+  readonly endpoint: EndpointEntry;
+  /** Record of each address in the store. */
+  readonly records: readonly { readonly address: string; readonly record: AddressRecord | null }[];
 }
 
 /** A step without a result does not count as failed. */

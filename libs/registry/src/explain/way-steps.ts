@@ -4,10 +4,10 @@ import type { TriedWay } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
 import { overlayMtuOf } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
-import { step, unknownStep, type End, type Step } from './step';
+import { step, unknownStep, type HostEnd, type Step } from './step';
 
 /** `mtu` is the network's MTU as its hosts receive it. */
-export function mtuStep(network: NetworkEntry, mtu: number, ends: readonly End[]): Step {
+export function mtuStep(network: NetworkEntry, mtu: number, ends: readonly HostEnd[]): Step {
   const hosts = ends.flatMap(({ host }) => host ?? []);
   const carried = hosts.map((host) => ({ host: host.id, carriesMtu: overlayMtuOf(host) }));
   const tight = carried.find(({ carriesMtu }) => carriesMtu < mtu);
@@ -23,15 +23,15 @@ export function mtuStep(network: NetworkEntry, mtu: number, ends: readonly End[]
 }
 
 /** Result of the latest probes from the host of `at` to the host of `target`. */
-export function probeStep(network: NetworkEntry, at: End, target: End): Step {
+export function probeStep(network: NetworkEntry, at: HostEnd, target: HostEnd): Step {
   const [from, to] = [nameOf(at), nameOf(target)];
-  const facts = { host: at.endpoint.host, to: target.endpoint.host };
+  const facts = { host: at.hostId, to: target.hostId };
   if ('unreachable' in at.status) {
     const detail = `The path from ${from} to ${to} is unknown: the agent of ${from} does not answer`;
     return unknownStep('probe', detail, facts);
   }
   const way = at.status.ways?.find(
-    ({ networkId, host }) => networkId === network.id && host === target.endpoint.host,
+    ({ networkId, host }) => networkId === network.id && host === target.hostId,
   );
   if (way === undefined || way.state === null) {
     return step('probe', true, `Host ${from} has not tested the path to ${to} often enough yet`, {
@@ -47,7 +47,7 @@ export function probeStep(network: NetworkEntry, at: End, target: End): Step {
   return step('probe', isOk, describe(way, from, to) + remedy, { ...facts, ...found });
 }
 
-const nameOf = ({ endpoint, host }: End): string => host?.name ?? endpoint.host;
+const nameOf = ({ hostId, host }: HostEnd): string => host?.name ?? hostId;
 
 function describe(way: TriedWay, from: string, to: string): string {
   const last = way.answeredAgoMs === undefined ? '' : `, last ${ago(way.answeredAgoMs)}`;

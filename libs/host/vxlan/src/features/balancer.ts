@@ -37,6 +37,24 @@ export const balancer: Feature = (part, { self }) => {
   }
 };
 
+/** The backends to which the found objects lead each of these addresses. Addresses that they do not balance are left out. */
+export function targetsIn(
+  found: readonly KernelObject[],
+  addresses: readonly string[],
+): Map<string, Set<string>> {
+  const elements = found.flatMap((each) =>
+    each.kind === 'element' && each.table === table ? each : [],
+  );
+  const balanced = elements.filter(
+    ({ set, key }) => set.startsWith('services-') && addresses.includes(key),
+  );
+  const targets = new Map(balanced.map(({ key }) => [key, new Set<string>()]));
+  for (const { set, key, value = '' } of elements) {
+    if (set.startsWith('slots-')) targets.get(key.slice(0, key.indexOf(' ')))?.add(value);
+  }
+  return targets;
+}
+
 function chain(netns: string, name: string, rules: readonly string[]): Chain {
   return { kind: 'chain', netns, purpose, table, name, rules };
 }
