@@ -97,6 +97,10 @@ function shownIn(namespace: string): string[] {
     (item['addr_info'] as Item[] | undefined)?.sort((one, other) =>
       String(one['local']).localeCompare(String(other['local'])),
     );
+    // The kernel updates this flag up to a second late. `LOWER_UP` tells the same.
+    item['flags'] = (item['flags'] as string[] | undefined)?.filter(
+      (flag) => flag !== 'NO-CARRIER',
+    );
     // The other links have random MACs.
     const mac = ['br0', 'eth0', 'probe1'].includes(String(item['ifname'])) ? item['address'] : '';
     return `${namespace} ${JSON.stringify(item, fields)} ${String(mac)}`;
