@@ -92,7 +92,7 @@ class ServicesBench {
     await this.stack.ask('POST', '/v1/networks', { name, subnets: [{ cidr }], services });
     const [client, server] = [`${name}-client`, `${name}-server`];
     await this.#attach(name, await this.#container('h1', client));
-    const address = await this.#attach(name, await this.#container('h2', server), ['web']);
+    const address = await this.#attach(name, await this.#container('h2', server), 'web');
     return { client: inside(client), server: inside(server), address };
   }
 
@@ -102,9 +102,9 @@ class ServicesBench {
   }
 
   /** Returns its address when all hosts have confirmed it. */
-  async #attach(network: string, endpoint: object, services: string[] = []): Promise<string> {
+  async #attach(network: string, endpoint: object, service?: string): Promise<string> {
     const path = `/v1/networks/${network}/endpoints?wait=10000`;
-    return firstAddress(await this.stack.ask('POST', path, { ...endpoint, services }));
+    return firstAddress(await this.stack.ask('POST', path, { ...endpoint, service }));
   }
 
   async #compare(
@@ -179,7 +179,7 @@ class ServicesBench {
       this.signal.throwIfAborted();
       const endpoint = await this.#container('h2', `backend-${round}`);
       const startMs = performance.now();
-      await this.#attach('balanced', endpoint, ['web']);
+      await this.#attach('balanced', endpoint, 'web');
       if (round > 0) skein.push({ 'until all hosts have it': performance.now() - startMs });
     }
     return rowsOf(
