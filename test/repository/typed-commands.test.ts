@@ -90,6 +90,8 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'docs/runbooks/rotate-secrets.md': { 'docker-compose': 'test/deploy/compose.test.ts' },
   'docs/services.md': {
+    'skein network create': 'test/stack/service-addresses.test.ts',
+    'skein service show': 'test/stack/service-addresses.test.ts',
     'skein service publish': 'test/stack/published-ports.test.ts',
     'skein service unpublish': 'test/stack/published-ports.test.ts',
   },
