@@ -128,7 +128,7 @@ it('leads a client through a host without a backend, and names a host where a pr
     (await stack.call('GET', `/v1/hosts/${host}`)).body.vtep;
   const ask = async (host: string, port: number): Promise<string> => {
     const argv = node(`net.connect(${port}, '${await vtepOf(host)}').pipe(process.stdout)`);
-    return (await control.call('run', { argv, timeoutMs: 5_000 })).stdout;
+    return (await control.call('run', { world: true, argv, timeoutMs: 5_000 })).stdout;
   };
   try {
     await eventually(async () => (await ask('h2', 18081)) !== '', 30_000);
