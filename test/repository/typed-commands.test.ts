@@ -79,6 +79,16 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'SKEIN_TOKEN=': 'test/authority/join-a-host.test.ts',
   },
   'docs/nats.md': { 'nats context': 'not tried: the NATS CLI keeps it for its user' },
+  'docs/networks.md': { skein: 'test/stack/routing.test.ts' },
+  'docs/services.md': {
+    'skein network create': 'test/stack/service-addresses.test.ts',
+    'skein service show': 'test/stack/service-addresses.test.ts',
+    'skein service publish': 'test/stack/published-ports.test.ts',
+    'skein service unpublish': 'test/stack/published-ports.test.ts',
+    'skein attach': 'test/stack/routing.test.ts',
+    'skein endpoint update': 'test/stack/routing.test.ts',
+    'skein network route': 'test/stack/routing.test.ts',
+  },
   'docs/runbooks/join-a-host.md': {
     'skein host token revoke': 'test/authority/join-a-host.test.ts',
     'skein agent': 'test/authority/join-a-host.test.ts',
@@ -89,12 +99,6 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     systemctl: 'test/deploy/units.test.ts',
   },
   'docs/runbooks/rotate-secrets.md': { 'docker-compose': 'test/deploy/compose.test.ts' },
-  'docs/services.md': {
-    'skein network create': 'test/stack/service-addresses.test.ts',
-    'skein service show': 'test/stack/service-addresses.test.ts',
-    'skein service publish': 'test/stack/published-ports.test.ts',
-    'skein service unpublish': 'test/stack/published-ports.test.ts',
-  },
   'docs/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.test.ts' },
   'docs/runbooks/replace-a-manager.md': { 'skein cluster promote': 'test/stack/operators.test.ts' },
 };

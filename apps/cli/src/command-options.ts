@@ -5,7 +5,10 @@ import { InvalidArgumentError } from 'commander';
 
 export type Options = Record<string, unknown>;
 
-export const repeat = (value: string, earlier: string[] | undefined) => [...(earlier ?? []), value];
+export const repeat = (value: string, earlier: string[] | false | undefined) => [
+  ...(earlier || []),
+  value,
+];
 
 export const commas = (text: string): string[] => text.split(',').map((part) => part.trim());
 

@@ -116,6 +116,7 @@ function networks(program: SkeinCommand): void {
     .option('--reserve <name=address>', 'reserve an address of the subnet; can be repeated', label)
     .examples('skein network add-subnet web 10.10.0.0/24')
     .runs(load, 'addSubnet');
+  routes(network);
   network
     .command('addresses <network>')
     .description('show address usage and the holder of each address')
@@ -139,9 +140,36 @@ function networks(program: SkeinCommand): void {
     .runs(load, 'include');
 }
 
+function routes(network: SkeinCommand): void {
+  const route = network.command('route').description('send prefixes through endpoints');
+  const load = () => import('./commands/network-route');
+  const wait = 'how long to wait until all hosts have programmed it';
+  route
+    .command('add <network> <prefix>')
+    .description("send the containers' traffic to a prefix through an endpoint")
+    .requiredOption('--via <endpoint>', 'name of an endpoint, or a floating address')
+    .option('--wait <ms>', wait, milliseconds)
+    .examples('skein network route add web 192.168.7.0/24 --via vpn')
+    .runs(load, 'add');
+  route
+    .command('list <network>')
+    .alias('ls')
+    .description('list the routes of a network')
+    .examples('skein network route list web')
+    .lists(load, 'list');
+  route
+    .command('delete <network> <prefix>')
+    .alias('rm')
+    .description('delete a route')
+    .option('--wait <ms>', wait, milliseconds)
+    .examples('skein network route delete web 192.168.7.0/24')
+    .runs(load, 'remove');
+}
+
 function endpoints(program: SkeinCommand): void {
   const endpoint = program.command('endpoint').description('manage endpoints');
   const load = () => import('./commands/endpoint');
+  const allowHelp = 'let it also send from a floating address or a prefix; can be repeated';
   const attach = (command: SkeinCommand): SkeinCommand =>
     command
       .requiredOption('--host <host>', 'host that the endpoint is on')
@@ -154,6 +182,7 @@ function endpoints(program: SkeinCommand): void {
         'allocate addresses of this family only; can be repeated',
         repeat,
       )
+      .option('--allow-address <address|prefix>', allowHelp, repeat)
       .option('--mac <mac>', 'static MAC address')
       .option('--alias <name>', 'additional DNS name; can be repeated', repeat)
       .option('--service <name>', 'service to join as a backend')
@@ -182,6 +211,14 @@ function endpoints(program: SkeinCommand): void {
     .description('show details of an endpoint')
     .examples('skein endpoint show web a')
     .runs(load, 'show');
+  endpoint
+    .command('update <network> <endpoint>')
+    .description('replace the further addresses that an endpoint may send from')
+    .option('--allow-address <address|prefix>', allowHelp, repeat)
+    .option('--no-allow-address', 'allow only its own addresses')
+    .option('--wait <ms>', 'how long to wait until all hosts have programmed it', milliseconds)
+    .examples('skein endpoint update web a --allow-address 10.1.0.100')
+    .runs(load, 'update');
   detach(
     endpoint
       .command('delete <network> <endpoint>')

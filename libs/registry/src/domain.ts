@@ -6,6 +6,7 @@ import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { CommandFence } from './command-fence';
 import { AddressRelease } from './endpoints/address-release';
+import { Allowances } from './endpoints/allowances';
 import { Attachments } from './endpoints/attachments';
 import { Detachments } from './endpoints/detachments';
 import { OwnEndpoints } from './endpoints/own-endpoints';
@@ -117,6 +118,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     logger,
   });
   const attachments = new Attachments({ store, view, feeds, send, time, ids, restore });
+  const allowances = new Allowances({ view, attachments, send, time, restore });
   const enrolments = new Enrolments({
     view,
     messenger,
@@ -141,6 +143,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     fencing,
     removal: new HostRemoval({ store, view, roster, release, fencing, time, fence }),
     attachments,
+    allowances,
     detachments: new Detachments({
       view,
       feeds,
@@ -155,7 +158,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
     traffic: new TrafficQuery({ view, messenger, time }),
-    queries: new Queries({ view, roster, feeds, time, leaseMs, registry, restore }),
+    queries: new Queries({ view, allowances, roster, feeds, time, leaseMs, registry, restore }),
     services,
     ports,
     portLabels,
@@ -187,6 +190,7 @@ export function startDomain({
   serviceUpkeep,
   commands,
   restore,
+  allowances,
 }: Domain): () => void {
   feeds.start();
   restore.start();
@@ -194,6 +198,7 @@ export function startDomain({
   fencing.start();
   addressRelease.start();
   nameHandover.start();
+  allowances.start();
   portLabels.start();
   serviceUpkeep.start();
   return () => {
@@ -202,6 +207,7 @@ export function startDomain({
     liveness.stop();
     addressRelease.stop();
     nameHandover.stop();
+    allowances.stop();
     portLabels.stop();
     serviceUpkeep.stop();
     commands.stop();

@@ -148,7 +148,11 @@ export class World {
     const gateways = subnets.map(({ gateway }) => {
       const key = keys.address(id, sortableAddress(address(gateway)));
       const held = { address: gateway, networkId: id, state: 'held', kind: 'gateway', cause };
-      return { type: 'put' as const, key, value: JSON.stringify(held) };
+      return {
+        type: 'put' as const,
+        key,
+        value: JSON.stringify({ ...held, reservedAs: 'gateway' }),
+      };
     });
     await this.store.txn({
       success: [

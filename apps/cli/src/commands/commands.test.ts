@@ -27,7 +27,7 @@ describe('completion', () => {
   it('contains all commands with their options', () => {
     const script = completionScript(program, 'bash');
     expect(script).toMatch(
-      /^ {4}"network"\) words="create list show update delete add-subnet addresses/m,
+      /^ {4}"network"\) words="create list show update delete add-subnet route addresses/m,
     );
     expect(script).toMatch(/^ {4}"network create"\) words=".*--subnet/m);
     expect(script).toMatch(/^ {4}"network ls"\) words=".*--watch/m);

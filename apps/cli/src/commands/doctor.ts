@@ -10,6 +10,7 @@ import { checkEngines } from './engine-checks';
 import type { Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
+import { spoofingRemedy } from '@skein/errors';
 import { bigTcpFindings, mtuFindings } from './underlay-checks';
 
 const marks = { ok: colors.green('✔'), warning: colors.yellow('!'), broken: colors.red('✘') };
@@ -135,7 +136,10 @@ async function hosts(api: Api): Promise<Finding[]> {
       // Dropped frames caused no harm, and their sender may no longer exist.
       ...known.flatMap(({ name, dropped }) => {
         const text = droppedText(dropped);
-        return text === undefined ? [] : [finding(`host ${name}`, 'ok', `dropped ${text}`)];
+        const remedy = (dropped?.spoofed ?? 0) > 0 ? `; ${spoofingRemedy}` : '';
+        return text === undefined
+          ? []
+          : [finding(`host ${name}`, 'ok', `dropped ${text}${remedy}`)];
       }),
     ];
   });

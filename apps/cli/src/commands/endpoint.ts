@@ -4,6 +4,7 @@ import type { EndpointSpec, EndpointView } from '@skein/contracts';
 import type { AttachedEndpoint } from '@skein/gateway-client';
 import { colors, fields, time } from '@skein/cli-output';
 import { faultsOfLabels } from '@skein/share';
+import { SkeinError } from '@skein/errors';
 import { demandConsent, type Session } from '../session';
 
 export interface AttachOptions {
@@ -12,6 +13,7 @@ export interface AttachOptions {
   readonly alias?: string[];
   readonly service?: string;
   readonly address?: string[];
+  readonly allowAddress?: string[];
   readonly mac?: string;
   readonly family?: EndpointSpec['families'];
   readonly netns?: string;
@@ -29,6 +31,7 @@ export async function attach({ api, out }: Session, network: string, options: At
     mac: options.mac,
     aliases: options.alias,
     addresses: options.address,
+    allowedAddresses: options.allowAddress,
     families: options.family,
     labels: options.label,
     sandbox: netns === undefined ? undefined : { netns, interface: options.interface },
@@ -84,6 +87,21 @@ export async function show({ api, out }: Session, network: string, endpoint: str
   );
 }
 
+export async function update(
+  { api, out }: Session,
+  network: string,
+  endpoint: string,
+  { allowAddress, wait }: { allowAddress?: string[] | false; wait?: number },
+) {
+  if (allowAddress === undefined) {
+    throw new SkeinError('invalid_request', 'Give --allow-address or --no-allow-address');
+  }
+  const place = '/v1/networks/{network}/endpoints/{endpoint}';
+  const body = { allowedAddresses: allowAddress || [] };
+  const changing = api.patch(place, body, { network, endpoint, wait });
+  out.show(await out.progress(`updating ${endpoint}`, changing), describe);
+}
+
 export async function detach(
   { api, out }: Session,
   network: string,
@@ -111,6 +129,8 @@ function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
     ['host', endpoint.host],
     ['addresses', endpoint.addresses.join(', ')],
     ['IPv6', endpoint.isIpv6Disabled && 'disabled in its container'],
+    ['allowed', endpoint.allowedAddresses?.join(', ')],
+    ['address label', endpoint.addressLabelFault && `no effect: ${endpoint.addressLabelFault}`],
     ['mac', endpoint.mac],
     ['shared name', endpoint.shared?.name],
     ['not ready', endpoint.unready],

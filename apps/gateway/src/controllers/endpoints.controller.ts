@@ -5,6 +5,7 @@ import {
   createEndpointsContract,
   createEndpointsEachContract,
   deleteEndpointContract,
+  endpointChangeSchema,
   endpointSpecSchema,
   endpointViewSchema,
   getEndpointContract,
@@ -17,6 +18,7 @@ import {
   referenceSchema,
   revisionSchema,
   SkeinError,
+  updateEndpointContract,
   type EndpointSpec,
   type ErrorCode,
   type RequestOf,
@@ -224,6 +226,39 @@ export class EndpointsController {
   })
   getEndpoint({ params }: Params<typeof endpointParams>, { ask }: RouteContext) {
     return ask(getEndpointContract, params);
+  }
+
+  @Route('PATCH', '/v1/networks/{network}/endpoints/{endpoint}', {
+    summary: 'Replaces the further addresses that an endpoint may send from.',
+    role: 'operator',
+    params: endpointParams,
+    query: waitQuery,
+    body: endpointChangeSchema,
+    bodyExample: { allowedAddresses: ['10.1.0.100', '192.168.7.0/24'] },
+    returns: 'The changed endpoint.',
+    reply: attachedSchema,
+    example: { ...endpointExample, allowedAddresses: ['10.1.0.100'], behind: [] },
+    hasEtag: true,
+    errors: [
+      'network_not_found',
+      'endpoint_not_found',
+      'feature_missing',
+      'address_taken',
+      'address_reserved',
+      'limit_reached',
+      'precondition_failed',
+      'unknown_outcome',
+    ],
+  })
+  updateEndpoint(
+    input: Params<typeof endpointParams> &
+      Query<typeof waitQuery> &
+      Body<typeof endpointChangeSchema>,
+    { ask }: RouteContext,
+  ) {
+    const { waitMs, timeoutMs } = waitOf(input.query);
+    const request = { ...input.params, ...input.body, waitMs, ...input.precondition };
+    return ask(updateEndpointContract, request, { timeoutMs });
   }
 
   @Route('DELETE', '/v1/networks/{network}/endpoints/{endpoint}', {

@@ -165,7 +165,7 @@ export class NetworksController {
   }
 
   @Route('PATCH', '/v1/networks/{network}', {
-    summary: 'Changes the MTU, labels and options of a network, also while it is in use.',
+    summary: 'Changes the MTU, labels, options and routes of a network, also while it is in use.',
     description:
       'Fields that are left out stay as they are. Answers when every live host of the network has programmed the change, or when ' +
       '`wait` has passed; `behind` then lists the hosts that have not.',
@@ -181,6 +181,7 @@ export class NetworksController {
     hasEtag: true,
     errors: [
       'network_not_found',
+      'endpoint_not_found',
       'feature_missing',
       'host_not_up',
       'network_in_use',

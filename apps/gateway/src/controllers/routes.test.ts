@@ -76,6 +76,7 @@ describe('route table', () => {
       'GET /v1/traffic',
       'PATCH /v1/cluster/defaults',
       'PATCH /v1/networks/{network}',
+      'PATCH /v1/networks/{network}/endpoints/{endpoint}',
       'PATCH /v1/networks/{network}/services/{service}',
       'POST /v1/addresses:audit',
       'POST /v1/cluster/leader',

@@ -10,6 +10,7 @@ import {
   describeOwnContract,
   detachOwnContract,
   gatheredAttachesContract,
+  updateEndpointContract,
   updateNetworkContract,
   publishPortsContract,
   unpublishPortsContract,
@@ -58,6 +59,13 @@ export class RegistryEndpointsController {
     const { networkUpdates, queries } = this.current.domain;
     const { network, ...programmed } = await networkUpdates.update(request, context);
     return { ...queries.network(network), ...programmed };
+  }
+
+  @Serve(updateEndpointContract, { role: 'active' })
+  async allow(request: ParsedRequestOf<typeof updateEndpointContract>, context: RequestContext) {
+    const { allowances, queries } = this.current.domain;
+    const { endpoint, faults: _, ...programmed } = await allowances.set(request, context);
+    return { ...queries.endpoint(endpoint), ...programmed };
   }
 
   @Serve(attachOwnContract, { role: 'active' })

@@ -4,6 +4,7 @@
 import {
   endpointAttachedEvent,
   endpointDetachedEvent,
+  endpointUpdatedEvent,
   hostDownEvent,
   hostRemovedEvent,
   hostUpEvent,
@@ -127,10 +128,13 @@ function changedFields(before: Record<string, unknown>, after: Record<string, un
 
 function endpointFact({ before, after }: Change<EndpointRecord>): FactContent | null {
   const endpoint = after ?? before;
-  if (endpoint === undefined || (before !== undefined && after !== undefined)) return null;
-  const event = after === undefined ? endpointDetachedEvent : endpointAttachedEvent;
-  const { id, networkId, name, host, addresses } = endpoint;
-  return { event, subject: id, facts: { networkId, endpointId: id, name, host, addresses } };
+  if (endpoint === undefined) return null;
+  const { id, networkId, name, host, addresses, allowedAddresses } = endpoint;
+  if (before && after && before.allowedAddresses?.join() === allowedAddresses?.join()) return null;
+  const written = before === undefined ? endpointAttachedEvent : endpointUpdatedEvent;
+  const event = after === undefined ? endpointDetachedEvent : written;
+  const facts = { networkId, endpointId: id, name, host, addresses };
+  return { event, subject: id, facts: allowedAddresses ? { ...facts, allowedAddresses } : facts };
 }
 
 function portFacts({ before, after }: Change<PortsRecord>): FactContent[] {

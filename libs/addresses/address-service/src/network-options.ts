@@ -13,7 +13,15 @@ import {
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { checkMtu, put, unchanged, type Plan, type Versioned } from '@skein/ipam';
-import { canonicalJson, optionsOff, sharedOptionsOf, withOptions } from '@skein/share';
+import {
+  canonicalJson,
+  demandRoutable,
+  optionsOff,
+  routePrefixOf,
+  routingLimits,
+  sharedOptionsOf,
+  withOptions,
+} from '@skein/share';
 import type { HostOptions } from '@skein/share';
 import { parseValue } from '@skein/store-client';
 import { replyOrThrow } from './address-router';
@@ -46,15 +54,17 @@ export function planChange(
   { change, ifRevisions, isFenceProgrammed }: ParsedRequestOf<typeof changeNetworkContract>,
 ): Plan<NetworkRecord> {
   demandRevision(network.modRevision, ifRevisions);
-  const { mtu: formerMtu, isFencePending: wasPending, ...before } = network.record;
+  const { mtu: formerMtu, isFencePending: wasPending, routes: _, ...before } = network.record;
   const { mtu = formerMtu, onHostLoss = wasPending ? 'fence' : before.onHostLoss } = change;
   // Invariant (P1): addresses of a lost host are freed only in a network whose hosts all have the guard.
   const isPending = onHostLoss === 'fence' && before.onHostLoss !== 'fence' && !isFenceProgrammed;
   const options = { ...before, ...change, onHostLoss: isPending ? 'keep' : onHostLoss } as const;
+  const routes = changedRoutes(network.record, change.routes);
   const after: NetworkRecord = {
     ...withOptions(before, options),
     labels: merged(before.labels, change.labels),
     ...(typeof mtu === 'number' && { mtu }),
+    ...(Object.keys(routes).length > 0 && { routes }),
     ...(isPending && { isFencePending: true }),
   };
   demandCompatible(after);
@@ -72,6 +82,16 @@ function demandCompatible(network: Pick<NetworkSpec, 'name' | 'internal' | 'outb
   if (!network.internal || network.outbound !== true) return;
   const message = `Network ${network.name} cannot be both internal and outbound: an internal network never reaches the outside`;
   throw new SkeinError('invalid_request', message, { field: 'outbound' });
+}
+
+function changedRoutes(network: NetworkRecord, change: Record<string, string | null> = {}) {
+  const given = Object.entries(change).map(([text, via]) => [routePrefixOf(text), via] as const);
+  for (const [prefix, via] of given) if (via !== null) demandRoutable(network, prefix);
+  const routes = merged(network.routes ?? {}, Object.fromEntries(given));
+  const [wanted, limit] = [Object.keys(routes).length, routingLimits.routesOfNetwork];
+  if (wanted <= limit) return routes;
+  const message = `Network ${network.name} would have ${wanted} routes: the limit is ${limit}`;
+  throw new SkeinError('limit_reached', message, { field: 'routes', facts: { limit, wanted } });
 }
 
 function merged(

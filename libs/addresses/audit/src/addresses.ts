@@ -14,6 +14,7 @@ import {
 } from '@skein/ip';
 import type { AuditedNetwork, AuditState } from './audit-state';
 import { absent, evidenceOf, put, remove, unchanged, type Finding, type Row } from './finding';
+import { floatingFindings } from './floating';
 
 export interface AuditLimits {
   /** Milliseconds since the epoch. */
@@ -36,6 +37,7 @@ export function addressFindings(
       endpointFindings(network, endpoint, users, state),
     ),
     ...heldTwice(network, users),
+    ...floatingFindings(network),
     ...macFindings(network, limits),
   ];
 }
@@ -90,7 +92,7 @@ function recordFindings({
     contains(cidr(subnet.cidr), address(record.address)),
   );
   if (isInside === false) return [outsideSubnet(network, row)];
-  if (record.state === 'resting' || record.service !== undefined) return [];
+  if (record.state === 'resting' || (record.service ?? record.floating) !== undefined) return [];
   if (record.kind !== 'endpoint') return strayReservation(network, row);
   return holderFindings({ network, row, state, limits, isUsed: users.has(sortable) });
 }

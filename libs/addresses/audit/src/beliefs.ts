@@ -3,10 +3,11 @@
 // faults.
 
 import type { EndpointRecord } from '@skein/contracts';
-import { addressFromSortable, formatAddress } from '@skein/ip';
+import { addressFromSortable, cidr, contains, formatAddress, parseAddress } from '@skein/ip';
+import { specialPrefixes } from '@skein/share';
 import type { BeliefEntry } from '@skein/ipam';
 import { usedAddressesOf } from '@skein/share';
-import { isPluggedRow, probeOf } from '@skein/vxlan';
+import { isPluggedRow, probeOf, probePrefix } from '@skein/vxlan';
 import { addressesOf } from './addresses';
 import type { AuditedNetwork } from './audit-state';
 import { evidenceOf, type Finding, type Row } from './finding';
@@ -148,10 +149,17 @@ function strangers(
     ]),
   );
   return [...neighbors]
-    .filter(([address]) => !known.has(address))
+    .filter(([address]) => !known.has(address) && !isOfUplink(address))
     .map(([subject, mac]): Finding => {
       const message = `host ${host} has a forwarding entry for ${subject} (${mac}), which no endpoint has`;
       const evidence = [`neighbor ${mac}`];
       return { kind: 'plugged_without_endpoint', networkId, host, subject, message, evidence };
     });
+}
+
+/** Uplinks have neighbor entries for addresses that no endpoint can have. */
+function isOfUplink(text: string): boolean {
+  const parsed = parseAddress(text);
+  const isIn = (prefix: string): boolean => parsed.ok && contains(cidr(prefix), parsed.value);
+  return specialPrefixes.some(isIn) && !isIn(probePrefix);
 }

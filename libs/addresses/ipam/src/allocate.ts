@@ -254,7 +254,7 @@ function chooseAddress(
 }
 
 /** Checks a static address. A resting one is allowed, since a client that requests it knows that its holder is gone. */
-function staticAddress(
+export function staticAddress(
   view: NetworkView,
   address: Address,
   { field, dependencies }: { field: string; dependencies: Dependencies },

@@ -7,6 +7,7 @@ import {
   type AllocationRequest,
 } from './allocate';
 import { namesOf } from './endpoint-index';
+import { joinFloating, leaveFloating } from './floating';
 import { type NetworkView } from './network-view';
 import { accept, refuse, type Command, type EndpointDraft, type Outcome } from './records';
 import { gainedNames, joinServices, type ServiceContext } from './service-addresses';
@@ -31,6 +32,8 @@ export interface UpdateCommand extends Command {
   readonly record: EndpointDraft;
   /** Revision of the replaced record. */
   readonly ifRevision: number;
+  /** The record is the stored one, and its host has programmed it. Only releases the floating addresses that it lacks. */
+  readonly isProgrammed?: true | undefined;
 }
 
 export function attach(
@@ -42,6 +45,10 @@ export function attach(
     const refusal = checkEndpoint(view, wish, { context, index });
     if (refusal !== null) return refusal;
   }
+  // First, so that none of the endpoints is allocated one of them.
+  const records = endpoints.map(({ record }) => record);
+  const floating = joinFloating(view, records, context, (at) => `endpoints.${at}.allowedAddresses`);
+  if (!floating.ok) return floating;
   const allocated = allocateAll(view, endpoints, context);
   if (!allocated.ok) return allocated;
   const { reply: allocations } = allocated;
@@ -62,7 +69,7 @@ export function attach(
 
 export function update(
   view: NetworkView,
-  { record, ifRevision }: UpdateCommand,
+  { record, ifRevision, isProgrammed }: UpdateCommand,
   context: ServiceContext,
 ): Outcome<{ kind: 'update' }> {
   const { id } = record;
@@ -73,6 +80,12 @@ export function update(
     const message = `Endpoint ${record.name} has changed`;
     return refuse('precondition_failed', message, { field: 'ifRevision', facts: { id } });
   }
+  if (isProgrammed) {
+    leaveFloating(view, [id], context, record.allowedAddresses);
+    return accept({ kind: 'update' });
+  }
+  const floating = joinFloating(view, [record], context, () => 'allowedAddresses');
+  if (!floating.ok) return floating;
   const named = takeNames(view, { record, before: known.names, field: '' }, context);
   if (named !== null) return named;
   const names = namesOf(record);

@@ -52,6 +52,7 @@ export class NetworkView {
   /** Addresses of each endpoint in sortable form, lowest first. */
   private readonly heldBy = new Map<string, readonly string[]>();
   private readonly heldForService = new Map<string, readonly string[]>();
+  private readonly floatingBy = new Map<string, readonly string[]>();
   private readonly macOf = new Map<string, string>();
   /** Resting addresses, longest rested first, with the monotonic time at which the rest ends. */
   private readonly restedAt = new Map<string, number>();
@@ -110,6 +111,11 @@ export class NetworkView {
   /** The services that have a record, a member or an address. */
   serviceNames(): Set<string> {
     return new Set([...this.endpoints.serviceNames(), ...this.heldForService.keys()]);
+  }
+
+  /** The floating addresses that an endpoint can send from, in sortable form. */
+  floatingOf(endpointId: string): readonly string[] {
+    return this.floatingBy.get(endpointId) ?? nothing;
   }
 
   /** Endpoints that hold addresses, but are neither attached nor detached. Older releases left them. */
@@ -237,6 +243,7 @@ export class NetworkView {
     if (entry === undefined) return;
     const { state, endpointId, service, previous, cause } = entry.record;
     if (previous !== undefined) this.endpoints.setResting(previous.endpointId, previous);
+    for (const id of entry.record.floating ?? nothing) addHeld(this.floatingBy, id, sortable);
     if (state === 'resting') {
       this.restedAt.set(sortable, restedAt);
       if (endpointId !== undefined) this.endpoints.setResting(endpointId, cause);
@@ -246,7 +253,9 @@ export class NetworkView {
     } else if (service !== undefined) addHeld(this.heldForService, service, sortable);
   }
 
-  private forget(sortable: string, { endpointId, service, previous, state }: AddressRecord): void {
+  private forget(sortable: string, record: AddressRecord): void {
+    const { endpointId, service, previous, state, floating = nothing } = record;
+    for (const id of floating) removeHeld(this.floatingBy, id, sortable);
     this.restedAt.delete(sortable);
     if (previous !== undefined) this.endpoints.setResting(previous.endpointId, null);
     if (state === 'resting' && endpointId !== undefined)

@@ -161,6 +161,7 @@ export interface AddressRecord {
   readonly kind: 'endpoint' | 'gateway' | 'reserved';
   readonly endpointId?: string;
   readonly reservedAs?: string;
+  readonly floating?: readonly string[];
   readonly service?: string;
   readonly host?: string;
   readonly bootId?: string;
@@ -183,6 +184,7 @@ export interface EndpointDraft {
   readonly aliases: readonly string[];
   readonly service?: string | undefined;
   readonly shared?: EndpointFact['shared'];
+  readonly allowedAddresses?: readonly string[] | undefined;
   readonly [field: string]: unknown;
 }
 

@@ -2,6 +2,7 @@
 // rest.
 
 import { textOf, type Dependencies } from './allocate';
+import { leaveFloating } from './floating';
 import { type Entry, type NetworkView } from './network-view';
 import {
   accept,
@@ -34,14 +35,15 @@ export interface ReleaseContext {
 export function releaseAll(
   view: NetworkView,
   endpointIds: readonly string[],
-  { cause, until, restedAt, fencing, dependencies }: ReleaseContext,
+  context: ReleaseContext,
 ): Outcome<number> {
+  const { cause, until, restedAt, fencing, dependencies } = context;
   let released = 0;
   for (const [index, endpointId] of endpointIds.entries()) {
     const held = view.heldByEndpoint(endpointId);
     const detachment = view.endpoints.detachment(endpointId);
     if (detachment !== undefined) view.endpoints.writeDetachment(endpointId, null);
-    if (held.length === 0) continue;
+    if (held.length === 0 && view.floatingOf(endpointId).length === 0) continue;
     dependencies.key('endpoint', endpointId);
     if (view.endpoints.has(endpointId)) {
       const facts = { endpointId, addresses: held.map(textOf) };
@@ -63,6 +65,7 @@ export function releaseAll(
     const mac = view.macKeptFor(endpointId);
     if (mac !== undefined) view.writeMac(mac, null);
   }
+  leaveFloating(view, endpointIds, context);
   return accept(released);
 }
 

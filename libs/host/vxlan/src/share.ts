@@ -20,6 +20,8 @@ export interface OverlayNetwork extends Readonly<HostOptions> {
   readonly id: string;
   readonly vni: number;
   readonly mtu: number;
+  readonly routes?: readonly { readonly prefix: string; readonly gateway: string }[] | undefined;
+  readonly hasFloatingAddresses?: true | undefined;
   readonly internal?: boolean;
   readonly subnets: readonly { readonly cidr: string; readonly gateway: string }[];
   /** Ids of the hosts that publish a port of this network, which may include this one. */
@@ -32,6 +34,8 @@ export interface OverlayEndpoint {
   readonly host: string;
   /** With prefix length. */
   readonly addresses: readonly string[];
+  /** Floating addresses, and prefixes with their length. */
+  readonly allowedAddresses?: readonly string[] | undefined;
   readonly mac: string;
   readonly sandbox?:
     { readonly netns: string; readonly interface?: string | undefined } | undefined;

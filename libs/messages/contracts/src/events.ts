@@ -62,6 +62,13 @@ const endpointBody = z.object({
   name: z.string(),
   host: idSchema,
   addresses: z.array(z.string()),
+  allowedAddresses: z.array(z.string()).optional(),
+});
+/** Its allowed addresses have changed. */
+export const endpointUpdatedEvent = defineEvent({
+  noun: 'endpoint',
+  verb: 'updated',
+  body: endpointBody,
 });
 export const endpointAttachedEvent = defineEvent({
   noun: 'endpoint',

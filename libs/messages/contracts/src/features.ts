@@ -5,7 +5,10 @@ import { SkeinError } from '@skein/errors';
 import type { HostOptions } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
 
-type NetworkOptions = Pick<NetworkRecord, keyof HostOptions | 'subnets' | 'isFencePending'>;
+type NetworkOptions = Pick<
+  NetworkRecord,
+  keyof HostOptions | 'subnets' | 'isFencePending' | 'routes'
+>;
 type Network = NetworkOptions & Pick<NetworkRecord, 'name'>;
 type Host = Pick<HostRecord, 'id' | 'name' | 'features'>;
 
@@ -65,7 +68,7 @@ export const featureNeeds = [
   {
     feature: 'routing',
     option: 'further addresses and routes',
-    isNeededBy: ({ allowsAddressLabels }) => allowsAddressLabels === true,
+    isNeededBy: ({ allowsAddressLabels, routes }) => allowsAddressLabels === true || !!routes,
     remedy: 'upgrade the agent',
   },
 ] as const satisfies readonly FeatureNeed[];

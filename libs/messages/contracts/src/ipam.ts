@@ -233,6 +233,8 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
     kind: z.literal('update'),
     record: endpointRecordSchema,
     ifRevision: revisionSchema,
+    /** Its host has programmed this record: only releases the floating addresses that the record lacks. */
+    isProgrammed: z.literal(true).optional(),
     ...common,
   }),
   z.strictObject({

@@ -1,4 +1,4 @@
-// Requests that change a network in use, and the options of new networks. `ipam` commits a change; `registry` waits for the hosts.
+// Requests that change a network or an endpoint in use, and the options of new networks. `ipam` commits a change; `registry` waits for the hosts.
 
 import { sharedOptionsShape } from '@skein/share';
 import * as z from 'zod';
@@ -6,7 +6,7 @@ import { defineContract } from './contract';
 import { networkFaultSchema } from './faults';
 import { idSchema, labelsSchema, referenceSchema, revisionSchema } from './names';
 import { ifRevisionsSchema } from './precondition';
-import { networkViewSchema } from './registry';
+import { allowedAddressesSchema, endpointViewSchema, networkViewSchema } from './registry';
 import { networkRecordSchema } from './state';
 
 /** Absent fields stay as they are. */
@@ -19,6 +19,10 @@ export const networkChangeSchema = z.strictObject({
     .record(labelsSchema.keyType, labelsSchema.valueType.nullable())
     .optional()
     .meta({ description: 'Sets these labels, and removes those that are null.' }),
+  routes: z.record(z.string().max(64), referenceSchema.nullable()).optional().meta({
+    description:
+      'Sends each prefix through an endpoint or a floating address. Null deletes the route.',
+  }),
 });
 export type NetworkChange = z.output<typeof networkChangeSchema>;
 
@@ -41,16 +45,37 @@ export const changeNetworkContract = defineContract({
   idempotent: false,
 });
 
+const waitMs = z.int().min(0).max(30_000).default(3_000);
+const programmed = {
+  behind: z.array(idSchema),
+  hostFaults: z.array(networkFaultSchema).optional(),
+};
+
 export const updateNetworkContract = defineContract({
   service: 'registry',
   verb: 'update-network',
   description:
     'Changes a network. Answers when every live host of it has programmed the change, or after `waitMs` with the hosts that have not.',
-  request: z.strictObject({ ...change, waitMs: z.int().min(0).max(30_000).default(3_000) }),
-  reply: networkViewSchema.extend({
-    behind: z.array(idSchema),
-    hostFaults: z.array(networkFaultSchema).optional(),
+  request: z.strictObject({ ...change, waitMs }),
+  reply: networkViewSchema.extend(programmed),
+  idempotent: false,
+  timeoutMs: 15_000,
+});
+
+export const endpointChangeSchema = z.strictObject({ allowedAddresses: allowedAddressesSchema });
+
+export const updateEndpointContract = defineContract({
+  service: 'registry',
+  verb: 'update-endpoint',
+  description:
+    'Replaces the allowed addresses of an endpoint, and waits for the hosts like an attach.',
+  request: endpointChangeSchema.extend({
+    network: referenceSchema,
+    endpoint: referenceSchema,
+    ifRevisions: ifRevisionsSchema,
+    waitMs,
   }),
+  reply: endpointViewSchema.extend(programmed),
   idempotent: false,
   timeoutMs: 15_000,
 });

@@ -32,6 +32,8 @@ export const networkViewSchema = networkRecordSchema.extend({
   hosts: z.array(idSchema),
   /** The MTU of its interfaces: `mtu`, or the largest that all its hosts support. Absent: it has neither `mtu` nor hosts. */
   effectiveMtu: z.int().optional(),
+  /** The address behind each of its `routes` whose endpoint is attached. */
+  routeGateways: z.record(z.string(), addressSchema).optional(),
 });
 export type NetworkView = z.output<typeof networkViewSchema>;
 
@@ -55,6 +57,11 @@ export const getNetworkContract = defineContract({
 
 // Endpoints
 
+export const allowedAddressesSchema = z.array(z.string().max(1_024)).max(1_024).meta({
+  description:
+    'Further addresses and prefixes that it may send from. One of the network’s subnets is floating.',
+});
+
 export const endpointSpecSchema = z.strictObject({
   host: referenceSchema,
   /** Absent: derived from the endpoint's id. */
@@ -65,6 +72,7 @@ export const endpointSpecSchema = z.strictObject({
   /** Allocate addresses of these families only. Default: all families of the network without a static address. */
   families: z.array(familySchema).min(1).max(2).optional(),
   mac: newMacSchema.optional(),
+  allowedAddresses: allowedAddressesSchema.optional(),
   sandbox: sandboxSchema.optional(),
   labels: labelsSchema.optional(),
 });
@@ -77,6 +85,8 @@ export const endpointViewSchema = endpointRecordSchema.extend({
   revision: revisionSchema,
   /** What its host could not program for it. Absent: nothing. */
   faults: z.array(endpointFaultSchema).optional(),
+  /** Why its label `skein.allow-address` has no effect. */
+  addressLabelFault: z.string().optional(),
 });
 export type EndpointView = z.output<typeof endpointViewSchema>;
 

@@ -30,6 +30,8 @@ export const shareNetworkSchema = z.object({
   internal: z.boolean(),
   subnets: z.array(subnetRecordSchema),
   ...sharedOptionsShape,
+  routes: z.array(z.object({ prefix: cidrSchema, gateway: addressSchema })).optional(),
+  hasFloatingAddresses: z.literal(true).optional(),
   /** The hosts that accept a published port of this network. */
   entryHosts: z.array(idSchema).optional(),
 });
@@ -44,6 +46,7 @@ export const shareEndpointSchema = z.object({
   service: nameSchema.optional(),
   addresses: z.array(cidrSchema),
   mac: macSchema,
+  allowedAddresses: z.array(cidrSchema).optional(),
   /**
    * The original names, if one of them is not a DNS label. The fields above then contain them with dashes, for older
    * agents, which support only DNS labels. Older agents ignore this field, so it is not in the digest.

@@ -183,6 +183,8 @@ export const networkRecordSchema = z.object({
   internal: z.boolean(),
   encrypted: z.boolean(),
   ...hostOptionsSchema.shape,
+  /** For each prefix, the name of the endpoint or the floating address through which containers send it. */
+  routes: z.record(cidrSchema, z.string()).optional(),
   /** Hosts fence already, but `onHostLoss` is `keep` until all have confirmed that. */
   isFencePending: z.literal(true).optional(),
   /** The requested overlay MTU. Absent: derived from the hosts' underlay MTU. */
@@ -309,6 +311,10 @@ export const endpointRecordSchema = z.object({
   unready: unreadySchema.optional(),
   /** Addresses with the prefix length of their subnet: `10.1.0.5/24`. */
   addresses: z.array(cidrSchema).min(1),
+  /** It may also send from these: floating addresses of the network, and other prefixes, which always have a length. */
+  allowedAddresses: z.array(cidrSchema).optional(),
+  /** They come from the label `skein.allow-address`. */
+  isAllowedByLabel: z.literal(true).optional(),
   /** Its container has disabled IPv6. It keeps its IPv6 addresses, but no host resolves or programs them. */
   isIpv6Disabled: z.literal(true).optional(),
   /** Absent: none, or not reported. Hosts report it only in networks that get connections from outside. */
@@ -373,6 +379,8 @@ export const addressRecordSchema = z.object({
   endpointId: idSchema.optional(),
   /** The name for which it is reserved. */
   reservedAs: z.string().optional(),
+  /** For a floating address: the ids of the endpoints that can send from it. */
+  floating: z.array(idSchema).optional(),
   /** The service that holds it, or held it before it was released. Its kind is `reserved`, which earlier releases know and keep. */
   service: endpointNameSchema.optional(),
   host: idSchema.optional(),

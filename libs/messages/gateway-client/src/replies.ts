@@ -150,6 +150,7 @@ export interface PatchReplies {
   '/v1/cluster/defaults': ReplyOf<typeof networkDefaultsContract>;
   '/v1/networks/{network}': ReplyOf<typeof updateNetworkContract>;
   '/v1/networks/{network}/services/{service}': ServiceView;
+  '/v1/networks/{network}/endpoints/{endpoint}': AttachedEndpoint;
 }
 
 export interface DeleteReplies {

@@ -49,6 +49,11 @@ export class CommittedState<
     return this.#networks.get(id)?.record;
   }
 
+  /** As its hosts get it. */
+  sharedNetwork(id: string): SharedNetwork | undefined {
+    return this.#networks.get(id)?.shared;
+  }
+
   host(id: string): Host | undefined {
     return this.#hosts.get(id)?.record;
   }
@@ -274,10 +279,14 @@ export class CommittedState<
     const stays = record?.host === before?.host && record?.networkId === before?.networkId;
     if (before !== undefined && record !== undefined && stays) {
       this.#replaceEndpoint(before, record, touched);
-      return;
+    } else {
+      if (before !== undefined) this.#removeEndpoint(before, touched);
+      if (record !== undefined) this.#addEndpoint(record, touched);
     }
-    if (before !== undefined) this.#removeEndpoint(before, touched);
-    if (record !== undefined) this.#addEndpoint(record, touched);
+    for (const each of [before, record]) {
+      if (each && this.#networks.get(each.networkId)?.dependsOn(each))
+        this.#refreshNetwork(each.networkId, touched);
+    }
   }
 
   /** Enters it under its names, in its services and in its host's hashes. */

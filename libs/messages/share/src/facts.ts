@@ -26,6 +26,8 @@ export interface NetworkFact extends Readonly<HostOptions> {
   readonly vni: number;
   readonly internal: boolean;
   readonly subnets: SubnetFact[];
+  /** For each prefix, the name of an endpoint or a floating address. */
+  readonly routes?: Readonly<Record<string, string>> | undefined;
   readonly isFencePending?: true | undefined;
   /** The configured MTU. Absent: derived from the underlay. */
   readonly mtu?: number | undefined;
@@ -57,6 +59,7 @@ export interface EndpointFact {
   readonly shared?: { readonly name?: string | undefined; readonly aliases: string[] } | undefined;
   readonly unready?: UnreadyFact | undefined;
   readonly addresses: string[];
+  readonly allowedAddresses?: string[] | undefined;
   readonly isIpv6Disabled?: true | undefined;
   readonly mac: string;
   readonly sandbox?: SandboxFact | undefined;
@@ -103,7 +106,15 @@ export interface SharedHost {
   live: boolean;
 }
 
+export interface SharedRoute {
+  prefix: string;
+  gateway: string;
+}
+
 export interface SharedNetwork extends HostOptions {
+  /** Those whose endpoint is attached. */
+  routes?: SharedRoute[] | undefined;
+  hasFloatingAddresses?: true | undefined;
   id: string;
   name: string;
   vni: number;
@@ -123,6 +134,8 @@ export interface SharedEndpoint {
   service?: string | undefined;
   addresses: string[];
   mac: string;
+  /** Other hosts get only the floating ones. */
+  allowedAddresses?: string[] | undefined;
   /** The original names, if one is not a DNS label or the endpoint cannot serve. Not part of the digest. */
   given?: GivenNames | undefined;
   /** Not part of the digest. */

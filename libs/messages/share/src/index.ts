@@ -3,6 +3,7 @@
 
 export { serviceNamesOf, type BackendReason, type ServiceBackend } from './backends';
 export { lackedForPorts, selects } from './entry-hosts';
+export * from './allowed-addresses';
 export * from './facts';
 export type { ServiceState } from './service-state';
 export { labelOf, withGivenNames, withLabels } from './given-names';

@@ -1,5 +1,6 @@
 // Converts committed records to the items of a share. Only the endpoint's own host gets its sandbox and engine (P5).
 
+import { floatingAddressesOf } from './allowed-addresses';
 import type {
   BackendState,
   EndpointFact,
@@ -86,6 +87,10 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   if (engine !== undefined && host === hostId) item.engine = engine;
   if (defaultRoutes !== undefined && host === hostId) item.defaultRoutes = defaultRoutes;
   if (hostPorts !== undefined && host === hostId) item.hostPorts = hostPorts;
+  if (endpoint.allowedAddresses !== undefined) {
+    const allowed = host === hostId ? endpoint.allowedAddresses : floatingAddressesOf(endpoint);
+    if (allowed.length > 0) item.allowedAddresses = [...allowed];
+  }
   return item;
 }
 

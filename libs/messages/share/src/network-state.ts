@@ -1,6 +1,7 @@
 // One network in the committed state: its record, its endpoints, its services and the hosts on it, with hashes that are kept up to
 // date.
 
+import { floatingAddressesOf } from './allowed-addresses';
 import {
   addHash,
   canonicalJson,
@@ -13,8 +14,8 @@ import {
   type Hash,
 } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, SharedNetwork } from './facts';
-import type { PortsFact, ServiceFact } from './facts';
-import { networkMtu, sharedEndpoint, sharedNetwork } from './items';
+import type { PortsFact, ServiceFact, SharedRoute } from './facts';
+import { networkMtu, sharedEndpoint, sharedNetwork, usedAddressesOf } from './items';
 import { ServiceState, type Surroundings } from './service-state';
 
 /** No host has this id, so endpoints are converted without their sandbox. */
@@ -38,6 +39,8 @@ export class NetworkState<
   readonly participants = new Map<string, number>();
   /** Number of endpoints with an interface, by host. Invariant: no count is zero. */
   readonly interfaces = new Map<string, number>();
+  /** Number of endpoints by floating address. Invariant: no count is zero. */
+  readonly #floating = new Map<string, number>();
   /** The network as it appears in shares. Absent while it has no record. */
   shared: SharedNetwork | undefined;
   /** Sum of the hashes of the network and its endpoints, without sandboxes, as the first releases calculate them. */
@@ -49,6 +52,7 @@ export class NetworkState<
   add(endpoint: Endpoint): boolean {
     this.endpoints.set(endpoint.id, endpoint);
     this.#count(addHash, endpoint);
+    for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, 1);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, 1);
     return add(this.participants, endpoint.host, 1) === 1;
   }
@@ -57,6 +61,7 @@ export class NetworkState<
   remove(endpoint: Endpoint): boolean {
     this.endpoints.delete(endpoint.id);
     this.#count(subtractHash, endpoint);
+    for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, -1);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, -1);
     return add(this.participants, endpoint.host, -1) === 0;
   }
@@ -80,6 +85,9 @@ export class NetworkState<
     this.shared = this.record && sharedNetwork(this.record, networkMtu(this.record, hosts));
     if (this.shared && this.entryHosts.size > 0)
       this.shared.entryHosts = [...this.entryHosts].sort();
+    if (this.shared && this.#floating.size > 0) this.shared.hasFloatingAddresses = true;
+    const routes = this.#routes();
+    if (this.shared && routes.length > 0) this.shared.routes = routes;
     if (canonicalJson(before) === canonicalJson(this.shared)) return false;
     for (const [item, operation] of [
       [before, subtractHash],
@@ -90,6 +98,25 @@ export class NetworkState<
       this.laterHash = operation(this.laterHash, hashLaterFields('network', item));
     }
     return true;
+  }
+
+  /** Whether the shared item may change with this endpoint. */
+  dependsOn(endpoint: Endpoint): boolean {
+    if (endpoint.allowedAddresses !== undefined) return true;
+    const routes = this.record?.routes;
+    if (routes === undefined) return false;
+    return Object.values(routes).some(
+      (via) => via === endpoint.name || endpoint.aliases.includes(via),
+    );
+  }
+
+  #routes(): SharedRoute[] {
+    return Object.entries(this.record?.routes ?? {}).flatMap(([prefix, via]) => {
+      const holder = this.endpoints.get(this.holders.get(via) ?? '');
+      const addresses = holder ? usedAddressesOf(holder) : this.#floating.has(via) ? [via] : [];
+      const found = addresses.find((text) => text.includes(':') === prefix.includes(':'));
+      return found === undefined ? [] : { prefix, gateway: found.replace(/\/.*/, '') };
+    });
   }
 
   get isEmpty(): boolean {

@@ -3,6 +3,7 @@
 
 import { plainValue } from '@skein/basics';
 import { parsePorts, publishLabel } from './port-text';
+import { allowAddressLabel, parseAllowedList } from './allowed-addresses';
 import { parseServiceCheck } from './service-check';
 import type { ServiceOptions } from './service-options';
 
@@ -25,7 +26,7 @@ const readers: Readonly<Record<string, (value: string) => ServiceOptions>> = {
     wordOf(value) === 'none' ? {} : { check: parseServiceCheck(value) },
   'skein.health': (value) => (oneOf(value, ['ignore']), {}),
   [publishLabel]: (value) => (parsePorts(value), {}),
-  'skein.allow-address': () => ({}),
+  [allowAddressLabel]: (value) => (parseAllowedList([value]), {}),
   'skein.ports': () => ({}),
 };
 

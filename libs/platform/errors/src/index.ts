@@ -5,4 +5,4 @@ export * from './error-codes';
 export * from './error-help';
 export * from './retry-policy';
 export * from './skein-error';
-export { pathRemedy } from './path-remedy';
+export { pathRemedy, spoofingRemedy } from './path-remedy';

@@ -21,3 +21,7 @@ export function pathRemedy({ state, mtu, network }: ProbedPath): string {
   // This lasts only in networks with a configured MTU. For others the agents set a measured one.
   return `frames larger than an MTU of ${mtu} are lost: fix the underlay, or run \`skein network update ${network} --mtu ${mtu}\``;
 }
+
+/** For frames that a source filter has dropped. */
+export const spoofingRemedy =
+  'a container that routes or shares an address needs `skein endpoint update --allow-address`';

@@ -15,9 +15,11 @@ import {
   type RequestKey,
 } from '@skein/contracts';
 import { cidr, overlaps } from '@skein/ip';
+import { allowedIn } from '@skein/share';
 import { demandEnrolled } from '../hosts/enrolments';
 import type { FreshView } from '../state/fresh-view';
 import type { HostEntry, NetworkEntry } from '../state/entries';
+import { demandRouting } from './routing-need';
 
 /** An endpoint to attach: the request's specification, with id, name and host. */
 export interface Planned {
@@ -53,6 +55,14 @@ export function planned(spec: EndpointSpec, host: HostEntry, id: string, index: 
   return { id, name: spec.name ?? `ep-${id.slice(0, 8)}`, spec, host, index };
 }
 
+/** With its allowed addresses in the stored form. */
+export function withAllowed(network: NetworkEntry, plan: Planned): Planned {
+  if (plan.spec.allowedAddresses === undefined) return plan;
+  const { allowedAddresses: given, ...spec } = plan.spec;
+  const allowedAddresses = allowedIn(network, given, `endpoints.${plan.index}.allowedAddresses`);
+  return { ...plan, spec: allowedAddresses.length === 0 ? spec : { ...spec, allowedAddresses } };
+}
+
 /** Throws an error if the view shows that the endpoints can't be attached. */
 export function demandPossible(
   view: FreshView,
@@ -67,6 +77,8 @@ export function demandPossible(
     if (host.isDraining === true) throw hostDraining(plan);
     const [need] = unmetNeeds(network, host);
     if (need) throw featureMissing(network, need, [host], `endpoints.${plan.index}.host`);
+    const endpoint = { host: host.id, allowedAddresses: plan.spec.allowedAddresses };
+    demandRouting(view, network, endpoint, `endpoints.${plan.index}.host`);
     refuseOverlapInSandbox(view, network, plan);
   }
 }
@@ -214,6 +226,7 @@ export function draftOf(plan: Planned, networkId: string, created: Cause): Draft
   const { aliases = [], labels = {}, service, sandbox } = spec;
   const draft: Draft = { id, networkId, host: host.id, name, aliases, labels, created };
   if (service !== undefined) draft.service = service;
+  if (spec.allowedAddresses !== undefined) draft.allowedAddresses = spec.allowedAddresses;
   if (sandbox !== undefined) draft.sandbox = sandbox;
   if (engine !== undefined) draft.engine = engine;
   if (container !== undefined) draft.container = container;

@@ -28,6 +28,7 @@ import {
   demandPossible,
   draftOf,
   planned,
+  withAllowed,
   type Once,
   type Planned,
 } from './attachment-plan';
@@ -174,7 +175,7 @@ export class Attachments {
     const plans: Planned[] = [];
     for (const [index, spec] of endpoints.entries()) {
       const host = await view.findHost(spec.host, context.deadline);
-      plans.push(planned(spec, host, endpointIds[index] ?? ids.id(), index));
+      plans.push(withAllowed(network, planned(spec, host, endpointIds[index] ?? ids.id(), index)));
     }
     const known = endpointIds.flatMap((id) => view.state.endpoint(id) ?? []);
     if (known.length === plans.length) return known;

@@ -2,6 +2,7 @@
 // works on the collected findings. The detail of a failed step describes the fault.
 
 import { maxStatusRows, type ReplyOf, type explainContract } from '@skein/contracts';
+import { spoofingRemedy } from '@skein/errors';
 import { usedAddressesOf } from '@skein/share';
 import { isPluggedRow } from '@skein/vxlan';
 import type { NetworkEntry } from '../state/entries';
@@ -26,6 +27,7 @@ export function stepsOf({ network, mtu, from, to }: Findings): Step[] {
     ...endsByHost(from, to).map(hostStep),
     ...endsByHost(from, to).map((end) => programmedStep(network, end, revision)),
     ...[from, to].flatMap((end) => pluggedSteps(network, end)),
+    ...endsByHost(from, to).flatMap((end) => filterSteps(network, end)),
     ...rowSteps(network, from, to),
     ...probeSteps(network, from, to),
   ];
@@ -144,6 +146,14 @@ function pluggedSteps(network: NetworkEntry, { endpoint, status }: End): Step[] 
   if (found === undefined && rows.length >= maxStatusRows) return [];
   const detail = `The interface of ${name} is missing on ${host}: check that ${sandbox.netns} exists`;
   return [step('plugged', false, detail, facts)];
+}
+
+/** Only if the filter has dropped frames. They may be old, or of another endpoint, so the step does not fail. */
+function filterSteps({ name }: NetworkEntry, { endpoint: { host }, status }: End): Step[] {
+  const frames = 'unreachable' in status ? 0 : (status.dropped?.networks[name] ?? 0);
+  if (frames === 0) return [];
+  const detail = `Host ${host} has dropped frames (${frames}) that endpoints sent from other addresses than their own; ${spoofingRemedy}`;
+  return [step('filter', true, detail, { host, frames })];
 }
 
 function rowSteps(network: NetworkEntry, from: End, to: End): Step[] {

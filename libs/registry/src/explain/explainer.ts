@@ -129,9 +129,9 @@ export class Explainer {
   #balanced({ networkId, name }: ServiceView, hostId: string, by: 'address' | 'port'): Balanced[] {
     const { state } = this.#options.view;
     const shared = state.servicesOf(networkId).get(name)?.sharedWith(hostId);
-    const network = state.network(networkId);
+    const network = state.sharedNetwork(networkId);
     if (shared === undefined || network === undefined) return [];
-    const entering = { ...network, mtu: 0, entryHosts: [hostId] };
+    const entering = { ...network, entryHosts: [hostId] };
     const destinations =
       by === 'address'
         ? shared.addresses.map((address) => ({ text: address, address }))

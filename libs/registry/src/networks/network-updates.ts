@@ -8,7 +8,9 @@ import {
   type ParsedRequestOf,
   type updateNetworkContract,
 } from '@skein/contracts';
+import { formatAddress, parseAddress } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
+import { floatingAddressesOf, routePrefixOf, usedAddressesOf } from '@skein/share';
 import { waitOf } from '../endpoints/attachments';
 import type { Feeds, Programmed } from '../feeds/feeds';
 import type { NetworkEntry } from '../state/entries';
@@ -20,6 +22,7 @@ export interface NetworkUpdatesOptions {
   readonly messenger: Pick<Messenger, 'request'>;
 }
 
+type Routes = Record<string, string | null>;
 type Updated = Omit<Programmed, 'faults'> & { readonly network: NetworkEntry };
 
 export class NetworkUpdates {
@@ -30,6 +33,11 @@ export class NetworkUpdates {
     context: RequestContext,
   ): Promise<Updated> {
     const { view, feeds, messenger } = this.options;
+    const { routes } = request.change;
+    if (routes !== undefined) {
+      const found = await view.findNetwork(request.network, context.deadline);
+      request.change = { ...request.change, routes: await this.#checked(found, routes, context) };
+    }
     const { network, revision } = await messenger.request(changeNetworkContract, request, {
       context,
     });
@@ -47,6 +55,41 @@ export class NetworkUpdates {
     const behind = [...new Set([...programmed.behind, ...down])].sort();
     if (behind.length > 0 || view.revision < revision) return { ...updated, behind };
     return { ...updated, network: await this.#confirmFence(updated.network, context) };
+  }
+
+  /** Each route leads to a floating address, or to a name of an endpoint. So it also serves the endpoint that gets the name next. */
+  async #checked(network: NetworkEntry, routes: Routes, context: RequestContext): Promise<Routes> {
+    const checked: Routes = {};
+    for (const [text, given] of Object.entries(routes)) {
+      const prefix = routePrefixOf(text);
+      checked[prefix] = given && (await this.#via(network, prefix, given, context));
+    }
+    return checked;
+  }
+
+  async #via(network: NetworkEntry, prefix: string, given: string, { deadline }: RequestContext) {
+    const { view } = this.options;
+    const fail = (message: string): never => {
+      throw new SkeinError('invalid_request', message, { field: 'routes' });
+    };
+    const isOfFamily = (text: string): boolean => text.includes(':') === prefix.includes(':');
+    const parsed = parseAddress(given);
+    let reference = given;
+    if (parsed.ok) {
+      const text = formatAddress(parsed.value);
+      if (!isOfFamily(text)) fail(`${text} is not of the address family of ${prefix}`);
+      const all = [...view.state.endpointsOf(network.id).values()];
+      if (all.some((each) => floatingAddressesOf(each).includes(text))) return text;
+      const holder = all.find(({ addresses }) =>
+        addresses.some((own) => own.startsWith(`${text}/`)),
+      );
+      reference = holder?.id ?? fail(`No endpoint of ${network.name} has the address ${text}`);
+    }
+    const endpoint = await view.findEndpoint(network.id, reference, deadline);
+    if (!usedAddressesOf(endpoint).some(isOfFamily)) {
+      fail(`Endpoint ${endpoint.name} has no address of the family of ${prefix}`);
+    }
+    return endpoint.aliases.find((alias) => alias === reference.toLowerCase()) ?? endpoint.name;
   }
 
   /** Detached endpoints whose addresses are still held count too: their containers may still run. */

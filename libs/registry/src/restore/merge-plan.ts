@@ -1,6 +1,7 @@
 // Compares the endpoints of a restored store with those that the hosts have, and plans the changes that make the store agree. Pure.
 
 import type { EndpointRecord, ReportedService, ShareEndpoint } from '@skein/contracts';
+import { floatingAddressesOf } from '@skein/share';
 
 export interface HostReport {
   readonly bootId: string;
@@ -32,14 +33,24 @@ export function planMerge(
   for (const { networkId, addresses } of services) {
     for (const text of addresses) needed.add(`${networkId} address ${text}`);
   }
+  // Endpoints may share a floating address, but none may have it as its own.
+  const floating = new Set(missing.flatMap(floatingClaimsOf));
   const ended = stored.filter((endpoint) => {
     const { id, host, engine, container } = endpoint;
     if (reportedIds.has(id) || reports.get(host)?.endpoints === undefined) return false;
     // An endpoint that was attached by a request returns, since its deletion may be the reason for the restore.
     const isOfRuntime = engine !== undefined || container !== undefined;
-    return isOfRuntime || claimsOf(endpoint).some((claim) => needed.has(claim));
+    return (
+      isOfRuntime ||
+      claimsOf(endpoint).some((claim) => needed.has(claim) || floating.has(claim)) ||
+      floatingClaimsOf(endpoint).some((claim) => needed.has(claim))
+    );
   });
   return { ended, missing };
+}
+
+function floatingClaimsOf(endpoint: EndpointRecord | ShareEndpoint): string[] {
+  return floatingAddressesOf(endpoint).map((each) => `${endpoint.networkId} address ${each}`);
 }
 
 /** Everything that only one endpoint of a network can have. */

@@ -116,6 +116,10 @@ export class FreshView {
   }
 
   /** Called after each change, before calls that wait for its revision continue. */
+  endpointsWithAddressLabels(): ReadonlySet<string> {
+    return this.#names.withAddressLabels;
+  }
+
   onChange(listener: (change: ViewChange) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

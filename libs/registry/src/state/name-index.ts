@@ -1,6 +1,6 @@
 // Index from names of networks and hosts, and from other spellings of endpoints' names, to their ids, updated with each change of a record.
 
-import { labelOf, publishLabel } from '@skein/share';
+import { allowAddressLabel, labelOf, publishLabel } from '@skein/share';
 import type { EndpointEntry, EntryChange, EntryState as State } from './entries';
 
 type Named = Exclude<EntryChange, { kind: 'service' | 'ports' }>;
@@ -10,6 +10,8 @@ export class NameIndex {
   readonly #hosts = new Map<string, string>();
   /** Endpoint names that are not DNS labels, such as `my_db`, by the label `my-db` under which earlier releases listed them. */
   readonly #labels = new NamesOfNetworks();
+  /** Ids of the endpoints that have the label for further addresses, or addresses from it. */
+  readonly withAddressLabels = new Set<string>();
   readonly #sharing = new Set<string>();
 
   /** Ids of the endpoints with a label that publishes ports. */
@@ -64,6 +66,9 @@ export class NameIndex {
   #replaceEndpoint(id: string, known: EndpointEntry | null, record: EndpointEntry | null): void {
     if (record?.shared === undefined) this.#sharing.delete(id);
     else this.#sharing.add(id);
+    if (record?.labels[allowAddressLabel] !== undefined || record?.isAllowedByLabel)
+      this.withAddressLabels.add(id);
+    else this.withAddressLabels.delete(id);
     if (record?.labels[publishLabel] === undefined) this.publishing.delete(id);
     else this.publishing.add(id);
     if (known !== null) {

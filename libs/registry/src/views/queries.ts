@@ -27,6 +27,7 @@ import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 export interface QueriesOptions {
   readonly view: FreshView;
   readonly roster: Roster;
+  readonly allowances: { labelFaultOf(endpointId: string): string | undefined };
   readonly feeds: Pick<Feeds, 'feed'>;
   readonly time: Pick<Time, 'monotonicMs'>;
   /** Duration of the leases that hosts get. */
@@ -128,11 +129,14 @@ export class Queries {
     const { state } = this.#view;
     const ids = [...state.participantsOf(network.id).keys()].sort();
     const hosts = ids.flatMap((id) => state.host(id) ?? []);
+    const { routes } = this.#view.state.sharedNetwork(network.id) ?? {};
+    const routeGateways = routes && Object.fromEntries(routes.map((to) => [to.prefix, to.gateway]));
     const hasMtu = network.mtu !== undefined || hosts.length > 0;
     return {
       ...network,
       endpoints: state.endpointsOf(network.id).size,
       hosts: ids,
+      ...(routeGateways && { routeGateways }),
       ...(hasMtu ? { effectiveMtu: networkMtu(network, hosts) } : {}),
     };
   }
@@ -146,8 +150,10 @@ export class Queries {
         endpointId === undefined ? vni === network?.vni : endpointId === endpoint.id,
       )
       .map(({ code, message }) => ({ endpointId: endpoint.id, code, message }));
+    const addressLabelFault = this.#options.allowances.labelFaultOf(endpoint.id);
     return {
       ...endpoint,
+      ...(addressLabelFault !== undefined && { addressLabelFault }),
       aliases: [...endpoint.aliases, ...(endpoint.shared?.aliases ?? [])],
       network: network?.name ?? endpoint.networkId,
       state: isLive ? 'live' : 'suspended',

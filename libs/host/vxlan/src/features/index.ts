@@ -4,6 +4,7 @@ import type { Feature } from '../share';
 import { balancer } from './balancer';
 import { containerPorts } from './container-ports';
 import { fencing } from './fencing';
+import { floating } from './floating';
 import { memberFilter } from './member-filter';
 import { overlay } from './overlay';
 import { probes } from './probes';
@@ -19,6 +20,7 @@ export const features: readonly Feature[] = [
   sourceFilter,
   memberFilter,
   fencing,
+  floating,
   probes,
   balancer,
   publishedPorts,

@@ -5,6 +5,7 @@ import { address, cidr, cidrText, contains } from '@skein/ip';
 import { hostNetns, type Destination, type KernelObject, type Port } from '@skein/kernel';
 import { bareAddress, canonical, isIpv6, withPrefixLength } from '../address-text';
 import { bridgeName, gatewayMac, sourceName, vethName, vxlanName } from '../names';
+import { routesUsedBy } from '../routed';
 import type { Feature, InNetwork, OverlayEndpoint, OverlaySettings } from '../share';
 import { defaultPrefix, familiesOf, familyOfAddress, hasOutbound } from '../uplink-plan';
 
@@ -112,7 +113,11 @@ function localEndpoint(
     {
       ...{ kind: 'interface', ...own, device, sandbox: sandbox?.netns ?? null },
       ...{ mac, mtu, isUp: true, addresses: endpoint.addresses.map(withPrefixLength) },
-      routes: [...routesOf(place, endpoint, settings), ...defaultRoutesOf(place, endpoint)],
+      routes: [
+        ...routesOf(place, endpoint, settings),
+        ...defaultRoutesOf(place, endpoint),
+        ...routesUsedBy(place.network, endpoint),
+      ],
       ...gsoOf(settings),
       ...(hasEngine && { isOptional: true }),
     },

@@ -1,9 +1,10 @@
-// An endpoint can send only from its own MAC and addresses, in IP, ARP and neighbor discovery, and its TCP connections get the maximum
+// An endpoint can send only from its own MAC and its own and allowed addresses, in IP, ARP and neighbor discovery, and its TCP connections get the maximum
 // segment size that fits. Each port has its own chain at its ingress hook, so a frame passes one hook without a lookup.
 
 import { countersIn, type Chain, type KernelObject } from '@skein/kernel';
-import { bareAddress, canonical, hexOf, isIpv6 } from '../address-text';
+import { canonical, hexOf, isIpv6 } from '../address-text';
 import { vethName, vxlanName } from '../names';
+import { outsideRangesOf, sourcesOf } from '../routed';
 import type { Feature } from '../share';
 import { probeOf, probePort } from './probes';
 import { tags } from './underlay-rules';
@@ -11,10 +12,11 @@ import { tags } from './underlay-rules';
 const table = 'netdev skein-sources';
 const counter = 'spoofed';
 
-export const sourceFilter: Feature = (part, { self, hasProbes }) => {
+export const sourceFilter: Feature = (part, { self, hasProbes, anycast }) => {
   if (part.type === 'local') {
-    const { id, mac, addresses } = part.endpoint;
-    const rules = portRules(mac, addresses.map(bareAddress));
+    const { id, mac } = part.endpoint;
+    const ranges = outsideRangesOf(part.network, part.endpoint, anycast);
+    const rules = portRules(mac, sourcesOf(part.endpoint), ranges);
     return [{ ...chainOf(part.netns, vethName(id), rules), endpointId: id }];
   }
   if (part.type !== 'network') return [];
@@ -88,12 +90,17 @@ function sharedRules(mtu: number): readonly (readonly [chain: string, rules: rea
  * and so are addresses: with their names, nftables would add a comparison of the protocol to each. No rule has a list in
  * braces: that is a set, and nftables reads all sets before each change, so a new port would cost more the more ports there are.
  */
-function portRules(mac: string, addresses: readonly string[]): string[] {
+function portRules(
+  mac: string,
+  addresses: readonly string[],
+  ranges: readonly string[] = [],
+): string[] {
   if (!/^[0-9a-f]{2}(:[0-9a-f]{2}){5}$/.test(mac)) throw new Error(`'${mac}' is not a MAC address`);
   const ip4 = addresses.filter((text) => !isIpv6(text));
   const given = addresses.filter(isIpv6);
+  const [ranges4, ranges6] = [ranges.filter((text) => !isIpv6(text)), ranges.filter(isIpv6)];
   // An interface without an address sends from `::`, for duplicate address detection and multicast membership (RFC 4862, RFC 3810).
-  const ip6 = given.length === 0 ? [] : [...given, linkLocal(mac), '::'];
+  const ip6 = given.length + ranges6.length === 0 ? [] : [...given, linkLocal(mac), '::'];
   const macBits = `0x${mac.replaceAll(':', '')}`;
   return [
     ...ip4.flatMap((own) => {
@@ -103,12 +110,16 @@ function portRules(mac: string, addresses: readonly string[]): string[] {
       return [`${from} @th,104,8 & 0x02 == 0x00 accept`, `${from} goto version4`];
     }),
     // The sender in the frame's header and the one in the ARP message can differ, so both are compared.
-    ...ip4.map((own) => `ether saddr ${mac} arp saddr ether ${mac} arp saddr ip ${own} accept`),
+    ...[...ip4, ...ranges4].map(
+      (own) => `ether saddr ${mac} arp saddr ether ${mac} arp saddr ip ${own} accept`,
+    ),
     // The kernel also answers for addresses of other interfaces, for example a network's probe for the gateways. That
     // is not spoofing, so it is not counted.
     ...(ip4.length === 0 ? ['ether type arp drop'] : []),
     ...(ip6.length === 0 ? [] : advertisementRules(macBits, ip6)),
     ...ip6.map((own) => `@ll,48,64 ${macBits}86dd @nh,64,128 0x${hexOf(own)} goto version6`),
+    ...ranges4.map((range) => `ether saddr ${mac} ip saddr ${range} goto version4`),
+    ...ranges6.map((range) => `ether saddr ${mac} ip6 saddr ${range} goto version6`),
     // Every interface with IPv6 enabled sends these. That is not spoofing, so they are not counted.
     'ip6 saddr :: drop',
     'ip6 saddr fe80::/10 drop',
