@@ -65,7 +65,8 @@ export async function reachOutsideWithOneNetwork(
   expect(await lives.start()).toEqual([]);
   // The bridge takes the default route, and publishes the port.
   await runtimes.podman.start({ name: 'both', network: 'open', port: 9_090 });
-  await soon(() => fromInternet(docker, 9_090));
+  const argv = ['busybox', ...wget(`http://${hostAddresses.h2}:9090/resolv.conf`)];
+  await soon(() => output(docker.stack.cluster.control.call('run', { netns: 'host-h2', argv })));
   await runtimes.podman.remove('both');
 }
 
