@@ -43,6 +43,8 @@ export const hostAgentConfigSchema = z.object({
   underlayMtu: wholeNumber({ min: 576, max: 65_535 }).optional(),
   /** Sets the network card with the tunnel endpoint to take packets above 64 KiB, if it and the kernel can. */
   tuneUnderlay: z.stringbool().default(false),
+  /** Lets outbound traffic and published ports pass the DROP policy of iptables' FORWARD chain. */
+  iptables: z.stringbool().default(true),
   /** File with the host's own name servers, which get the queries for external names. */
   resolvConf: z.string().default('/etc/resolv.conf'),
   /** Serves the resolver's address in the host's own namespace too, for Docker engines and containers without a Skein network. */

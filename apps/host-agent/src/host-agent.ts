@@ -49,6 +49,7 @@ import { isOfRuntime, Runtimes } from './runtimes/runtimes';
 import { serveStatus } from './status-socket';
 import { tunnelCheck, Underlay } from './underlay';
 import { UnsavedFiles } from './unsaved-files';
+import { HostServices } from './uplink/host-services';
 
 export type AgentStatus = ReplyOf<typeof agentStatusContract>;
 
@@ -69,6 +70,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #guard: LeaseGuard;
   readonly #prober: Prober;
   readonly #underlay: Underlay;
+  readonly #hostServices: HostServices;
   #closeStatus: (() => void) | undefined;
   readonly #runtimes: Runtimes;
 
@@ -119,6 +121,12 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
         : new LedgerFile(serviceEntries, identityDir, bootId, unsaved),
       () => this.#programmer.share,
     );
+    this.#hostServices = new HostServices({
+      hostId,
+      mayChangeIptables: config.iptables,
+      time: systemTime,
+      logger,
+    });
     const tunnelFaults = tunnelCheck(vtep);
     this.#reconciler = new Reconciler({
       settings: { ...settings, hasProbes: hasIpv6(), anycast: [resolverPrefix] },
@@ -137,12 +145,17 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       reconciler: this.#reconciler,
       onRepair: (repair) => this.#reportRepair(repair),
       onTaken: () => this.#runtimes.shareChanged(),
-      onProgrammed: () => this.#guard.refresh(),
+      onProgrammed: () => this.#guard.refresh().then(() => this.#hostServices.programmed()),
       onShare: (changes) => {
         this.#ledger.follow(changes?.endpoints ?? null);
         this.serviceLedger.follow(changes?.services ?? null);
       },
-      hostFaults: () => [...tunnelFaults(), ...unsaved.faults, ...this.#ledger.faults()],
+      hostFaults: () => [
+        ...tunnelFaults(),
+        ...unsaved.faults,
+        ...this.#hostServices.faults,
+        ...this.#ledger.faults(),
+      ],
       onGuardMended: () => this.#guard.reopen(),
       logger,
     });
@@ -188,6 +201,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     this.#closeStatus?.();
     await Promise.all([this.#runtimes.stop(), this.#heartbeats.announceStop()]);
     this.#underlay.stop();
+    this.#hostServices.stop();
     this.#programmer.stop();
     this.#watch.stop();
     this.#prober.stop();
@@ -301,6 +315,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       withdraw: (share) => {
         names.withdraw(share);
         prober.follow(share);
+        this.#hostServices.follow(share);
       },
       prepare: (share) => names.prepare(share),
       announce: (share) => names.announce(share),

@@ -5,7 +5,7 @@ import type { LocalStatus } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent, loggedError } from '../client/local-agent';
 import { settingsPath, stateDir } from './agent-files';
-import type { Finding } from './finding';
+import { stateOfFault, type Finding } from './finding';
 import { hostFaultText } from './host';
 
 /** Where this machine has the files. */
@@ -43,14 +43,17 @@ export async function checkAgent(places: AgentPlaces): Promise<Finding[]> {
 function findingsOf({ host, trouble, faults, paths }: LocalStatus): Finding[] {
   const problems = [
     ...(trouble === undefined ? [] : [`host ${host} is not up: ${trouble}`]),
-    ...faults.map(hostFaultText),
+    ...faults.filter((fault) => stateOfFault(fault) === 'broken').map(hostFaultText),
     ...paths.flatMap((path) =>
       path.state === 'ok' ? [] : `${host} → ${path.host} on ${path.network}: ${pathRemedy(path)}`,
     ),
   ];
-  if (problems.length > 0) return problems.map(broken);
+  const warnings = faults
+    .filter((fault) => stateOfFault(fault) === 'warning')
+    .map((fault): Finding => ({ check: 'agent', state: 'warning', detail: hostFaultText(fault) }));
+  if (problems.length > 0) return [...problems.map(broken), ...warnings];
   const reached = paths.length === 0 ? '' : `, and all tested paths to other hosts work`;
-  return [{ check: 'agent', state: 'ok', detail: `host ${host} is up${reached}` }];
+  return [{ check: 'agent', state: 'ok', detail: `host ${host} is up${reached}` }, ...warnings];
 }
 
 const broken = (detail: string): Finding => ({ check: 'agent', state: 'broken', detail });

@@ -7,7 +7,7 @@ import { Api } from '../client/api';
 import type { Session } from '../session';
 import { checkAgent, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
 import { checkEngines } from './engine-checks';
-import type { Finding } from './finding';
+import { stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
 import { spoofingRemedy } from '@skein/errors';
@@ -126,7 +126,7 @@ async function hosts(api: Api): Promise<Finding[]> {
         finding(`host ${each.name}`, 'broken', `down: ${each.reason ?? 'no reason given'}`),
       ),
       ...known.flatMap(({ name, faults = [] }) =>
-        faults.map((fault) => finding(`host ${name}`, 'broken', hostFaultText(fault))),
+        faults.map((fault) => finding(`host ${name}`, stateOfFault(fault), hostFaultText(fault))),
       ),
       ...known.flatMap(({ name, udpBlockedFrom: from }) => {
         const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port for UDP`;

@@ -5,3 +5,9 @@ export interface Finding {
   readonly state: 'ok' | 'warning' | 'broken';
   readonly detail: string;
 }
+
+/** The host does what it was told, but the operator should know. */
+const warningCodes = ['firewall_opened', 'firewall_may_block', 'host_access_overlaps'];
+
+export const stateOfFault = ({ code }: { readonly code: string }): Finding['state'] =>
+  warningCodes.includes(code) ? 'warning' : 'broken';

@@ -12,6 +12,7 @@ import {
   type View,
 } from '@skein/names';
 import { changeLoopbackAddress, type Libc } from '@skein/netlink';
+import { isUplinkAddress } from '@skein/vxlan';
 import { FormerNames } from './former-names';
 import { Forwarder, type Via } from './forwarder';
 import { NameserversFile } from './nameservers-file';
@@ -27,6 +28,8 @@ export interface NameServiceOptions {
 }
 
 const ownNetns = '/proc/self/ns/net';
+/** The servers that systemd-resolved asks for names outside of Skein's networks. */
+const resolvedServers = '/run/systemd/resolve/resolv.conf';
 
 /** A namespace with sockets on port 53. */
 interface Place {
@@ -57,11 +60,15 @@ export class NameService {
   readonly #formerNames = new FormerNames();
   /** The host's own name servers. */
   readonly #upstream: Upstream;
+  /** For queries through an uplink. They come from systemd-resolved, which would send them here again. */
+  readonly #beyondResolved: Upstream;
 
   constructor(options: NameServiceOptions) {
     this.#options = options;
     const file = new NameserversFile(options.settings.resolvConf);
     this.#upstream = new Forwarder({ servers: () => file.servers() });
+    const beyond = new NameserversFile(resolvedServers);
+    this.#beyondResolved = new Forwarder({ servers: () => beyond.servers() });
   }
 
   /** Whether no container can depend on it. */
@@ -202,7 +209,13 @@ export class NameService {
     return new Resolver(
       this.#options.libc,
       { netns, addresses, port: resolverPort },
-      (message, via, from) => this.#respond(message, via, () => view(from), this.#upstream),
+      (message, via, from) =>
+        this.#respond(
+          message,
+          via,
+          () => view(from),
+          isUplinkAddress(from) ? this.#beyondResolved : this.#upstream,
+        ),
     );
   }
 
@@ -240,6 +253,7 @@ export class NameService {
    * endpoints of this host have a sandbox, their ports filter sources, and the answer goes to the address's holder in any case.
    */
   #viewOf(home: Entry, from: string): View {
+    if (isUplinkAddress(from)) return { home: null, others: [home.zone], forwards: true };
     const netns = home.zone.holderOf(from)?.sandbox?.netns;
     const all = netns === undefined ? [] : [...this.#entries.values()];
     const others = all.filter((entry) => entry !== home && entry.zone.hasSandbox(netns ?? ''));

@@ -2,7 +2,13 @@
 
 export { attribute, be32, nested, NLM_F, text, type Request } from './codec';
 export { defaultRoutesOf } from './default-routes';
-export { changeLoopbackAddress, hostRoutes, interfacesOf, type SandboxInterface } from './inspect';
+export {
+  changeLoopbackAddress,
+  forwardChains,
+  hostRoutes,
+  interfacesOf,
+  type SandboxInterface,
+} from './inspect';
 export { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from './libc';
 export { isNamespace, type KernelSettings } from './namespace-files';
 export { NetlinkKernel } from './netlink-kernel';

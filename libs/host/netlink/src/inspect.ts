@@ -5,6 +5,7 @@ import { deleteAddress, getAddresses, parseAddress, putAddress } from './address
 import { loadLibc, ownNamespace, type Libc } from './libc';
 import { loopbackIndex } from './link-messages';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
+import { forwardChainsOf } from './nftables-messages';
 import { OpenNamespace } from './open-namespace';
 import { getRoutes, parseRoute } from './route-messages';
 
@@ -82,6 +83,16 @@ export function changeLoopbackAddress(
   const socket = new NetlinkSocket(libc, NETLINK.ROUTE);
   try {
     socket.run((action === 'put' ? putAddress : deleteAddress)(loopbackIndex, prefixed));
+  } finally {
+    socket.close();
+  }
+}
+
+/** Of the host's nftables. */
+export async function forwardChains(word: string): Promise<ReturnType<typeof forwardChainsOf>> {
+  const socket = new NetlinkSocket(await loadLibc(), NETLINK.NETFILTER);
+  try {
+    return forwardChainsOf(socket, word);
   } finally {
     socket.close();
   }

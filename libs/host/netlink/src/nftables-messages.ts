@@ -6,8 +6,12 @@ import { Attributes, text, type Request } from './codec';
 import type { NetlinkSocket } from './netlink-socket';
 
 export const NFNL_SUBSYS_NFTABLES = 10;
-const NFT_MSG = { GETTABLE: 1, GETRULE: 7, GETSET: 10 };
+const NFT_MSG = { GETTABLE: 1, GETCHAIN: 4, GETRULE: 7, GETSET: 10 };
 const NFTA_TABLE = { NAME: 1, FLAGS: 2 };
+const NFTA_CHAIN = { TABLE: 1, NAME: 3, HOOK: 4, POLICY: 5 };
+const NFTA_HOOK_HOOKNUM = 1;
+const NF_INET_FORWARD = 2;
+const NF_DROP = 0;
 const NFTA_RULE = { TABLE: 1, CHAIN: 2, EXPRESSIONS: 4 };
 const NFTA_SET = { TABLE: 1, NAME: 2, HANDLE: 16 };
 const NFT_TABLE_F_DORMANT = 1;
@@ -70,4 +74,23 @@ export function fingerprintOf(socket: NetlinkSocket, table: string, chain: strin
     );
   });
   return [...rules, ...handles].join();
+}
+
+/** The base chains at the forward hook of IP, and whether a rule of their table contains `word`, such as the name of a link. */
+export function forwardChainsOf(socket: NetlinkSocket, word: string) {
+  const request = { ...nftRequest(NFT_MSG.GETCHAIN, 0), tolerates: [EINVAL, EOPNOTSUPP] };
+  const chains = socket.listNow(request, (body) => {
+    const found = new Attributes(body, nfgenmsgBytes);
+    const family = ['inet', 'ip', 'ip6'].find((each) => families[each] === body[0]);
+    const hook = found.nested(NFTA_CHAIN.HOOK).bytes(NFTA_HOOK_HOOKNUM)?.readUInt32BE();
+    if (family === undefined || hook !== NF_INET_FORWARD) return undefined;
+    const [table = '', name = ''] = [found.text(NFTA_CHAIN.TABLE), found.text(NFTA_CHAIN.NAME)];
+    const dropsByPolicy = found.bytes(NFTA_CHAIN.POLICY)?.readUInt32BE() === NF_DROP;
+    return { family, table, name, dropsByPolicy };
+  });
+  return chains.map(({ family, table, ...chain }) => {
+    const rules = nftRequest(NFT_MSG.GETRULE, families[family] ?? 0, text(NFTA_RULE.TABLE, table));
+    const hasWord = socket.listNow(rules, (body) => body.includes(word)).includes(true);
+    return { ...chain, table: `${family} ${table}`, hasWord };
+  });
 }

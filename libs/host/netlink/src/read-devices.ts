@@ -103,7 +103,11 @@ async function readVeth(
     const addresses = await other.socket.list(getAddresses, parseAddress);
     const all = await other.socket.list(getRoutes, parseRoute);
     const isSkeins = ({ index, isOwn }: FoundRoute): boolean => isOwn && index === peer.index;
-    const [routes, ofHost] = sandbox === hostNetns ? [[], all.filter(isSkeins)] : [all, []];
+    // In the host's namespace, Skein's routes with a gateway are objects of their own.
+    const ofHost = sandbox === hostNetns ? all.filter(isSkeins) : [];
+    const routes = all.filter(
+      (each) => sandbox !== hostNetns || (each.index === peer.index && !each.isOwn),
+    );
     return [
       ...ofHost.map(({ route }): KernelObject => ({
         kind: 'route',

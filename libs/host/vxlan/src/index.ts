@@ -14,4 +14,11 @@ export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
 export type { OverlayEndpoint, OverlayService, OverlaySettings, OverlayShare } from './share';
 export { bigTcpBytes, trialsOf } from './trials';
-export { familyOfAddress, hasOutbound, hasUplink, uplinkOf } from './uplink-plan';
+export {
+  familyOfAddress,
+  hasOutbound,
+  hasUplink,
+  hostLinkName,
+  isUplinkAddress,
+  uplinkOf,
+} from './uplink-plan';

@@ -1,6 +1,14 @@
 // Which networks have a link to their host, and its names and addresses. They are derived from the share, so nothing allocates them.
 
-import { address, addressBytes, addressFromBytes, formatAddress } from '@skein/ip';
+import {
+  address,
+  addressBytes,
+  addressFromBytes,
+  cidr,
+  contains,
+  formatAddress,
+  parseAddress,
+} from '@skein/ip';
 import { hostLinkPrefix, type Family } from '@skein/kernel';
 import { isIpv6 } from './address-text';
 import { hash32 } from './names';
@@ -8,6 +16,7 @@ import type { OverlayNetwork, OverlaySettings } from './share';
 
 /** The end in the network's namespace. */
 export const uplinkName = 'up0';
+export const hostLinkName = (vni: number): string => `${hostLinkPrefix}${vni}`;
 
 /** Hosts masquerade these addresses, so no other machine routes them. The first is reserved, and has a /31 for each VNI. */
 export const uplinkRanges = { ipv4: '246.0.0.0/7', ipv6: 'fd53:6b65:6970:2::/64' } as const;
@@ -68,7 +77,7 @@ export function uplinkOf(network: OverlayNetwork, { vtep }: Pick<OverlaySettings
     return formatAddress(addressFromBytes(bytes));
   };
   return {
-    hostDevice: `${hostLinkPrefix}${network.vni}`,
+    hostDevice: hostLinkName(network.vni),
     families: familiesOf(network).map((family) => ({
       family,
       inner: addressAt(family, first + 1),
@@ -76,4 +85,11 @@ export function uplinkOf(network: OverlayNetwork, { vtep }: Pick<OverlaySettings
       prefixLength: family === 'ipv4' ? 31 : 127,
     })),
   };
+}
+
+const ranges = Object.values(uplinkRanges).map((range) => cidr(range));
+
+export function isUplinkAddress(text: string): boolean {
+  const parsed = parseAddress(text);
+  return parsed.ok && ranges.some((range) => contains(range, parsed.value));
 }

@@ -56,7 +56,7 @@ function link(
     {
       ...{ kind: 'interface', ...onLink, sandbox: hostNetns, mac: hostMac, isUp: true, ...sizes },
       addresses: families.map(({ outer, prefixLength }) => `${outer}/${prefixLength}`),
-      routes: [],
+      routes: families.map(({ outer, prefixLength }) => ({ prefix: `${outer}/${prefixLength}` })),
     },
     ...Object.entries(hostSettings).map(([name, value]): KernelObject => ({
       ...{ kind: 'sysctl', ...onLink, isOfHostEnd: true },
@@ -66,6 +66,7 @@ function link(
       const address = `${inner}/${prefixLength}`;
       return [
         { kind: 'address', ...onLink, address },
+        { kind: 'route', ...onLink, address, prefix: `${outer}/${prefixLength}` },
         { kind: 'route', ...onLink, address, prefix: defaultPrefix[family], gateway: outer },
         { kind: 'neighbor', ...onLink, address: outer, mac: hostMac },
       ];

@@ -1,0 +1,80 @@
+// Keeps Skein's chain in each iptables of the host, and finds the rules of other programs that are in the way of uplinks.
+
+import { existsSync, realpathSync } from 'node:fs';
+import { basename } from 'node:path';
+import { hostLinkPrefix } from '@skein/kernel';
+import { readOwnFile } from '@skein/machine';
+import type { Logger } from '@skein/messaging';
+import { forwardChains } from '@skein/netlink';
+import {
+  dropsByPolicy,
+  iptablesChanges,
+  iptablesFindings,
+  nftablesFindings,
+  type FirewallFinding,
+  type UplinkUse,
+} from './iptables-plan';
+import { findProgram, runProgram } from './programs';
+
+export interface FirewallNeeds {
+  readonly ipv4: UplinkUse;
+  readonly ipv6: UplinkUse;
+  /** False: Skein's chains are removed. */
+  readonly mayChange: boolean;
+  /** Another agent may need the chains, so they are not removed. */
+  readonly isShared: boolean;
+}
+
+const isUsed = (use: UplinkUse): boolean => use.hasOutbound || use.hasPorts;
+
+export async function keepFirewall(
+  { ipv4, ipv6, mayChange, isShared }: FirewallNeeds,
+  logger: Logger,
+): Promise<FirewallFinding[]> {
+  const findings: FirewallFinding[] = [];
+  for (const [family, use] of [
+    ['ip', ipv4],
+    ['ip6', ipv6],
+  ] as const) {
+    for (const path of programsOf(family)) {
+      const program = basename(path);
+      // It refuses tables that nft has written. Those are looked at below.
+      const listing = await runProgram(path, ['-w', '-S']).catch(() => []);
+      if (listing.length === 0) continue;
+      // The usual program gets the chain at once, since Docker may set the policy at any time.
+      const isNeeded = program === `${family}tables` || dropsByPolicy(listing);
+      const isWanted = mayChange && isUsed(use) && isNeeded;
+      const changes = isShared && !isWanted ? [] : iptablesChanges(listing, isWanted);
+      let hasChain = isWanted;
+      try {
+        if (changes.length > 0) {
+          await runProgram(`${path}-restore`, ['-w', '--noflush'], `${changes.join('\n')}\n`);
+          logger.info({ program, changes }, 'changed the forwarding rules of iptables');
+        }
+      } catch (thrown) {
+        logger.warn({ program, fault: (thrown as Error).message }, 'failed to change iptables');
+        hasChain = false;
+      }
+      findings.push(...iptablesFindings(program, listing, use, hasChain));
+    }
+  }
+  const either = {
+    hasOutbound: ipv4.hasOutbound || ipv6.hasOutbound,
+    hasPorts: ipv4.hasPorts || ipv6.hasPorts,
+  };
+  if (!isUsed(either)) return findings;
+  return [...findings, ...nftablesFindings(await forwardChains(hostLinkPrefix), either)];
+}
+
+/** The rules of the nft and the legacy variant both apply. Each variant once, under its usual name if it has that. */
+function programsOf(family: 'ip' | 'ip6'): string[] {
+  const names = `/proc/self/net/${family}_tables_names`;
+  // Asking the legacy variant would load its modules and create its table.
+  const hasLegacy = existsSync(names) && readOwnFile(names).includes('filter');
+  const byVariant = new Map<string, string>();
+  for (const suffix of ['-legacy', '-nft', '']) {
+    const path = findProgram(`${family}tables${suffix}`);
+    if (path !== undefined) byVariant.set(realpathSync(path), path);
+  }
+  return [...byVariant].flatMap(([real, path]) => (hasLegacy || real.includes('nft') ? path : []));
+}

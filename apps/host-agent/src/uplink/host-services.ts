@@ -1,0 +1,119 @@
+// What uplinks need from other programs of the host: its firewall and its resolver. Neither announces changes, so both are checked
+// regularly while there are uplinks. What was set stays when the agent ends (P4).
+
+import { networkInterfaces } from 'node:os';
+import { atMost, type Time } from '@skein/basics';
+import { noNetwork, type AgentFault, type Share, type ShareNetwork } from '@skein/contracts';
+import { hostLinkPrefix } from '@skein/kernel';
+import type { Logger } from '@skein/messaging';
+import { hasOutbound, hasUplink, hostLinkName } from '@skein/vxlan';
+import { keepFirewall } from './host-firewall';
+import { hiddenNetworks, keepHostNames } from './host-names';
+import type { UplinkUse } from './iptables-plan';
+
+export interface HostServicesOptions {
+  readonly hostId: string;
+  readonly mayChangeIptables: boolean;
+  readonly time: Pick<Time, 'after'>;
+  readonly logger: Logger;
+}
+
+const checkEveryMs = 5_000;
+/** How long the answer to a share waits at most for the programs. */
+const maxWaitMs = 1_000;
+
+export class HostServices {
+  readonly #options: HostServicesOptions;
+  /** Those with an uplink. */
+  #networks: readonly ShareNetwork[] = [];
+  /** Undefined before the first share. */
+  #text: string | undefined;
+  #isDue = false;
+  #isStopped = false;
+  #checking = Promise.resolve();
+  #cancel: (() => void) | undefined;
+  #faults: readonly AgentFault[] = [];
+  #lastFailure = '';
+
+  constructor(options: HostServicesOptions) {
+    this.#options = options;
+  }
+
+  get faults(): readonly AgentFault[] {
+    return this.#faults;
+  }
+
+  follow({ networks }: Pick<Share, 'networks'>): void {
+    this.#networks = networks.filter(hasUplink);
+    const text = JSON.stringify(this.#networks);
+    this.#isDue ||= text !== this.#text;
+    this.#text = text;
+  }
+
+  /** Call when the kernel has the share. Never rejects. */
+  async programmed(): Promise<void> {
+    if (!this.#isDue) return;
+    this.#isDue = false;
+    const checking = this.check();
+    if (this.#networks.length > 0) await atMost(this.#options.time, maxWaitMs, checking);
+  }
+
+  /** Never rejects. */
+  check(): Promise<void> {
+    return (this.#checking = this.#checking.then(async () => {
+      this.#cancel?.();
+      if (this.#isStopped) return;
+      await this.#keep().catch(({ message: fault }: Error) => {
+        if (fault !== this.#lastFailure)
+          this.#options.logger.warn({ fault }, "failed to set up the host's firewall or resolver");
+        this.#lastFailure = fault;
+      });
+      if (this.#networks.length === 0 || this.#isStopped) return;
+      this.#cancel = this.#options.time.after(checkEveryMs, () => void this.check());
+    }));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel?.();
+  }
+
+  async #keep(): Promise<void> {
+    const { mayChangeIptables: mayChange, logger } = this.#options;
+    const networks = this.#networks;
+    const own = new Set(networks.map(({ vni }) => hostLinkName(vni)));
+    // The chain also serves the uplinks of another cluster on this host.
+    const isShared = Object.keys(networkInterfaces()).some(
+      (name) => name.startsWith(hostLinkPrefix) && !own.has(name),
+    );
+    const needs = { ipv4: this.#useOf(false), ipv6: this.#useOf(true), mayChange, isShared };
+    const hidden = hiddenNetworks(networks);
+    const findings = [
+      ...(await keepFirewall(needs, logger)),
+      ...[...hidden].map(([{ name }, first]) => ({
+        code: 'host_access_overlaps',
+        message: `networks ${first.name} and ${name} overlap, so the host reaches only one at those addresses, and has no names of ${name}: run \`skein network update ${name} --no-host-access\``,
+      })),
+    ];
+    for (const { code, message } of findings) {
+      if (!this.#faults.some((known) => known.message === message)) logger.warn({ code }, message);
+    }
+    this.#faults = [
+      ...new Map(findings.map((each) => [each.message, { vni: noNetwork, ...each }])).values(),
+    ];
+    await keepHostNames(
+      networks,
+      new Set(networks.filter((each) => each.hostAccess === true && !hidden.has(each))),
+    );
+  }
+
+  #useOf(isIpv6: boolean): UplinkUse {
+    const networks = this.#networks.filter(({ subnets }) =>
+      subnets.some(({ cidr }) => cidr.includes(':') === isIpv6),
+    );
+    return {
+      hasOutbound: networks.some(hasOutbound),
+      hasPorts: networks.some(({ entryHosts }) => entryHosts?.includes(this.#options.hostId)),
+    };
+  }
+}

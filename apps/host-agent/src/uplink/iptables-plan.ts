@@ -1,0 +1,150 @@
+// Decides what Skein adds to a filter table of iptables, and what it tells the operator about it. Pure.
+//
+// An accept in Skein's own nftables table can't undo a drop in another table. So Skein adds a chain at the very end of FORWARD. That
+// overrides only the policy, which Docker and ufw set to DROP. Every rule of the operator comes first.
+
+import { hostLinkPrefix } from '@skein/kernel';
+
+const chain = 'SKEIN-FORWARD';
+const jump = `-A FORWARD -j ${chain}`;
+export const uplinks = `${hostLinkPrefix}+`;
+
+/** The lines of `iptables -S`. */
+export type Listing = readonly string[];
+
+export interface FirewallFinding {
+  readonly code: 'firewall_blocks' | 'firewall_may_block' | 'firewall_opened';
+  readonly message: string;
+}
+
+const rulesOf = (listing: Listing, name: string): string[] =>
+  listing.filter((line) => line.startsWith(`-A ${name} `));
+
+export const dropsByPolicy = (listing: Listing): boolean => listing.includes('-P FORWARD DROP');
+
+/** The input for `iptables-restore --noflush`. Empty if nothing must change. */
+export function iptablesChanges(listing: Listing, isWanted: boolean): string[] {
+  const forward = rulesOf(listing, 'FORWARD');
+  const jumps = forward.filter((line) => line === jump);
+  const withoutJumps = [`:${chain} - [0:0]`, ...jumps.map(() => `-D FORWARD -j ${chain}`)];
+  const table = (lines: string[]): string[] => ['*filter', ...lines, 'COMMIT'];
+  if (!isWanted)
+    return listing.includes(`-N ${chain}`) ? table([...withoutJumps, `-X ${chain}`]) : [];
+  // Before release 28, only the policy keeps Docker's networks closed.
+  const ofDocker = forward.flatMap(
+    (line) => /^-A FORWARD -o ([\w.-]+) -j DOCKER$/.exec(line)?.[1] ?? [],
+  );
+  const rules = [
+    ...ofDocker.map((bridge) => `-o ${bridge} -j RETURN`),
+    `-i ${uplinks} -j ACCEPT`,
+    `-o ${uplinks} -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT`,
+  ].map((rule) => `-A ${chain} ${rule}`);
+  const isInPlace =
+    jumps.length === 1 &&
+    forward.at(-1) === jump &&
+    rulesOf(listing, chain).join() === rules.join();
+  return isInPlace ? [] : table([...withoutJumps, ...rules, jump]);
+}
+
+type Verdict = { readonly rule: string; readonly accepts: boolean };
+
+/**
+ * The rule that decides about all packets from the uplinks (`-i`) or to them (`-o`). Undefined: the policy does. Rules with other
+ * conditions are for some packets only, and are the operator's choice.
+ */
+function verdictIn(listing: Listing, name: string, side: '-i' | '-o'): Verdict | undefined {
+  for (const rule of rulesOf(listing, name)) {
+    const plain = rule
+      .replace(` ${side} ${uplinks}`, '')
+      .replace(/ -m comment --comment ("[^"]*"|\S+)/, '');
+    const target = /^-A \S+ -[jg] (\S+)/.exec(plain)?.[1];
+    if (target === undefined || target === chain) continue;
+    if (target === 'RETURN') return undefined;
+    if (['ACCEPT', 'DROP', 'REJECT'].includes(target))
+      return { rule, accepts: target === 'ACCEPT' };
+    // The kernel refuses loops of chains.
+    const verdict = verdictIn(listing, target, side);
+    if (verdict !== undefined) return verdict;
+  }
+  return undefined;
+}
+
+export interface UplinkUse {
+  readonly hasOutbound: boolean;
+  readonly hasPorts: boolean;
+}
+
+/** `hasChain`: Skein's chain is in place. */
+export function iptablesFindings(
+  program: string,
+  listing: Listing,
+  use: UplinkUse,
+  hasChain: boolean,
+): FirewallFinding[] {
+  const isUfw = listing.some((line) => /^-A FORWARD -j ufw6?-before-forward$/.test(line));
+  // Docker sets the policy to protect its own networks, not because the operator wants the host closed.
+  const isOfDocker =
+    !isUfw && listing.includes('-N DOCKER-USER') && !listing.includes('-P INPUT DROP');
+  const sides = [
+    { side: '-i', way: 'in', traffic: 'outbound traffic', isUsed: use.hasOutbound },
+    { side: '-o', way: 'out', traffic: 'published ports', isUsed: use.hasPorts },
+  ] as const;
+  return sides.flatMap(({ side, way, traffic, isUsed }): FirewallFinding[] => {
+    const verdict = verdictIn(listing, 'FORWARD', side);
+    if (!isUsed || (verdict?.accepts ?? !dropsByPolicy(listing))) return [];
+    // ufw accepts replies by itself.
+    const allow = isUfw
+      ? `ufw route ${verdict?.rule.includes('-user-') ? 'prepend ' : ''}allow ${way} on ${uplinks}`
+      : sides.map((each) => `${program} -I FORWARD ${each.side} ${uplinks} -j ACCEPT`).join('; ');
+    if (verdict !== undefined || !hasChain) {
+      const rule = `${program} ${verdict?.rule ?? '-P FORWARD DROP'}`;
+      return [
+        { code: 'firewall_blocks', message: `\`${rule}\` blocks ${traffic}: run \`${allow}\`` },
+      ];
+    }
+    if (isOfDocker) return [];
+    const message = `Skein lets ${traffic} pass the DROP policy of ${isUfw ? 'ufw' : program}: run \`${allow}\` to confirm it, or set SKEIN_IPTABLES=false`;
+    return [{ code: 'firewall_opened', message }];
+  });
+}
+
+/** A base chain of nftables at the forward hook. */
+export interface ForwardChain {
+  /** With its family. */
+  readonly table: string;
+  readonly name: string;
+  readonly dropsByPolicy: boolean;
+  /** A rule of its table names the uplinks. */
+  readonly hasWord: boolean;
+}
+
+/** Skein changes no table of another program in nftables: that program would undo it. */
+export function nftablesFindings(
+  chains: readonly ForwardChain[],
+  use: UplinkUse,
+): FirewallFinding[] {
+  const findings = chains.flatMap(
+    ({ table, name, dropsByPolicy, hasWord: knowsUplinks }): FirewallFinding[] => {
+      const isOfIptables = /^ip6? filter$/.test(table) && name === 'FORWARD';
+      if (knowsUplinks || isOfIptables || !(use.hasOutbound || use.hasPorts)) return [];
+      if (table === 'inet firewalld') {
+        const allow = `run \`firewall-cmd --permanent --zone=trusted --add-interface=${uplinks}; firewall-cmd --reload\``;
+        return use.hasOutbound
+          ? [{ code: 'firewall_blocks', message: `firewalld rejects outbound traffic: ${allow}` }]
+          : [
+              {
+                code: 'firewall_opened',
+                message: `published ports pass firewalld, whatever its zones allow: ${allow} to confirm it`,
+              },
+            ];
+      }
+      if (!dropsByPolicy) return [];
+      const allow = ['iifname', 'oifname'].map(
+        (side) => `insert rule ${table} ${name} ${side} "${hostLinkPrefix}*" accept`,
+      );
+      const message = `the policy of the nftables chain ${table} ${name} drops forwarded packets: run \`nft '${allow.join('; ')}'\`, and add that to its file`;
+      return [{ code: 'firewall_may_block', message }];
+    },
+  );
+  return [...new Map(findings.map((each) => [each.message, each])).values()];
+}
