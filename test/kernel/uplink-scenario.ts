@@ -1,9 +1,17 @@
 // Outbound traffic, the return path and access from the host on the real kernel. Prints the observations; uplink.test.ts checks them.
 
-import { uplinkOf, type OverlayShare } from '@skein/vxlan';
+import type { OverlayShare } from '@skein/vxlan';
 import { HostProcess } from './host-process';
 import { Peer, type Call } from './peer';
-import { advertise, inside, internet, sh, shareWith, type Options } from './uplink-world';
+import {
+  advertise,
+  inside,
+  internet,
+  publishByHand,
+  sh,
+  shareWith,
+  type Options,
+} from './uplink-world';
 
 const names = ['h1', 'h2', 'lan', 'net', 'back', 'a', 'b', 'c', 't'] as const;
 type Name = (typeof names)[number];
@@ -203,29 +211,9 @@ async function hostAccess(): Promise<void> {
   observed['next network'] = await h1.call('10.1.0.5');
 }
 
-/** Does by hand what a published port does. */
 async function entries(): Promise<void> {
   await use({ ...both, entryHosts: ['h1'] });
-  const { hostDevice, families } = uplinkOf(shareWith({}).networks[0]!, { vtep: '192.0.2.1' });
-  const dnat = (hook: string, rules: string[]): string =>
-    `nft 'add table inet test; add chain inet test ${hook} { type nat hook ${hook} priority -100; }; ${rules.map((rule) => `add rule inet test ${hook} ${rule}`).join(';')}'`;
-  const [entry4, entry6] = ['240.0.0.1', 'fd53:6b65:6970:e::1'];
-  const toEntry = [
-    `meta nfproto ipv4 tcp dport 80 dnat ip to ${entry4}:9`,
-    `meta nfproto ipv6 tcp dport 80 dnat ip6 to [${entry6}]:9`,
-  ];
-  inside(
-    'h1',
-    `${dnat('prerouting', toEntry)}; ${dnat('output', toEntry)}
-    ip route add ${entry4} via ${families[0]?.inner} dev ${hostDevice}; ip route add ${entry6} via ${families[1]?.inner} dev ${hostDevice}`,
-  );
-  inside(
-    'sk-h1-100',
-    dnat('prerouting', [
-      `ip daddr ${entry4} dnat ip to 10.1.0.6`,
-      `ip6 daddr ${entry6} dnat ip6 to fd00:1::6`,
-    ]),
-  );
+  publishByHand();
   const port = { port: 80, ...large };
   observed['entry'] = await all({
     ipv4: net.call('192.0.2.1', { ...port, from: internet.ipv4 }),

@@ -6,7 +6,7 @@
 // `net` is the router of the LAN, and has addresses on the "internet". It knows no route to any container.
 
 import { execFileSync } from 'node:child_process';
-import type { OverlayEndpoint, OverlayShare } from '@skein/vxlan';
+import { uplinkOf, type OverlayEndpoint, type OverlayShare } from '@skein/vxlan';
 
 export function sh(script: string): string {
   return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
@@ -64,7 +64,8 @@ function endpoint(id: string, number: number, networkId: string, host: string): 
   };
 }
 
-export type Options = Partial<OverlayShare['networks'][number]>;
+type Network = OverlayShare['networks'][number];
+export type Options = Partial<Network>;
 
 /** The networks have the same subnets, and a and t the same addresses. */
 export function shareWith(web: Options, twin: Options = {}): OverlayShare {
@@ -82,4 +83,30 @@ export function shareWith(web: Options, twin: Options = {}): OverlayShare {
       endpoint('t', 5, 'twin', 'h1'),
     ],
   };
+}
+
+/** Leads port 80 of h1 to b in the way of a published port, in tables named `test`. */
+export function publishByHand(): void {
+  const { hostDevice, families } = uplinkOf(shareWith({}).networks[0] as Network, {
+    vtep: '192.0.2.1',
+  });
+  const dnat = (hook: string, rules: string[]): string =>
+    `nft 'add table inet test; add chain inet test ${hook} { type nat hook ${hook} priority -100; }; ${rules.map((rule) => `add rule inet test ${hook} ${rule}`).join(';')}'`;
+  const [entry4, entry6] = ['240.0.0.1', 'fd53:6b65:6970:e::1'];
+  const toEntry = [
+    `meta nfproto ipv4 tcp dport 80 dnat ip to ${entry4}:9`,
+    `meta nfproto ipv6 tcp dport 80 dnat ip6 to [${entry6}]:9`,
+  ];
+  inside(
+    'h1',
+    `${dnat('prerouting', toEntry)}; ${dnat('output', toEntry)}
+    ip route add ${entry4} via ${families[0]?.inner} dev ${hostDevice}; ip route add ${entry6} via ${families[1]?.inner} dev ${hostDevice}`,
+  );
+  inside(
+    'sk-h1-100',
+    dnat('prerouting', [
+      `ip daddr ${entry4} dnat ip to 10.1.0.6`,
+      `ip6 daddr ${entry6} dnat ip6 to fd00:1::6`,
+    ]),
+  );
 }

@@ -92,9 +92,13 @@ export function iptablesFindings(
   return sides.flatMap(({ side, way, traffic, isUsed }): FirewallFinding[] => {
     const verdict = verdictIn(listing, 'FORWARD', side);
     if (!isUsed || (verdict?.accepts ?? !dropsByPolicy(listing))) return [];
-    // ufw accepts replies by itself.
+    // ufw accepts replies by itself. It takes no rule that differs from another only in its action.
+    const denial = /^-A ufw6?-user-forward -[io] \S+ -j (DROP|REJECT)/.exec(
+      verdict?.rule ?? '',
+    )?.[1];
+    const action = denial ? `delete ${denial === 'DROP' ? 'deny' : 'reject'}` : 'allow';
     const allow = isUfw
-      ? `ufw route ${verdict?.rule.includes('-user-') ? 'prepend ' : ''}allow ${way} on ${uplinks}`
+      ? `ufw route ${action} ${way} on ${uplinks}`
       : sides.map((each) => `${program} -I FORWARD ${each.side} ${uplinks} -j ACCEPT`).join('; ');
     if (verdict !== undefined || !hasChain) {
       const rule = `${program} ${verdict?.rule ?? '-P FORWARD DROP'}`;

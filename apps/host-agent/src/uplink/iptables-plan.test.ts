@@ -1,0 +1,76 @@
+// What Skein adds to iptables, and what it says about ufw and firewalld. test/kernel/firewall.test.ts has the real programs.
+
+import { describe, expect, it } from '@jest/globals';
+import { iptablesChanges, iptablesFindings, nftablesFindings } from './iptables-plan';
+
+const both = { hasOutbound: true, hasPorts: true };
+
+describe("Skein's chain", () => {
+  const docker = ['-P FORWARD DROP', '-A FORWARD -o br-0123456789ab -j DOCKER'];
+  const changes = iptablesChanges(docker, true);
+  const after = [...docker, '-N SKEIN-FORWARD', ...changes.filter((line) => line.startsWith('-A'))];
+
+  it("opens no way into Docker's networks", () => {
+    expect(changes.slice(2, 4)).toEqual([
+      '-A SKEIN-FORWARD -o br-0123456789ab -j RETURN',
+      '-A SKEIN-FORWARD -i skup+ -j ACCEPT',
+    ]);
+  });
+
+  it('is written once', () => {
+    expect([iptablesChanges(after, true), iptablesChanges(docker, false)]).toEqual([[], []]);
+  });
+});
+
+describe('with ufw', () => {
+  const ufw = [
+    '-P FORWARD DROP',
+    '-N DOCKER-USER',
+    '-A FORWARD -j ufw-before-forward',
+    '-A FORWARD -j ufw-reject-forward',
+    '-A ufw-before-forward -j ufw-user-forward',
+  ];
+  const allowed = ['-i', '-o'].map((side) => `-A ufw-user-forward ${side} skup+ -j ACCEPT`);
+  const others = Array.from(
+    { length: 10_000 },
+    (_, at) => `-A ufw-user-forward -p tcp -m tcp --dport ${at} -j DROP`,
+  );
+
+  it.each<[string, string[], string[]]>([
+    [
+      'its policy alone',
+      [],
+      [
+        'firewall_opened ufw route allow in on skup+',
+        'firewall_opened ufw route allow out on skup+',
+      ],
+    ],
+    ['both directions allowed', [...others, ...allowed], []],
+    [
+      'published ports denied',
+      [allowed[0] ?? '', '-A ufw-user-forward -o skup+ -j DROP'],
+      ['firewall_blocks ufw route delete deny out on skup+'],
+    ],
+    [
+      'everything rejected',
+      [allowed[1] ?? '', '-A ufw-reject-forward -j REJECT'],
+      ['firewall_blocks ufw route allow in on skup+'],
+    ],
+  ])('%s', (_, rules, expected) => {
+    const findings = iptablesFindings('iptables', [...ufw, ...rules], both, true);
+    expect(
+      findings.map(({ code, message }) => `${code} ${/run `(.*?)`/.exec(message)?.[1]}`),
+    ).toEqual(expected);
+  });
+});
+
+it.each([
+  [both, false, ['firewall_blocks']],
+  [{ ...both, hasOutbound: false }, false, ['firewall_opened']],
+  [both, true, []],
+])('firewalld with %j, uplinks in a zone: %s', (use, hasWord, codes) => {
+  const chains = [
+    { table: 'inet firewalld', name: 'filter_FORWARD', dropsByPolicy: false, hasWord },
+  ];
+  expect(nftablesFindings(chains, use).map(({ code }) => code)).toEqual(codes);
+});
