@@ -157,6 +157,7 @@ async function guards(): Promise<void> {
     (chain) => `flush chain inet skein-uplink ${chain}`,
   );
   inside('sk-h1-100', `nft '${entering}; ${leaving}'`);
+  inside('h1', 'nft flush table inet sk-h1-members');
   observed["host's guards"] = await arrived(attempts);
   await check();
 

@@ -5,7 +5,14 @@ import { gsoMaxBytesOf, hostFeatures, underlayTuning, type HostFacts } from './h
 import { tryKernel } from './kernel-abilities';
 
 const settings = { self: 'h1', vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' };
-const able = { canFence: true, takesBigTcp: true, canBalance: true, canPublish: true };
+const able = {
+  canFence: true,
+  takesBigTcp: true,
+  canBalance: true,
+  canPublish: true,
+  canMasquerade: true,
+  canReturn: true,
+};
 const all = { ...able, hasIpv6: true };
 const device = (gsoMaxBytes: number, tsoMaxBytes: number) => ({ gsoMaxBytes, tsoMaxBytes });
 const [usual, capable, tuned] = [
@@ -32,11 +39,19 @@ it.each<[string, Partial<HostFacts>, number | undefined, number | null, string[]
 
 it('leaves out the features that the kernel lacks', () => {
   const facts = { canFence: false, takesBigTcp: false, hasIpv6: false, devices: [] };
-  const has = hostFeatures({ ...facts, canBalance: false, canPublish: false });
+  const has = hostFeatures({
+    ...facts,
+    canBalance: false,
+    canPublish: false,
+    canMasquerade: false,
+    canReturn: false,
+  });
   expect(has).toContain('multicast');
   expect(hostFeatures({ ...all, devices: [] }).filter((name) => !has.includes(name))).toEqual([
     'fencing',
+    'host-access',
     'ipv6',
+    'outbound',
     'ports',
     'services',
   ]);
@@ -50,6 +65,8 @@ describe('the trials of a kernel', () => {
     ['bridge-nf-call', { canBalance: false }, 'remove'],
     ['fib daddr', { canPublish: false }, 'remove'],
     ['"translation"', { canBalance: false, canPublish: false }, 'remove'],
+    ['set rt mtu', { canMasquerade: false, canReturn: false }, 'remove'],
+    ['routeTable', { canReturn: false }, 'remove'],
     ['"namespace"', { takesBigTcp: false }, 'put'],
   ])('that refuses %s', async (refused, abilities, lastAction) => {
     const applied: Change[] = [];

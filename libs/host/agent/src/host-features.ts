@@ -47,7 +47,9 @@ export function hostFeatures(facts: HostFacts): Feature[] {
     'big-tcp-capable': limitOf(facts, 'tsoMaxBytes') !== null,
     fencing: facts.canFence,
     ipv6: facts.hasIpv6,
-    ports: facts.canPublish,
+    outbound: facts.canMasquerade,
+    'host-access': facts.canReturn,
+    ports: facts.canPublish && facts.canReturn,
     services: facts.canBalance,
   };
   const known = [...(Object.keys(has) as Feature[]), ...featureNeeds.map(({ feature }) => feature)];

@@ -11,12 +11,15 @@ export interface KernelAbilities {
   /** It has all that service addresses need, and all that published ports need. */
   readonly canBalance: boolean;
   readonly canPublish: boolean;
+  /** It has all that an uplink needs, and all that the return path needs in addition. */
+  readonly canMasquerade: boolean;
+  readonly canReturn: boolean;
 }
 
 /** Until the trials tell more. */
 export const assumedAbilities: KernelAbilities = {
   ...{ canFence: true, takesBigTcp: false },
-  ...{ canBalance: true, canPublish: true },
+  ...{ canBalance: true, canPublish: true, canMasquerade: true, canReturn: true },
 };
 
 export async function tryKernel(
@@ -24,7 +27,7 @@ export async function tryKernel(
   settings: OverlaySettings,
   logger: Logger,
 ): Promise<KernelAbilities> {
-  const { namespace, fencing, bigTcp, services, ports } = trialsOf(settings);
+  const { namespace, fencing, bigTcp, services, ports, uplink, returnPath } = trialsOf(settings);
   const passes = async (trial: string, steps: readonly Change[][]): Promise<boolean> => {
     for (const changes of steps) {
       const [fault] = await kernel.apply(changes);
@@ -43,6 +46,8 @@ export async function tryKernel(
   const takesBigTcp = await passes('BIG TCP', bigTcp);
   const canBalance = await passes('service addresses', services);
   const canPublish = await passes('published ports', ports);
+  const canMasquerade = await passes('uplink', uplink);
+  const canReturn = canMasquerade && (await passes('return path', returnPath));
   await kernel.apply([{ ...own, action: 'remove' }]);
-  return { canFence, takesBigTcp, canBalance, canPublish };
+  return { canFence, takesBigTcp, canBalance, canPublish, canMasquerade, canReturn };
 }

@@ -4,6 +4,9 @@ import { isFirewall, type Change, type KernelObject } from '@skein/kernel';
 import { balancer } from './features/balancer';
 import { fencing, guardRenewal } from './features/fencing';
 import { publishedPorts } from './features/published-ports';
+import { returnPath } from './features/return-path';
+import { uplink } from './features/uplink';
+import { uplinkHost } from './features/uplink-host';
 import { vxlanName } from './names';
 import type { InNetwork, OverlayService, OverlaySettings } from './share';
 
@@ -27,6 +30,8 @@ export interface Trials {
   readonly bigTcp: readonly Change[][];
   readonly services: readonly Change[][];
   readonly ports: readonly Change[][];
+  readonly uplink: readonly Change[][];
+  readonly returnPath: readonly Change[][];
 }
 
 /** Each trial is a list of steps, which are applied one after the other. */
@@ -55,6 +60,8 @@ export function trialsOf(settings: OverlaySettings): Trials {
         settings,
       ).filter(({ kind }) => kind === 'chain'),
     ].map(firewallOf);
+  const entering = { ...entry, type: 'network' } as const;
+  const back = returnPath(entering, settings);
   const name = 'net/bridge/bridge-nf-call-iptables';
   return {
     services: [
@@ -65,6 +72,8 @@ export function trialsOf(settings: OverlaySettings): Trials {
       ...balancing(entry),
       firewallOf(publishedPorts({ ...entry, type: 'service', service }, settings)),
     ],
+    uplink: [firewallOf([...uplink(entering, settings), ...uplinkHost(entering, settings)])],
+    returnPath: [firewallOf(back), back.filter(({ kind }) => kind === 'rule').map(put)],
     namespace: { kind: 'namespace', netns },
     fencing: [guard, renewal],
     bigTcp: [[put({ ...link, type: 'vxlan', ...tunnel })]],

@@ -50,13 +50,14 @@ export const featureNeeds = [
     feature: 'outbound',
     option: '--outbound',
     isNeededBy: ({ outbound }) => outbound === true,
-    remedy: 'upgrade the agent',
+    remedy: 'upgrade the agent; the kernel needs NAT in nftables',
   },
   {
     feature: 'host-access',
     option: '--host-access',
     isNeededBy: ({ hostAccess }) => hostAccess === true,
-    remedy: 'upgrade the agent',
+    remedy:
+      'upgrade the agent; the kernel needs policy routing, and nftables with NAT and for bridges',
   },
   {
     feature: 'ports',
