@@ -40,6 +40,8 @@ sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip netns exec docker nft 'add table ip nat; add chain ip nat out { type nat hook output priority -100; }
     add rule ip nat out ip daddr 127.0.0.11 udp dport 53 dnat to 127.0.0.11:40000
     add rule ip nat out ip daddr 127.0.0.11 tcp dport 53 dnat to 127.0.0.11:40000'
+  ip -n skein-100 addr add 246.0.0.2/32 dev lo
+  mkdir -p /run/systemd/resolve; echo nameserver 127.0.0.54 > /run/systemd/resolve/resolv.conf
   echo nameserver 127.0.0.53 > /run/resolv.conf`);
 
 const libc = await loadLibc();
@@ -173,6 +175,9 @@ installResolver(1);
 let agent = await startAgent();
 await program(agent, shareOf(20_000));
 const first = await status();
+await serve(ownNetns, '127.0.0.54', 53, '198.51.100.54');
+const uplink = await client('/run/netns/skein-100', '246.0.0.2', '10.1.0.1');
+observed['through the uplink'] = [await uplink('c1.web'), await uplink('other.web')];
 observed['serving'] = await answers();
 observed['last name'] = await member('c19999');
 observed['over TCP'] = [await overTcp('c1'), await overTcp('example.com')];

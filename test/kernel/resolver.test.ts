@@ -20,6 +20,10 @@ describeWherePossible(await lackingNamespaces(), 'the resolver process', () => {
     expect(observed['over TCP']).toEqual([skein, ofDocker]);
   });
 
+  it('passes on unknown names from the host past systemd-resolved, which would send them back', () => {
+    expect(observed['through the uplink']).toEqual([skein, '198.51.100.54']);
+  });
+
   it('takes over a socket that has asked Docker before', () => {
     expect(observed['before Skein']).toBe(ofDocker);
     expect(observed['serving']).toMatchObject({ docker: answers.docker });

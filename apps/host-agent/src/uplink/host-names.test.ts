@@ -4,7 +4,7 @@ import { hiddenNetworks } from './host-names';
 
 const network = (name: string, vni: number, cidr: string, hostAccess = true): ShareNetwork => ({
   ...{ id: name, name, vni, mtu: 1_450, internal: false, hostAccess },
-  subnets: [{ cidr, gateway: '' }],
+  subnets: [{ cidr, gateway: '', reserved: {} }],
 });
 
 it('of overlapping networks with host access, only the one with the lowest VNI has names on the host', () => {
