@@ -25,7 +25,12 @@ for (const { title, environment, lacking } of await toolReleases()) {
     }, 330_000);
 
     it('pass the trials of the kernel', () => {
-      expect(observed.abilities).toMatchObject({ canBalance: true, canPublish: true, canMasquerade: true, canReturn: true });
+      expect(observed.abilities).toMatchObject({
+        canBalance: true,
+        canPublish: true,
+        canMasquerade: true,
+        canReturn: true,
+      });
     });
 
     it('are turned on and off without a lost packet, and leave nothing behind', () => {
