@@ -82,7 +82,7 @@ afterAll(async () => {
 it('changes the MTU and the options under running containers without losing a ping', async () => {
   const mtuOf = async (name: string) =>
     JSON.parse(await inside(name, 'ip -j link show eth0'))[0].mtu;
-  const stop = await background('a', 'ping', 'ping -n -w 120 -i 0.01 10.7.0.12', 'INT');
+  const stop = await background('a', 'ping', 'ping -n -i 0.01 10.7.0.12', 'INT');
   ok(
     'network update web --mtu 1300 --label team=shop --multicast --services vip --outbound --host-access',
   );
@@ -94,7 +94,11 @@ it('changes the MTU and the options under running containers without losing a pi
   const answered = [...(await stop()).matchAll(/icmp_seq=(\d+) ttl/g)].map(([, n]) => Number(n));
   expect(answered.length).toBeGreaterThan(5);
   expect(answered.filter((number, at) => at > 0 && number !== answered[at - 1]! + 1)).toEqual([]);
-  const { events } = (await stack.call('GET', '/v1/events?from=0&prefix=network.updated')).body;
+  const { events } = (
+    await stack.call('GET', '/v1/events?from=1&prefix=network.updated', undefined, {
+      accept: 'application/json',
+    })
+  ).body;
   expect(events.at(-1).body.changed).toMatchObject({ mtu: null, multicast: false, outbound: null });
 
   expect(ok('network update web --on-host-loss FENCE')).toMatch(/on host loss +fence\n/);
