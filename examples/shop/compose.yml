@@ -4,7 +4,7 @@ services:
     image: shop
     command: nginx -c /shop/nginx.conf -g 'daemon off;'
     volumes: ['./:/shop:ro']
-    ports: ['80:80']
+    labels: { skein.publish: '80' }
     restart: unless-stopped
     networks: [front]
   web:
@@ -15,7 +15,7 @@ services:
     restart: unless-stopped
     healthcheck:
       test: [CMD, curl, -fs, 'localhost:8000/health']
-      interval: 5s
+      interval: 2s
     networks: [front, back]
   redis:
     image: shop

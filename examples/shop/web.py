@@ -1,20 +1,32 @@
-"""Counts visits in Redis. Each request resolves the name of the cache and connects to it."""
+"""Counts visits in Redis. Each request resolves the name of the cache, so it follows a cache that has moved."""
 
+import functools
+import signal
 import socket
+import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import redis
+
+# Skein stops sending connections when Docker has sent SIGTERM. Some are already on their way.
+DRAIN_SECONDS = 2
+
+
+@functools.cache
+def cache_at(address: str) -> redis.Redis:
+    return redis.Redis(address, socket_timeout=3)
 
 
 class Shop(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if self.path == "/health":
             return self.answer(200, "ok")
+        print(f"{self.headers['X-Real-IP']} through {self.client_address[0]}\n", end="", flush=True)
         try:
-            with redis.Redis("cache", socket_timeout=3) as cache:
-                self.answer(200, f"{socket.gethostname()}: visit {cache.incr('visits')}")
-        except redis.RedisError as error:
-            self.answer(500, str(error))
+            visits = cache_at(socket.gethostbyname("cache")).incr("visits")
+        except (redis.RedisError, socket.gaierror) as error:
+            return self.answer(500, str(error))
+        self.answer(200, f"{socket.gethostname()}: visit {visits}")
 
     def answer(self, status: int, text: str) -> None:
         body = f"{text}\n".encode()
@@ -27,5 +39,12 @@ class Shop(BaseHTTPRequestHandler):
         pass
 
 
-ThreadingHTTPServer.request_queue_size = 128
-ThreadingHTTPServer(("", 8000), Shop).serve_forever()
+class Server(ThreadingHTTPServer):
+    request_queue_size = 1024
+    # Closing the server waits for running requests.
+    daemon_threads = False
+
+
+with Server(("", 8000), Shop) as server:
+    signal.signal(signal.SIGTERM, lambda *_: threading.Timer(DRAIN_SECONDS, server.shutdown).start())
+    server.serve_forever()

@@ -1,12 +1,14 @@
 // The internet of `skein verify application`: a name server that knows one name, and a client that sends requests all the time.
-// `node internet.mjs ADDRESS NAME URL` prints a line for each request: `ok`, or the reason of its failure.
+// `node internet.mjs ADDRESS NAME URL` reads the number of requests a second from its input. For each request it prints `NUMBER MS sent`,
+// and later `NUMBER MS ok` or the reason of its failure.
 import { createSocket } from 'node:dgram';
 import { get } from 'node:http';
+import { createInterface } from 'node:readline';
 import dns from 'dns-packet';
 
 const [address, name, url] = process.argv.slice(2);
-const requestEveryMs = 50;
-const timeoutMs = 5_000;
+const tickMs = 5;
+const timeoutMs = 10_000;
 const nameError = 3;
 
 const server = createSocket('udp4');
@@ -37,9 +39,20 @@ function request() {
   });
 }
 
+const print = (number, text) => console.log(`${number} ${Math.round(performance.now())} ${text}`);
+
 let sent = 0;
+let everyMs = Infinity;
+let lastAt = 0;
+createInterface(process.stdin).on('line', (rate) => {
+  everyMs = 1_000 / Number(rate);
+  lastAt = performance.now();
+});
+// Requests do not wait for earlier ones, and a late tick sends all that are due.
 setInterval(() => {
-  const number = (sent += 1);
-  console.log(`${number} sent`);
-  void request().then((outcome) => console.log(`${number} ${outcome}`));
-}, requestEveryMs);
+  for (; lastAt + everyMs <= performance.now(); lastAt += everyMs) {
+    const number = (sent += 1);
+    print(number, 'sent');
+    void request().then((outcome) => print(number, outcome));
+  }
+}, tickMs);

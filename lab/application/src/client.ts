@@ -2,60 +2,98 @@
 
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import type { Writable } from 'node:stream';
 import { demand, soon } from './checks';
-import { addressOf, internetAddress, type Hosts } from './hosts';
+import { addressOf, internetAddress, type HostId, type Hosts } from './hosts';
 
 /** The only name that the internet's name server knows. */
 export const outsideName = 'www.example.test';
+/** The client's requests go to this host, which has no endpoint in nginx's network. */
+export const entryHost: HostId = 'h3';
+/** Requests a second. */
+export const rates = { usual: 20, busy: 200 } as const;
 
 export interface Requests {
   readonly sent: number;
   /** The number of failed requests by reason. */
   readonly failed: Readonly<Record<string, number>>;
+  /** The time between sending the first and the last request that failed or was late. */
+  readonly outageMs: number;
+  readonly slowestMs: number;
 }
 
-/** Three seconds of requests, which is longer than nginx keeps an address. */
-const steadyRequests = 60;
+interface Request {
+  readonly sentAt: number;
+  /** Absent until the request has ended. */
+  end?: { readonly outcome: string; readonly tookMs: number };
+}
+
+/** TCP repeats a lost SYN after this time. Such a request succeeds, but its user has noticed the outage. */
+const lateMs = 1_000;
+const steadySeconds = 3;
 
 export class Client {
-  /** In the order in which they were sent. Undefined until the request has ended. */
-  readonly #outcomes: (string | undefined)[] = [];
+  /** In the order in which they were sent. */
+  readonly #requests: Request[] = [];
+  readonly #input: Writable;
+  #rate = 0;
 
   constructor(hosts: Hosts, home: string) {
     const program = join(home, 'lab/application/internet.mjs');
-    const args = [internetAddress, outsideName, `http://${addressOf('h1')}/`];
-    const { stdout } = hosts.startOutside([process.execPath, program, ...args]);
+    const args = [internetAddress, outsideName, `http://${addressOf(entryHost)}/`];
+    const { stdin, stdout } = hosts.startOutside([process.execPath, program, ...args]);
+    // A client that has ended is noticed by its missing requests.
+    this.#input = stdin.on('error', () => undefined);
     createInterface(stdout).on('line', (line) => {
-      const [, number, outcome] = /^(\d+) (.*)/.exec(line) ?? [];
-      if (number === undefined) return;
-      this.#outcomes[Number(number) - 1] = outcome === 'sent' ? undefined : outcome;
+      const [, number, at, outcome] = /^(\d+) (\d+) (.*)/.exec(line) ?? [];
+      if (outcome === undefined) return;
+      const request = (this.#requests[Number(number) - 1] ??= { sentAt: Number(at) });
+      if (outcome !== 'sent') request.end = { outcome, tookMs: Number(at) - request.sentAt };
     });
+    this.setRate(rates.usual);
   }
 
   get sent(): number {
-    return this.#outcomes.length;
+    return this.#requests.length;
+  }
+
+  setRate(rate: number): void {
+    this.#rate = rate;
+    this.#input.write(`${rate}\n`);
   }
 
   /** Waits for the requests from number `from` up to now. */
   async since(from: number): Promise<Requests> {
-    const to = this.sent;
-    const outcomes = (): (string | undefined)[] => this.#outcomes.slice(from, to);
-    await soon(async () => demand(!outcomes().includes(undefined), 'the client hangs'));
+    const requests = this.#requests.slice(from);
+    const ended = await soon(async () =>
+      requests.map(({ sentAt, end }) => {
+        demand(end !== undefined, 'the client hangs');
+        return { sentAt, ...end };
+      }),
+    );
     const failed: Record<string, number> = {};
-    for (const reason of outcomes().map(String)) {
-      if (reason !== 'ok') failed[reason] = (failed[reason] ?? 0) + 1;
+    for (const { outcome } of ended) {
+      if (outcome !== 'ok') failed[outcome] = (failed[outcome] ?? 0) + 1;
     }
-    return { sent: to - from, failed };
+    const hit = ended.filter(({ outcome, tookMs }) => outcome !== 'ok' || tookMs >= lateMs);
+    return {
+      ...{ sent: requests.length, failed },
+      outageMs: (hit.at(-1)?.sentAt ?? 0) - (hit[0]?.sentAt ?? 0),
+      slowestMs: ended.reduce((most, { tookMs }) => Math.max(most, tookMs), 0),
+    };
   }
 
-  /** Waits until many new requests in a row have succeeded. */
-  untilServed(): Promise<void> {
+  /** Waits until new requests have succeeded for some seconds, and no earlier one still waits. */
+  untilServed(seconds = steadySeconds): Promise<void> {
     const from = this.sent;
+    const count = seconds * this.#rate;
     return soon(async () => {
-      const ended = this.#outcomes.slice(from).filter((outcome) => outcome !== undefined);
-      const failure = ended.slice(-steadyRequests).findLast((outcome) => outcome !== 'ok');
+      const requests = this.#requests.slice(from);
+      const waiting = requests.findIndex(({ end }) => end === undefined);
+      const ended = requests.slice(0, waiting < 0 ? undefined : waiting).slice(-count);
+      const failure = ended.findLast(({ end }) => end?.outcome !== 'ok')?.end?.outcome;
       demand(failure === undefined, `the application does not serve: ${failure}`);
-      demand(ended.length >= steadyRequests, 'the client sends no requests');
+      demand(ended.length >= count, 'the client gets no answers');
     });
   }
 }

@@ -46,6 +46,14 @@ export const powerCut: Step = {
   },
 };
 
+/** Prints a host's links, routes, rules and sysctls, except those of Docker's bridges. */
+export const networkSettings = `{
+  ls /sys/class/net
+  for family in -4 -6; do ip $family rule; ip $family route show table all | grep -v fe80; done
+  iptables -S; ip6tables -S
+  sysctl -a 2>/dev/null | grep -E '^net.(bridge|ipv[46].(ip_forward|icmp|fwmark|conf.(all|default|lo|eth0)))'
+} | grep -vE 'docker0|docker_gwbridge'`;
+
 /** Prints everything of Skein's on a host. */
 const leftovers = `
   find / /run -xdev -name '*skein*' ! -path /root/skein.deb ! -path '/var/log/*' ! -path '/var/lib/docker/*' ! -path '/run/systemd/*'
@@ -54,7 +62,7 @@ const leftovers = `
   docker network ls --filter driver=skein --format 'Docker network {{.Name}}'
   nft list tables | grep skein || true
   ip -o address | grep 169.254.83.107 || true
-  ip -o link | grep -E '^[0-9]+: s[0-9a-f]{12}' || true`;
+  ${networkSettings} | diff /root/before-skein - || true`;
 
 /** A manager's agent has no list of installed files until this has run. */
 const installAgent = `cd /root/authority; . /etc/skein/common.env
@@ -74,7 +82,7 @@ export const uninstall: Step = {
     const { failed } = await client.since(from);
     demandEqual('failed requests while nginx ran', JSON.stringify(failed), '{}');
     const removal = await within(commandWithinSeconds, 'docker rm ended', () =>
-      hosts.on('h1', 'docker rm -f shop_nginx_1'),
+      hosts.on('h1', 'docker rm -f shop_nginx_1 files'),
     );
     await soon(() => demandClean('h1'));
     await hosts.on('h3', 'apt-get -qq purge skein');
@@ -88,7 +96,7 @@ export const uninstall: Step = {
       },
     );
     await soon(() => demandClean('h3'));
-    await hosts.on('h2', 'docker rm -f shop_web_1 shop_web_2; apt-get -qq purge skein');
+    await hosts.on('h2', 'docker rm -f $(docker ps -aq); apt-get -qq purge skein');
     await demandClean('h2');
     return [
       'no request failed while nginx ran',

@@ -3,7 +3,7 @@
 import { spawn, type ChildProcess, type ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import type { Readable } from 'node:stream';
+import type { Readable, Writable } from 'node:stream';
 import { execute, succeeded, type Outcome } from './execute';
 
 export const hostIds = ['h1', 'h2', 'h3'] as const;
@@ -91,9 +91,9 @@ export class Hosts {
   }
 
   /** Starts a program in the internet. It ends with the hosts. */
-  startOutside(command: readonly string[]): ChildProcessByStdio<null, Readable, null> {
+  startOutside(command: readonly string[]): ChildProcessByStdio<Writable, Readable, null> {
     const [program = '', ...args] = [...this.#enter, ...command];
-    return spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+    return spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   }
 
   #inWorld(...command: readonly string[]): Promise<Outcome> {

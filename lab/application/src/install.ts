@@ -2,6 +2,7 @@
 
 import { addressOf, hostIds } from './hosts';
 import { demand, soon } from './checks';
+import { networkSettings } from './host-steps';
 import type { Operator } from './step';
 
 export interface Sources {
@@ -10,6 +11,8 @@ export interface Sources {
   readonly image: string;
   readonly example: string;
 }
+
+const dockerPort = 8080;
 
 export async function install(operator: Operator, sources: Sources): Promise<void> {
   const { hosts, client } = operator;
@@ -25,16 +28,27 @@ export async function install(operator: Operator, sources: Sources): Promise<voi
     'h1',
     `mkdir -p /etc/docker; echo '{ "dns": ["169.254.83.107"] }' >/etc/docker/daemon.json; systemctl restart docker`,
   );
+  await hosts.onAll(`systemctl start docker; { ${networkSettings}; } >/root/before-skein`);
   await hosts.onAll('apt-get -qq install /root/skein.deb');
   await createCluster(operator);
-  await hosts.onAll('systemctl start docker; docker import /root/shop.tar shop; rm /root/shop.tar');
+  await hosts.onAll('docker import /root/shop.tar shop; rm /root/shop.tar');
   for (const name of ['front', 'back']) await createNetwork(operator, name);
-  const up = 'cd /root/shop; docker-compose up -d';
-  await hosts.on('h3', `${up} redis`);
-  await hosts.on('h2', `${up} --scale web=2 web`);
-  await hosts.on('h1', `${up} nginx`);
+  await operator.compose('h3', 'up -d redis');
+  await operator.compose('h2', 'up -d --scale web=2 web');
+  await operator.compose('h1', 'up -d nginx');
+  await hosts.on(
+    'h1',
+    `docker run -d --init --name files --restart unless-stopped --network back -p ${dockerPort}:80 shop nginx -g 'daemon off;'`,
+  );
   await client.untilServed();
   await operator.untilHealthy();
+}
+
+/** A container with only a network of Skein leaves through its host, and reaches a port of `docker run -p` on another one. */
+export async function reachDockerPort({ hosts }: Operator): Promise<void> {
+  const url = `http://${addressOf('h1')}:${dockerPort}/`;
+  await hosts.on('h3', `docker exec shop_redis_1 curl -fsS -m 5 ${url}`);
+  await hosts.on('h1', `docker port files | grep :${dockerPort}`);
 }
 
 async function createCluster(operator: Operator): Promise<void> {
@@ -58,6 +72,6 @@ async function createCluster(operator: Operator): Promise<void> {
 
 /** Resolves when each engine has the network. */
 export async function createNetwork(operator: Operator, name: string): Promise<void> {
-  await operator.skein(`network create ${name}`);
+  await operator.skein(`network create ${name} --services vip --outbound`);
   await soon(() => operator.hosts.onAll(`docker network inspect ${name}`));
 }

@@ -5,8 +5,6 @@ import { createNetwork } from './install';
 import { demandEqual, soon } from './checks';
 import type { Operator, Step } from './step';
 
-const web = 'shop_web_1';
-
 /** The running containers on a network of the application, as the engines show them. */
 async function running(operator: Operator, network: string): Promise<string[]> {
   const format = `{{.NetworkSettings.Networks.${network}.IPAddress}} {{slice .Name 1}}`;
@@ -37,6 +35,7 @@ export const restore: Step = {
     await hosts.on('h1', 'docker rm -f early');
     await soon(() => operator.run('h3', 'heir', `--rm --network back --ip ${address}`));
     await operator.run('h1', 'late', '--network back');
+    const [web] = await operator.replicas('h2');
     await hosts.on('h2', `docker restart ${web}`);
     await createNetwork(operator, 'newer');
     await operator.run('h3', 'unlucky', '--network newer');
@@ -58,6 +57,7 @@ export const restore: Step = {
     const said = await operator.untilDoctorSays('unlucky runs without its interface');
     demandEqual('the endpoints', String(await stored(operator, 'back')), String(before));
     await operator.run('h2', 'latest', '--network back');
+    const [web] = await operator.replicas('h2');
     for (const name of ['heir', 'late', web, 'cache'])
       await hosts.on('h2', `docker exec latest ping -c 1 -W 2 ${name}`);
     const addresses = (await running(operator, 'back')).map((line) => line.split(' ')[0]);

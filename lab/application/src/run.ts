@@ -4,17 +4,33 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import { firstPing, fullDisk, restartAgents, restartAll, stopAgent, upgrade } from './agent-steps';
-import { Client, type Requests } from './client';
+import { Client, rates, type Requests } from './client';
 import { execute, succeeded } from './execute';
 import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
-import { install } from './install';
+import { install, reachDockerPort } from './install';
 import { restore } from './restore-step';
+import {
+  clientAddress,
+  controlPlane,
+  cutOff,
+  downAndUp,
+  killReplica,
+  move,
+  redeploy,
+} from './service-steps';
 import { Operator, type Step } from './step';
 import { system } from './systems';
 
 /** The last one leaves no cluster. */
 const steps = [
+  clientAddress,
+  redeploy,
+  downAndUp,
+  move,
+  killReplica,
+  cutOff,
+  controlPlane,
   restartAgents,
   restartAll,
   upgrade,
@@ -42,6 +58,7 @@ export interface StepReport extends Requests {
   readonly name: string;
   readonly title: string;
   readonly passed: boolean;
+  readonly seconds: number;
   readonly seen: readonly string[];
   readonly problems: readonly string[];
 }
@@ -92,28 +109,44 @@ export async function runApplication(options: ApplicationOptions): Promise<Appli
 }
 
 async function runStep(step: Step, operator: Operator): Promise<StepReport> {
-  const { name, title, interrupts, prepare, run } = step;
+  const { name, title, rate = rates.usual, prepare, run, tidy } = step;
   const { client } = operator;
   const problems: string[] = [];
+  const note = (thrown: unknown): void =>
+    void problems.push(thrown instanceof Error ? thrown.message : String(thrown));
   let seen: readonly string[] = [];
-  let from = client.sent;
+  let [from, startedAt] = [client.sent, performance.now()];
   try {
     await prepare?.(operator);
-    from = client.sent;
+    client.setRate(rate);
+    [from, startedAt] = [client.sent, performance.now()];
     seen = await run(operator);
+    if (step !== uninstall) await client.untilServed();
+    client.setRate(rates.usual);
     if (step !== uninstall) {
       await operator.untilHealthy();
-      await client.untilServed();
+      await reachDockerPort(operator);
     }
   } catch (thrown) {
-    problems.push(thrown instanceof Error ? thrown.message : String(thrown));
+    note(thrown);
   }
+  client.setRate(rates.usual);
+  const seconds = Math.round((performance.now() - startedAt) / 1_000);
   const requests = await client.since(from);
-  if (interrupts !== true) {
-    for (const [reason, count] of Object.entries(requests.failed))
-      problems.push(`${count} requests failed: ${reason}`);
-  }
-  return { name, title, passed: problems.length === 0, ...requests, seen, problems };
+  problems.push(...problemsOf(requests, step));
+  await tidy?.(operator).catch(note);
+  return { name, title, passed: problems.length === 0, seconds, ...requests, seen, problems };
+}
+
+function problemsOf({ failed, outageMs, slowestMs }: Requests, { interrupts }: Step): string[] {
+  if (interrupts === true) return [];
+  if (interrupts === undefined)
+    return Object.entries(failed).map(([reason, count]) => `${count} requests failed: ${reason}`);
+  const problems: string[] = [];
+  if (outageMs > interrupts.outageMs)
+    problems.push(`the outage took ${outageMs} ms instead of ${interrupts.outageMs} ms`);
+  if (slowestMs > interrupts.slowestMs) problems.push(`a request hung for ${slowestMs} ms`);
+  return problems;
 }
 
 async function logsOf(hosts: Hosts): Promise<string[]> {

@@ -1,7 +1,7 @@
 // A step of the verification, and the operator's commands that steps share.
 
 import { demand, soon } from './checks';
-import type { Client } from './client';
+import type { Client, Requests } from './client';
 import { succeeded, type Outcome } from './execute';
 import { hostIds, type HostId, type Hosts } from './hosts';
 
@@ -9,12 +9,16 @@ export interface Step {
   /** For `--only`. */
   readonly name: string;
   readonly title: string;
-  /** Requests may fail during the step. They must succeed again after it. */
-  readonly interrupts?: true;
+  /** Requests a second. */
+  readonly rate?: number;
+  /** Requests may fail during the step: any, or within these limits. They must succeed again after it. */
+  readonly interrupts?: true | Pick<Requests, 'outageMs' | 'slowestMs'>;
   /** Runs before requests are counted. */
   readonly prepare?: (operator: Operator) => Promise<void>;
   /** Throws if something is wrong. Returns what it has seen. */
   readonly run: (operator: Operator) => Promise<readonly string[]>;
+  /** Runs after requests were counted, also if the step has failed. */
+  readonly tidy?: (operator: Operator) => Promise<void>;
 }
 
 export class Operator {
@@ -57,6 +61,19 @@ export class Operator {
   /** Starts a container that does nothing. */
   async run(host: HostId, name: string, options: string): Promise<void> {
     await this.hosts.on(host, `docker run -d --init --name ${name} ${options} shop sleep infinity`);
+  }
+
+  /** Runs `docker-compose ARGUMENTS` for the application. */
+  compose(host: HostId, args: string): Promise<string> {
+    return this.hosts.on(host, `cd /root/shop; docker-compose ${args}`);
+  }
+
+  /** The names of the running replicas of `web` on a host, the oldest first. */
+  async replicas(host: HostId): Promise<[string, ...string[]]> {
+    const list = "docker ps --filter name=shop_web --format '{{.Names}}' | tac";
+    const [oldest = '', ...others] = (await this.hosts.on(host, list)).split('\n');
+    demand(oldest !== '', `no replica runs on ${host}`);
+    return [oldest, ...others];
   }
 
   addressOf(host: HostId, container: string, network: string): Promise<string> {

@@ -32,10 +32,13 @@ export async function verifyApplication(
 
 function reportText(out: Output, { passed, steps }: ApplicationReport): string {
   const mark = (isGood: boolean): string => (isGood ? colors.green('✔') : colors.red('✘'));
-  const rows = steps.map(({ name, sent, failed }) => [
+  const rows = steps.map(({ name, seconds, sent, failed, outageMs, slowestMs }) => [
     name,
+    `${seconds} s`,
     String(sent),
     String(Object.values(failed).reduce((sum, count) => sum + count, 0)),
+    `${outageMs} ms`,
+    `${slowestMs} ms`,
   ]);
   return [
     ...steps.map(({ passed: isGood, title, seen, problems }) =>
@@ -43,7 +46,7 @@ function reportText(out: Output, { passed, steps }: ApplicationReport): string {
         '\n',
       ),
     ),
-    `\n${out.table(['step', 'requests', 'failed'], rows, 'no steps')}\n`,
+    `\n${out.table(['step', 'took', 'requests', 'failed', 'outage', 'slowest'], rows, 'no steps')}\n`,
     `${mark(passed)} ${passed ? 'all steps passed' : 'a step failed; repeat it with --only STEP'}`,
   ].join('\n');
 }
