@@ -173,6 +173,8 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       preset: config.gossipPreset,
       keys: config.gossipKeys,
       keysFile: config.gossipKeysFile,
+      services: () => this.#programmer.share.services ?? [],
+      onLostHosts: (lost) => this.#programmer.avoid(lost),
       time: systemTime,
       logger,
     });

@@ -1,11 +1,13 @@
 // This host's SWIM member: joins the hosts that the registry names, and reports the state of the others to the
-// registry.
+// registry, and lost hosts to the balancer.
 
+import { LostHosts, type LostHostsOptions } from '@skein/agent';
 import type { agentStatusContract, Opinion, ReplyOf } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { isLive, swimConfig, type SwimPreset } from '@skein/swim';
 import type { Time } from '@skein/basics';
 import { GossipKeyFile } from './gossip-keys';
+import { kernelAnswers } from './kernel-answers';
 import { formatAddress, parseAddress } from './swim-udp/socket-address';
 import { SwimUdp, type Peer } from './swim-udp/swim-udp';
 
@@ -19,19 +21,32 @@ export interface GossipOptions {
   readonly keys: readonly string[];
   /** A file with keys. It overrides `keys` and is read again when it changes. */
   readonly keysFile: string | undefined;
+  readonly services: LostHostsOptions['services'];
+  readonly onLostHosts: LostHostsOptions['onChange'];
   readonly time: Time;
   readonly logger: Logger;
 }
 
 type MemberStatus = ReplyOf<typeof agentStatusContract>['members'][number];
 
+/** A lost host costs connections, so even a preset for one machine waits this long for its kernel. */
+const minAnswerMs = 500;
+
 export class Gossip {
   readonly #options: GossipOptions;
+  readonly #lostHosts: LostHosts;
   #swim: SwimUdp | null = null;
   #keyFile: GossipKeyFile | undefined;
 
   constructor(options: GossipOptions) {
+    const { preset, services, onLostHosts: onChange, time, logger } = options;
+    const answerMs = Math.max(minAnswerMs, swimConfig(preset).probeTimeoutMs);
     this.#options = options;
+    this.#lostHosts = new LostHosts({
+      ...{ services, onChange, time, logger },
+      suspects: () => this.#suspects(),
+      answers: (address) => kernelAnswers(address, answerMs),
+    });
   }
 
   /** The address at which other hosts reach this one. */
@@ -48,7 +63,9 @@ export class Gossip {
     this.#swim.onEvent((event) => {
       if (!('member' in event)) return;
       logger.info({ event: event.kind, member: event.member.name }, 'gossip');
+      if (event.kind === 'memberSuspect') void this.#lostHosts.check();
     });
+    this.#lostHosts.start();
   }
 
   #startKeyFile(): readonly string[] | undefined {
@@ -72,6 +89,11 @@ export class Gossip {
 
   members(): readonly Peer[] {
     return this.#swim?.members() ?? [];
+  }
+
+  #suspects(): Map<string, string> {
+    const doubted = this.members().filter(({ state }) => state !== 'alive');
+    return new Map(doubted.map(({ name, address }) => [name, address]));
   }
 
   opinions(): Opinion[] {
@@ -99,6 +121,7 @@ export class Gossip {
 
   /** Doesn't announce it: other hosts must notice when an agent stops. */
   async stop(): Promise<void> {
+    this.#lostHosts.stop();
     this.#keyFile?.stop();
     await this.#swim?.stop();
     this.#swim = null;

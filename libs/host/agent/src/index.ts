@@ -26,3 +26,4 @@ export { Reconciler, type Look, type ReconcilerOptions } from './reconciler';
 export type { Repair } from './repairs';
 export { PushParts, ShareIntake, type ProgramRequest, type ServiceChange } from './share-intake';
 export { statusRows } from './status-rows';
+export { LostHosts, type LostHostsOptions } from './lost-hosts';

@@ -97,6 +97,19 @@ beforeEach(() => {
 describe('a restarted agent', () => {
   beforeEach(start);
 
+  it('avoids lost hosts only once it has a share, and after the push that it programs', async () => {
+    programmer.avoid(new Set(['h2']));
+    expect(programmed).toBe(0);
+    programmer.registered();
+    programMs = 10;
+    void push();
+    programmer.avoid(new Set());
+    await pass(9);
+    expect(programmed).toBe(1);
+    await pass(20);
+    expect(programmed).toBe(2);
+  });
+
   it('programs only snapshots that are as new as its registration', async () => {
     const [stale, fresh] = [push(), push()];
     await pass(1);

@@ -73,6 +73,8 @@ export class Programmer {
   readonly #budget = new LookBudget();
   readonly #repairs: Record<string, number> = {};
   #waiting: Waiting[] = [];
+  /** The lost hosts have changed, and are not programmed yet. */
+  #isAvoidDue = false;
   /** True while the kernel is being changed. */
   #isBusy = false;
   #isLooking = false;
@@ -159,6 +161,15 @@ export class Programmer {
     await this.#enqueue({ kind: 'snapshot', revision, digest: digestOf(share), share });
   }
 
+  /** Takes the backends of these hosts out of the balancer, and puts all others back. */
+  avoid(lostHosts: ReadonlySet<string>): void {
+    this.#options.reconciler.lostHosts = lostHosts;
+    if (this.#isStopped || this.#intake.revision === 0) return;
+    this.#isAvoidDue = true;
+    this.#pushes += 1;
+    void this.#work();
+  }
+
   /** Does not change the kernel. */
   stop(): void {
     this.#isStopped = true;
@@ -187,7 +198,8 @@ export class Programmer {
   async #work(): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    while (this.#waiting.length > 0) {
+    while (this.#waiting.length > 0 || this.#isAvoidDue) {
+      if (this.#isAvoidDue) await this.#programLostHosts();
       const batch = this.#waiting;
       this.#waiting = [];
       await this.#programBatch(batch);
@@ -196,6 +208,14 @@ export class Programmer {
     // Invariant (P2): pushes must not postpone the check, or drift would stay as long as they continue.
     if (this.#isLookDue) void this.#lookForDrift();
     else if (this.#cancelLook === undefined) this.#schedule(this.#options.reconcileMs);
+  }
+
+  async #programLostHosts(): Promise<void> {
+    const { reconciler, logger } = this.#options;
+    this.#isAvoidDue = false;
+    await reconciler.program(this.#intake.share).catch((thrown: unknown) => {
+      logger.error({ fault: String(thrown) }, 'failed to avoid the backends of lost hosts');
+    });
   }
 
   async #programBatch(batch: readonly Waiting[]): Promise<void> {
@@ -311,7 +331,7 @@ export class Programmer {
     } finally {
       if (isOwner) {
         this.#isBusy = false;
-        if (this.#waiting.length > 0) void this.#work();
+        if (this.#waiting.length > 0 || this.#isAvoidDue) void this.#work();
       }
     }
   }

@@ -111,6 +111,24 @@ describe('a new share', () => {
     expect(calls).toEqual(['withdrawEndpoints', 'apply', 'announceEndpoints']);
   });
 
+  it('leaves the backends of a lost host out of the balancer, until that host is back', async () => {
+    const backend = ({ id, host, mac }: OverlayEndpoint, address: string) =>
+      ({ endpointId: id, host, mac, addresses: [address], state: 'serving' as const });
+    const [near, far] = [backend(a, '10.1.0.5'), backend(b, '10.1.0.6')];
+    const api = { id: 'api', networkId: web.id, name: 'api', addresses: ['10.1.0.200'] };
+    const both = { ...api, backends: [near, far] };
+    const vip = { ...share, networks: [{ ...web, services: 'vip' as const }], services: [both] };
+    const avoiding = { ...vip, services: [{ ...api, backends: [near] }] };
+    reconciler.lostHosts = new Set([b.host]);
+    await program(vip);
+    expect(left(avoiding)).toEqual([]);
+    await reconciler.programChanges({ endpoints: [], services: [{ before: both, after: both }] });
+    expect(left(avoiding)).toEqual([]);
+    reconciler.lostHosts = new Set();
+    await program(vip);
+    expect(left(vip)).toEqual([]);
+  });
+
   it('makes the same few changes for one more endpoint among 15,000, and reads nothing', async () => {
     const crowd = Array.from({ length: 15_000 }, (_, at) => endpoint(at + 10, 'h2'));
     await program({ ...share, endpoints: crowd });

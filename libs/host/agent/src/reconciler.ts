@@ -25,6 +25,7 @@ import {
 } from '@skein/vxlan';
 import { DriftSchedule } from './drift-schedule';
 import { agentFaults, isReported, type FailedChange } from './faults';
+import { withoutHosts } from './lost-hosts';
 import type { ChangeWatch, Names } from './ports';
 import { repairsOf, type Repair } from './repairs';
 import type { ShareChanges } from './share-intake';
@@ -66,6 +67,8 @@ const resolverDelayMs = 100;
 const resolverWaitMs = 250;
 
 export class Reconciler {
+  /** The balancer avoids their backends, from the next whole share on. */
+  lostHosts: ReadonlySet<string> = new Set();
   readonly #options: ReconcilerOptions;
   readonly #schedule = new DriftSchedule();
   #desired: DesiredState;
@@ -102,7 +105,8 @@ export class Reconciler {
     this.#isInStep = false;
     if (!wasInStep) this.#desired = new DesiredState(settings);
     this.#desired.setGsoMaxBytes(this.#options.gsoMaxBytes?.());
-    this.#desired.setShare(share);
+    const services = share.services?.map((each) => withoutHosts(each, this.lostHosts));
+    this.#desired.setShare({ ...share, services });
     names.withdraw(share);
     this.#observe(await this.#readAll(wasInStep ? this.#failed.keys() : this.#namespaces()));
     names.prepare(share);
@@ -118,7 +122,12 @@ export class Reconciler {
     const { names } = this.#options;
     this.#isInStep = false;
     this.#desired.changeEndpoints(changed);
-    this.#desired.changeServices(services);
+    this.#desired.changeServices(
+      services.map(({ before, after }) => ({
+        before,
+        after: after && withoutHosts(after, this.lostHosts),
+      })),
+    );
     // A changed endpoint keeps its names until the new ones replace them.
     names.withdrawEndpoints(changed.flatMap(({ before, after }) => (after ? [] : (before ?? []))));
     const changes = await this.#converge();
