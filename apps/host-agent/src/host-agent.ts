@@ -179,6 +179,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       logger,
     });
     this.#heartbeats = this.#makeHeartbeatLoop();
+    messenger.onStatus((status) => status === 'connected' && this.#heartbeats.reconnected());
   }
 
   async onApplicationBootstrap(): Promise<void> {

@@ -143,3 +143,15 @@ describe('heartbeat loop', () => {
     expect(await next()).toBe(200);
   });
 });
+
+it('registers at once when NATS is connected again, and only once', async () => {
+  answers = Array.from({ length: 5 }, () => new SkeinError('unavailable', 'NATS is not connected'));
+  for (let attempt = 0; attempt < 5; attempt += 1) await next();
+  answers = [{ revision: 1, peers: [] }];
+  heartbeats.reconnected();
+  const waited = next();
+  heartbeats.reconnected();
+  expect(await waited).toBe(0);
+  heartbeats.reconnected();
+  expect(timers.map(({ at }) => at - now)).toEqual([500]);
+});

@@ -46,6 +46,7 @@ const dismissedRetryMs = 5_000;
 
 export class HeartbeatLoop {
   readonly #options: HeartbeatLoopOptions;
+  /** Undefined while a request is on its way. */
   #cancel: (() => void) | undefined;
   #isStopped = false;
   #isRegistered = false;
@@ -72,6 +73,13 @@ export class HeartbeatLoop {
   /** The registration data has changed: registers again instead of the next heartbeat. */
   renew(): void {
     this.#isRegistered = false;
+  }
+
+  /** NATS is connected again: a registration that waits for its next attempt is sent now. */
+  reconnected(): void {
+    if (this.#isRegistered || this.#wasDismissed || this.#cancel === undefined) return;
+    this.#cancel();
+    this.#after(0);
   }
 
   stop(): void {
@@ -105,6 +113,7 @@ export class HeartbeatLoop {
   }
 
   async #beat(): Promise<void> {
+    this.#cancel = undefined;
     try {
       if (this.#isRegistered) await this.#heartbeat();
       else await this.#register();
