@@ -102,10 +102,12 @@ export const fullDisk: Step = {
     const { hosts } = operator;
     const before = await operator.hostStates();
     const fill = 'cat /dev/zero >>/var/lib/skein-agent/filler || true';
+    // It also takes the space of files that the agent deletes.
+    const keepFull = `systemd-run -q --unit filler sh -c 'while sleep 0.1; do ${fill}; done 2>/dev/null'`;
     try {
       await hosts.on(
         'h3',
-        `${fill}; systemctl stop skein-agent; ${fill}; systemctl start skein-agent`,
+        `${keepFull}; systemctl stop skein-agent; ${fill}; systemctl start skein-agent`,
       );
       const said = await operator.untilDoctorSays('cannot save its credential');
       // The agent has programmed the new container if that reaches the cache on its host.
@@ -113,7 +115,7 @@ export const fullDisk: Step = {
       demandEqual('the state of the hosts', await operator.hostStates(), before);
       return [said];
     } finally {
-      await hosts.on('h3', 'rm /var/lib/skein-agent/filler');
+      await hosts.on('h3', 'systemctl stop filler; rm /var/lib/skein-agent/filler');
     }
   },
 };
