@@ -112,8 +112,13 @@ describe('a new share', () => {
   });
 
   it('leaves the backends of a lost host out of the balancer, until that host is back', async () => {
-    const backend = ({ id, host, mac }: OverlayEndpoint, address: string) =>
-      ({ endpointId: id, host, mac, addresses: [address], state: 'serving' as const });
+    const backend = ({ id, host, mac }: OverlayEndpoint, address: string) => ({
+      endpointId: id,
+      host,
+      mac,
+      addresses: [address],
+      state: 'serving' as const,
+    });
     const [near, far] = [backend(a, '10.1.0.5'), backend(b, '10.1.0.6')];
     const api = { id: 'api', networkId: web.id, name: 'api', addresses: ['10.1.0.200'] };
     const both = { ...api, backends: [near, far] };
