@@ -134,7 +134,7 @@ it('leads a client through a host without a backend, and names a host where a pr
     await eventually(async () => (await ask('h2', 18081)) !== '', 30_000);
     const client = await ask('h2', 18081);
     expect(await skein('service publish shop my_api 18081:80')).toMatch(
-      /not yet on h2\nHost h2: .*18081/,
+      /not yet on h2\nwarning: Host h2: .*18081/,
     );
     await eventually(async () => (await ask('h3', 18081)) === '10.81.0.1', 30_000);
     await skein('network update shop --outbound');

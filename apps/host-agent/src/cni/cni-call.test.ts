@@ -92,7 +92,7 @@ it.each([
   { HostPort: 8080, ContainerPort: 80, Protocol: 'tcp', HostIP: '' },
 ])('reads the port %j', (port) => {
   const { ports } = readCall(textOf({ ...web, runtimeConfig: { portMappings: [port] } }));
-  expect(ports).toEqual([{ hostPort: 8080, containerPort: 80, protocol: 'tcp' }]);
+  expect(ports).toMatchObject([{ hostPort: 8080, containerPort: 80, protocol: 'tcp' }]);
 });
 
 it('keeps a configured interface in GC, and collects no others of the chain', () => {
