@@ -1,14 +1,12 @@
 // The networks in the store: finds them by name or id, creates and deletes them, and adds subnets. Each change is one transaction that
 // compares everything it was based on. If something has changed meanwhile, the change is planned again.
 
-import { elapsed, type Time } from '@skein/basics';
+import type { Time } from '@skein/basics';
 import {
   demandRevision,
   demandWithin,
   keys,
   SkeinError,
-  type AddressRecord,
-  type EndpointRecord,
   type HostRecord,
   type NetworkRecord,
   type NetworkSpec,
@@ -58,16 +56,11 @@ import {
   readDefaults,
 } from './network-options';
 import { demandRoomForServices } from './network-services';
+import { demandUnused } from './network-use';
 import { findSharedContainers } from './shared-containers';
 
 /** Attempts to commit a change that conflicts with other changes. */
 const maxAttempts = 10;
-/** A forced deletion ignores an address whose endpoint was still not registered after this time. */
-const abandonedAfterMs = 60_000;
-const maxNamesInError = 5;
-/** How long a deletion waits for hosts to unplug the network's last endpoints. */
-const unplugTimeoutMs = 1_000;
-const pollMs = 50;
 
 export interface NetworkReply {
   readonly network: NetworkRecord;
@@ -204,19 +197,14 @@ export class NetworkCatalog {
     for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
       const network = await this.find(reference, context);
       demandRevision(network.modRevision, ifRevisions);
-      const { id } = network.record;
-      const inUse = await (force
-        ? this.endpointsOf(id, options)
-        : this.endpointsAfterUnplug(id, context));
-      const blocking = force ? await this.notAbandoned(inUse.holders, options) : inUse.holders;
-      if (blocking.length > 0) throw networkInUse(network.record, blocking);
+      const { revision, releasedEndpoints } = await demandUnused(network.record, {
+        ...{ store: this.store, options, time: this.time, force },
+        remainingMs: context.deadline.remainingMs(),
+      });
       const table = await this.readTable(options);
-      const { revision } = inUse;
       const plan = planNetworkDeletion(network, { keys, table, revision });
       const reply = await this.commit(plan, options);
-      if (reply.succeeded) {
-        return { revision: reply.revision, releasedEndpoints: inUse.holders.length };
-      }
+      if (reply.succeeded) return { revision: reply.revision, releasedEndpoints };
     }
     throw tooBusy();
   }
@@ -314,55 +302,6 @@ export class NetworkCatalog {
       );
   }
 
-  /**
-   * Waits until hosts have unplugged detached endpoints, whose addresses are held until then. Returns early if endpoints are still
-   * attached.
-   */
-  private async endpointsAfterUnplug(networkId: string, context: RequestContext) {
-    const options = callOptions(context);
-    const timeoutMs = Math.min(unplugTimeoutMs, context.deadline.remainingMs() / 2);
-    const end = this.time.monotonicMs() + timeoutMs;
-    for (;;) {
-      const found = await this.endpointsOf(networkId, options);
-      const isLeaving = found.holders.every(({ isRegistered }) => !isRegistered);
-      if (found.holders.length === 0 || !isLeaving || this.time.monotonicMs() >= end) return found;
-      await elapsed(this.time, pollMs);
-    }
-  }
-
-  private async endpointsOf(networkId: string, options: CallOptions) {
-    const addresses = await readAll(this.store, { prefix: keys.addresses(networkId) }, options);
-    const { revision } = addresses;
-    const endpoints = await readAll(
-      this.store,
-      { prefix: keys.endpoints(networkId), revision },
-      options,
-    );
-    const holders = new Map<string, Holder>();
-    for (const kv of addresses.kvs) {
-      const { state, kind, endpointId: id, host, cause } = parseValue<AddressRecord>(kv);
-      if (state !== 'held' || kind !== 'endpoint' || id === undefined) continue;
-      holders.set(id, { id, name: id, host: host ?? '', since: cause.at, isRegistered: false });
-    }
-    for (const kv of endpoints.kvs) {
-      const { id, name, host, created } = parseValue<EndpointRecord>(kv);
-      holders.set(id, { id, name, host, since: created.at, isRegistered: true });
-    }
-    return { holders: [...holders.values()], revision };
-  }
-
-  /** Endpoints on hosts that are up, if they are registered or may still be registered. */
-  private async notAbandoned(holders: readonly Holder[], options: CallOptions): Promise<Holder[]> {
-    const { kvs } = await readAll(this.store, { prefix: keys.hosts }, options);
-    const hosts = kvs.map((kv) => parseValue<HostRecord>(kv));
-    const up = new Set(hosts.filter(({ state }) => state === 'up').map(({ id }) => id));
-    const now = this.time.wallMs();
-    return holders.filter(
-      ({ host, isRegistered, since }) =>
-        up.has(host) && (isRegistered || now - since < abandonedAfterMs),
-    );
-  }
-
   private async readTable(options: CallOptions): Promise<Versioned<SubnetTable>> {
     const kv = await this.store.get(keys.subnetTable, options);
     return kv === undefined ? { record: { subnets: [] }, modRevision: 0 } : versioned(kv);
@@ -385,28 +324,12 @@ export class NetworkCatalog {
   }
 }
 
-interface Holder {
-  readonly id: string;
-  readonly name: string;
-  readonly host: string;
-  readonly since: number;
-  /** False if it has addresses, but the registry has no record of it. */
-  readonly isRegistered: boolean;
-}
-
 export function callOptions(context: RequestContext): CallOptions {
   return { context, timeoutMs: Math.max(1, context.deadline.remainingMs()) };
 }
 
 function versioned<Record>(kv: KeyValue): Versioned<Record> {
   return { record: parseValue<Record>(kv), modRevision: kv.modRevision };
-}
-
-function networkInUse({ name }: NetworkRecord, holders: readonly Holder[]): SkeinError {
-  const names = holders.slice(0, maxNamesInError).map((holder) => holder.name);
-  const facts = { endpoints: holders.length, names };
-  const message = `${name} has ${holders.length} endpoint(s): ${names.join(', ')}`;
-  return new SkeinError('network_in_use', message, { field: 'network', facts });
 }
 
 function tooBusy(): SkeinError {
