@@ -14,7 +14,7 @@ import {
   type NetworkCommand,
   type ReplyOf,
 } from '@skein/contracts';
-import { ActorSystem, AskFailure, type ActorRef } from '@skein/actor';
+import { ActorSystem, AskFailure, type ActorRef, type Reply as ActorReply } from '@skein/actor';
 import {
   beliefDigests,
   entriesOfBucket,
@@ -62,6 +62,8 @@ const forwardTimeoutMs = 1_000;
 const maxCachedNames = 4_096;
 
 const renewTimeoutMs = 1_000;
+/** For a question to the actor that writes nothing. */
+const askTimeoutMs = 2_000;
 /** Errors of another replica that mean that the actor is not active there, or that the replica does not answer. */
 const notActiveThere: ReadonlySet<ErrorCode> = new Set([
   'unavailable',
@@ -227,11 +229,7 @@ export class AddressRouter {
         { timeoutMs },
       );
     } catch (thrown) {
-      if (!(thrown instanceof AskFailure)) throw thrown;
-      if (thrown.code === 'stopped') return null;
-      if (thrown.code === 'timed_out') throw timedOut(networkId, command);
-      if (thrown.code === 'failed') throw new SkeinError('internal', 'The network’s actor failed');
-      throw new SkeinError('overloaded', 'Too many pending requests for this network');
+      return nullIfStopped(thrown, () => timedOut(networkId, command));
     }
   }
 
@@ -260,9 +258,10 @@ export class AddressRouter {
     bucket: number | undefined,
   ): Promise<ReplyOf<typeof actorBeliefContract>> {
     const { replica } = this.options;
-    const believed = await this.system
-      .find<NetworkMessage>(networkActorKind, networkId)
-      ?.ask<BeliefEntry[] | null>((reply) => ({ type: 'inspect', reply }), { timeoutMs: 2_000 });
+    const believed = await this.askIfHere<BeliefEntry[] | null>(networkId, (reply) => ({
+      type: 'inspect',
+      reply,
+    }));
     if (believed == null) return { replica, isSettled: false, digests: [] };
     const digests = beliefDigests(believed);
     if (bucket === undefined) return { replica, isSettled: true, digests };
@@ -271,9 +270,20 @@ export class AddressRouter {
   }
 
   async reload(networkId: string): Promise<{ replica: string }> {
-    const actor = this.system.find<NetworkMessage>(networkActorKind, networkId);
-    await actor?.ask<null>((reply) => ({ type: 'reload', reply }), { timeoutMs: 2_000 });
+    await this.askIfHere<null>(networkId, (reply) => ({ type: 'reload', reply }));
     return { replica: this.options.replica };
+  }
+
+  /** Null if the actor is not in this process, or stopped before it answered. */
+  private async askIfHere<Answer>(
+    networkId: string,
+    message: (reply: ActorReply<Answer>) => NetworkMessage,
+  ): Promise<Answer | null> {
+    const actor = this.system.find<NetworkMessage>(networkActorKind, networkId);
+    if (actor === undefined) return null;
+    return actor
+      .ask<Answer>(message, { timeoutMs: askTimeoutMs })
+      .catch((thrown: unknown) => nullIfStopped(thrown, () => timedOut(networkId)));
   }
 
   /** Answers another replica, which continues its search if the actor is no longer here. */
@@ -311,13 +321,22 @@ function codeOf(thrown: unknown): ErrorCode {
   return SkeinError.from(thrown).code;
 }
 
+function nullIfStopped(thrown: unknown, timeout: () => SkeinError): null {
+  if (!(thrown instanceof AskFailure)) throw thrown;
+  if (thrown.code === 'stopped') return null;
+  if (thrown.code === 'timed_out') throw timeout();
+  if (thrown.code === 'failed') throw new SkeinError('internal', 'The network’s actor failed');
+  throw new SkeinError('overloaded', 'Too many pending requests for this network');
+}
+
 /**
  * The actor may still commit the command, so the outcome is unknown. Address requests are the exception: repeating one gives the same
  * addresses.
  */
-function timedOut(networkId: string, { kind }: NetworkCommand, holder?: string): SkeinError {
+function timedOut(networkId: string, command?: NetworkCommand, holder?: string): SkeinError {
   const facts = { network: networkId, ...(holder === undefined ? {} : { holder }) };
-  const code = kind === 'allocate' || kind === 'release' ? 'deadline_exceeded' : 'unknown_outcome';
+  const isRepeatable = command === undefined || ['allocate', 'release'].includes(command.kind);
+  const code = isRepeatable ? 'deadline_exceeded' : 'unknown_outcome';
   return new SkeinError(code, 'The network’s actor did not answer in time', { facts });
 }
 
