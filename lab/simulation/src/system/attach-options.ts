@@ -1,4 +1,4 @@
-// Random options of an attach: some containers request an address, a MAC or a single address family.
+// Random options of an attach: some containers request an address, a MAC or a single address family, and some belong to a service.
 
 import { addressAt, cidr, formatAddress, usableCount } from '@skein/ip';
 import type { Random } from '../random';
@@ -8,12 +8,19 @@ export interface AttachOptions {
   readonly addresses?: string[];
   readonly families?: ('ipv4' | 'ipv6')[];
   readonly mac?: string;
+  readonly service?: string;
 }
 
 /** Requested addresses come from the first few of a subnet, so that requests collide. Some of them must not be allocated. */
 const wantedAddresses = 12;
 const wantedMacs = 6;
 const families = ['ipv4', 'ipv6'] as const;
+
+export const services = ['api', 'db', 'my_queue'];
+
+export function drawService(random: Random): AttachOptions {
+  return random.chance(0.6) ? { service: random.pick(services) } : {};
+}
 
 /** Most requests have no options. */
 export function drawAttachOptions(random: Random, networkId: string): AttachOptions {
@@ -24,7 +31,12 @@ export function drawAttachOptions(random: Random, networkId: string): AttachOpti
   if (kind === 'address') {
     const subnet = cidr(random.pick(subnets).cidr);
     const last = usableCount(subnet) > wantedAddresses ? wantedAddresses : 7;
-    const address = formatAddress(addressAt(subnet, BigInt(random.between(0, last))));
+    const offset = BigInt(random.between(0, last));
+    // Services have the last ones.
+    const isFromEnd = subnet.family === 4 && random.chance(0.2);
+    const address = formatAddress(
+      addressAt(subnet, isFromEnd ? usableCount(subnet) - (offset % 3n) : offset),
+    );
     return { addresses: [address] };
   }
   if (kind === 'mac') {

@@ -4,6 +4,7 @@
 import type { RevisionEvents, Share } from '@skein/contracts';
 import { CommittedState } from '@skein/share';
 import { changeOf } from '@skein/registry';
+import { serviceMac } from '@skein/vxlan';
 
 type Change = NonNullable<ReturnType<typeof changeOf>>;
 type Entry<Kind extends Change['kind']> = NonNullable<Extract<Change, { kind: Kind }>['record']>;
@@ -41,7 +42,7 @@ export class CommittedHistory {
   private readonly commitMs = new Map<number, number>();
   /** For hosts that are up: the revision at which they came up. */
   private readonly upSince = new Map<string, number>();
-  /** Rows of all endpoints that ever existed: `networkId address mac`. */
+  /** Rows of all endpoints and services that ever existed: `networkId address mac`. */
   private readonly rows = new Set<string>();
 
   constructor(private readonly nowMs: () => number) {}
@@ -53,6 +54,7 @@ export class CommittedHistory {
     if (changes.length === 0) return;
     for (const change of changes) if (change.kind === 'endpoint') this.note(change, revision);
     for (const change of changes) if (change.kind === 'host') this.noteHost(change, revision);
+    for (const change of changes) if (change.kind === 'service') this.noteService(change);
     const touched = this.state.apply(changes);
     const hosts = new Set(touched.keys());
     for (const change of changes) if (change.kind === 'host') hosts.add(change.id);
@@ -70,6 +72,12 @@ export class CommittedHistory {
     this.lives.set(id, { entry: record, attachedAt, detachedAt: null, detachedMs: null });
     for (const address of record.addresses) {
       this.rows.add(`${record.networkId} ${bare(address)} ${record.mac}`);
+    }
+  }
+
+  private noteService({ record }: Extract<Change, { kind: 'service' }>): void {
+    for (const address of record?.addresses ?? []) {
+      this.rows.add(`${record?.networkId} ${address} ${serviceMac}`);
     }
   }
 

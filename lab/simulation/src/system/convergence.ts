@@ -4,6 +4,7 @@
 import { auditFindings, auditStateOf } from '@skein/audit';
 import { stateRoot } from '@skein/contracts';
 import type { CalmSystem } from './calm';
+import { misbalanced } from './checkers/balancing';
 import { lostBetween, pluggedOn } from './reach';
 import { Serving } from './serving';
 
@@ -63,7 +64,7 @@ export class Convergence {
       const isUp = record?.state === 'up' && record.bootId === host.bootId;
       if (!isUp) wrong.push(`${host.id} is ${record?.state ?? 'unknown'} in ${record?.bootId}`);
       if (record?.isDraining === true) wrong.push(`${host.id} is drained`);
-      wrong.push(...authority.differences(host));
+      wrong.push(...authority.differences(host), ...misbalanced(host, committed));
     }
     wrong.push(...this.silentPairs());
     const wanted = new Set(workloads.alive.map(({ endpointId }) => endpointId));

@@ -10,7 +10,7 @@ import {
   type ProgramReply,
   type ProgramRequest,
 } from '@skein/agent';
-import type { Opinion } from '@skein/contracts';
+import { featureNeeds, type Opinion } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { ServiceTransport } from '@skein/service-boot';
 import { createSwim, seededRandom, swimConfig } from '@skein/swim';
@@ -51,6 +51,8 @@ export interface HostObserver {
 const reconcileMs = 2_000;
 const vxlanPort = 4_789;
 export const netnsPrefix = 'skein-';
+/** A host whose heartbeats lack the features of its registration is told to register again, and gets no lease. */
+const features = featureNeeds.map(({ feature }) => feature);
 
 const noNames: Names = {
   withdraw: () => undefined,
@@ -67,6 +69,7 @@ const noNames: Names = {
 export class Host implements KernelPlace {
   readonly id: string;
   readonly vtep: string;
+  readonly labels: Readonly<Record<string, string>>;
   readonly place: Place;
   readonly kernel: SimulatedKernel;
   /** Counts starts of the machine. */
@@ -84,6 +87,7 @@ export class Host implements KernelPlace {
   ) {
     this.id = `h${index}`;
     this.vtep = `192.0.2.${index}`;
+    this.labels = { zone: index % 2 === 0 ? 'even' : 'odd' };
     this.place = new Place(this.id, world.queue, world.random.fork(), world.onRun);
     const clock = {
       monotonicMs: () => world.queue.nowMs,
@@ -152,11 +156,14 @@ export class Host implements KernelPlace {
         vtep: this.vtep,
         gossip: this.gossipAddress,
         underlayMtu: 1_500,
+        labels: this.labels,
+        features,
         bootId,
       }),
       heartbeat: () => ({
         host: hostId,
         bootId,
+        features,
         programmed: programmer.programmed.revision,
         digest: programmer.programmed.digest,
         repairs: programmer.repairs,

@@ -1,14 +1,16 @@
-// One replica of the address service: the production controller, router and network actors on the simulated network and clock.
+// One replica of the address service: the production controllers, router and network actors on the simulated network and clock.
 
-import { AddressRouter } from '@skein/address-service';
+import { AddressRouter, NetworkCatalog } from '@skein/address-service';
 import { keys, type Compare } from '@skein/contracts';
 import { silentLogger, type Conversations } from '@skein/messaging';
 import { ServiceTransport } from '@skein/service-boot';
 import type { Store, TransactionRequest } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { IpamAddressesController } from '../../../../apps/ipam/src/addresses.controller';
+import { IpamNetworksController } from '../../../../apps/ipam/src/networks.controller';
 import { serveControllers } from '../serve-controllers';
 import type { FencedCommit } from './checkers/activations';
+import { pools } from './networks';
 import { withTransactions } from './store-wrap';
 
 export interface IpamOptions {
@@ -42,7 +44,10 @@ export function startIpamReplica(options: IpamOptions): void {
     },
     time,
   });
-  serveControllers(transport, [new IpamAddressesController(router)]);
+  const catalog = new NetworkCatalog(options.store, pools, time, () => '');
+  // Nothing asks for usage or an audit.
+  const networks = new IpamNetworksController(catalog, router, null as never, null as never);
+  serveControllers(transport, [new IpamAddressesController(router), networks]);
 }
 
 /** Reports the fencing token of each commit. */

@@ -1,14 +1,9 @@
 // The networks of every run: one with both address families, one with two subnets that are small enough to fill up, and one that fences
-// lost hosts. Some subnets have a range and reserved addresses. The address service's code plans them.
+// lost hosts. The first starts with service addresses. Some subnets have a range and reserved addresses. The address service's code plans
+// them.
 
 import { keys, SkeinError, type NetworkRecord, type SubnetTable } from '@skein/contracts';
-import {
-  planNetwork,
-  planSubnetAddition,
-  type Outcome,
-  type Plan,
-  type SubnetSpec,
-} from '@skein/ipam';
+import { planNetwork, type Outcome, type Plan, type SubnetSpec } from '@skein/ipam';
 import type { Store } from '@skein/store-client';
 import { elapsed, type Time } from '@skein/basics';
 
@@ -17,6 +12,7 @@ interface NetworkPlan {
   readonly name: string;
   readonly subnets: readonly SubnetSpec[];
   readonly onHostLoss: 'keep' | 'fence';
+  readonly services?: 'vip';
 }
 
 export const networks: readonly NetworkPlan[] = [
@@ -28,6 +24,7 @@ export const networks: readonly NetworkPlan[] = [
       { cidr: 'fd00:1::/64', range: 'fd00:1::100/120' },
     ],
     onHostLoss: 'keep',
+    services: 'vip',
   },
   {
     id: 'n2',
@@ -39,13 +36,13 @@ export const networks: readonly NetworkPlan[] = [
 ];
 
 /** Subnets that are added while their network is in use. */
-const laterSubnets = [
+export const laterSubnets = [
   { networkId: 'n2', cidr: '10.2.2.0/29' },
   { networkId: 'n1', cidr: 'fd00:2::/120' },
   { networkId: 'n3', cidr: '10.3.1.0/29' },
 ];
 
-const pools = { pools: [], excluded: [] };
+export const pools = { pools: [], excluded: [] };
 
 /** Creates the networks one after the other, and repeats a request whose answer was lost. Throws if a network can't be created. */
 export async function makeNetworks(store: Store, time: Time): Promise<void> {
@@ -77,7 +74,7 @@ async function untilMade(
 /** Returns the VNI. */
 async function makeNetwork(
   store: Store,
-  { id, name, subnets, onHostLoss }: NetworkPlan,
+  { id, name, subnets, ...options }: NetworkPlan,
   vnis: ReadonlySet<number>,
 ): Promise<number> {
   const cause = { request: 'create', at: 0 };
@@ -91,29 +88,13 @@ async function makeNetwork(
       internal: false,
       multicast: false,
       encrypted: false,
-      onHostLoss,
+      ...options,
       labels: {},
       created: cause,
     }),
   });
   const { vni } = await commit(store, plan);
   return vni;
-}
-
-/** Adds the next subnet to its network, if one is left. Throws if the result is unknown. */
-export async function addSubnet(store: Store): Promise<void> {
-  const directory = await directoryOf(store, new Set());
-  const used = new Set(directory.table.record.subnets.map(({ cidr }) => cidr));
-  const later = laterSubnets.find(({ cidr }) => !used.has(cidr));
-  if (later === undefined) return;
-  const found = await store.get(keys.network(later.networkId));
-  if (found === undefined) throw new Error(`network ${later.networkId} is gone`);
-  const network = { record: JSON.parse(found.value) as NetworkRecord, ...found };
-  const cause = { request: 'grow', at: 0 };
-  await commit(
-    store,
-    planSubnetAddition({ cidr: later.cidr }, network, { keys, pools, cause, directory }),
-  );
 }
 
 async function directoryOf(store: Store, vnis: ReadonlySet<number>) {

@@ -1,5 +1,6 @@
 // Whether a packet gets from one container to another, according to the kernels alone: rows, devices, guards.
 
+import { hostNetns } from '@skein/kernel';
 import {
   bridgeName,
   vxlanName,
@@ -33,7 +34,9 @@ export function pluggedOn({ id: host, kernel }: KernelPlace): Plugged[] {
     kernel
       .all(netns, 'interface')
       .flatMap(({ device: veth, sandbox, mac, addresses, isUp }) =>
-        isUp && sandbox !== null ? { host, netns, veth, sandbox, mac, addresses } : [],
+        isUp && sandbox !== null && sandbox !== hostNetns
+          ? { host, netns, veth, sandbox, mac, addresses }
+          : [],
       ),
   );
 }

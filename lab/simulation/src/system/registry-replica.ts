@@ -30,6 +30,9 @@ import type { FencedCommit } from './checkers/activations';
 import type { AttachAnswer } from './checkers/reachability';
 import { withTransactions } from './store-wrap';
 
+/** How long an implied service keeps its addresses without backends: short enough for some to expire in a run. */
+const serviceKeepMs = 5_000;
+
 export interface RegistryOptions {
   readonly name: string;
   readonly store: Store;
@@ -113,7 +116,7 @@ export class RegistryReplica {
     const ids = { id: () => letters(random) };
     const domain = domainOf(
       {
-        config: { holdDownMs },
+        config: { holdDownMs, serviceKeepMs },
         messenger,
         logger: silentLogger,
         store: noting(altered.store, fence, options.onCommitted),

@@ -1,6 +1,6 @@
 // Simulates the whole system: managers, address service, registry, agents, gossip, kernels and containers, with a checker for each promise.
 
-import { SkeinError, type RevisionEvents } from '@skein/contracts';
+import type { RevisionEvents } from '@skein/contracts';
 import type { Conversations } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { GossipPacket } from '../gossip-member';
@@ -15,6 +15,7 @@ import { DataPlane } from './checkers/data-plane';
 import { HeldAddresses } from './checkers/held-addresses';
 import { KeptWrites } from './checkers/kept-writes';
 import { Reachability } from './checkers/reachability';
+import { ServiceAddresses } from './checkers/service-addresses';
 import { NeedToKnow } from './checkers/need-to-know';
 import { OneHolder } from './checkers/one-holder';
 import { CommittedHistory } from './committed';
@@ -31,7 +32,8 @@ import {
   type SystemFaultKind,
   type SystemSimulationOptions,
 } from './options';
-import { addSubnet, makeNetworks, networks } from './networks';
+import { makeNetworks, networks } from './networks';
+import { NetworkOwner } from './network-owner';
 import { Operator } from './operator';
 import type { PlantedSystemFault } from './planted-faults';
 import { Programs } from './programs';
@@ -80,6 +82,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
   readonly registries: Service[];
   readonly ipams: Service[];
   readonly workloads: Workloads;
+  private readonly networkOwner: NetworkOwner;
   readonly faults: SystemFaults;
   readonly authority: Authority;
   readonly dataPlane: DataPlane;
@@ -87,6 +90,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
   private readonly admission: Admission;
   private readonly activations: Activations;
   private readonly heldAddresses: HeldAddresses;
+  private readonly serviceAddresses: ServiceAddresses;
   private readonly keptWrites: KeptWrites;
   private readonly needToKnow: NeedToKnow;
   private readonly reachability: Reachability;
@@ -143,6 +147,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       restMs: conditions.restMs,
       requestOf: (name) => this.workloads.byName(name)?.attachOptions,
     });
+    this.serviceAddresses = new ServiceAddresses(violations, committed);
     this.authority = new Authority(violations, committed);
     this.keptWrites = new KeptWrites(violations, committed, (id) => {
       this.simulation.record(`${id} is reclaimed`);
@@ -181,13 +186,17 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     });
     this.gatewayStore = this.programs.storeClient(this.gateway, this.gatewayMessenger);
     this.workloads = this.makeWorkloads();
+    this.networkOwner = new NetworkOwner({
+      ...{ time: this.gateway.time, messenger: this.gatewayMessenger, random: fork() },
+      ...{ said: (line) => simulation.record(line), onFailure },
+    });
     this.faults = this.makeFaults();
   }
 
   private committedRevision(revision: RevisionEvents): void {
     this.committed.take(revision);
-    const { oneHolder, heldAddresses, admission, activations } = this;
-    for (const checker of [oneHolder, heldAddresses, admission, activations]) {
+    const { oneHolder, heldAddresses, serviceAddresses, admission, activations } = this;
+    for (const checker of [oneHolder, heldAddresses, serviceAddresses, admission, activations]) {
       checker.took(revision);
     }
     this.keptWrites.took();
@@ -242,7 +251,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       trace: (line) => this.simulation.record(line),
       harmed: (host) => this.harmed(host),
       allEnded: (host) => this.workloads.allEnded(host),
-      addSubnet: () => void this.grow(),
+      addSubnet: () => void this.networkOwner.addSubnet(),
       operator: new Operator({
         place: this.gateway,
         messenger: this.gatewayMessenger,
@@ -320,30 +329,17 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     for (const service of [...ipams, ...registries]) service.start();
     for (const host of hosts.values()) host.startAgent();
     const failures: unknown[] = [];
-    this.begin().catch((thrown: unknown) => failures.push(thrown));
+    makeNetworks(this.gatewayStore, this.gateway.time).catch((thrown: unknown) =>
+      failures.push(thrown),
+    );
     const hasBegun = (): boolean => committed.state.networks().length === networks.length;
     const isDone = (): boolean => failures.length > 0 || hasBegun();
     const isInTime = await simulation.runUntil(isDone, startMs);
     if (failures.length > 0) throw failures[0];
     if (!isInTime && simulation.violations.isClean) throw new Error('the system did not start');
     workloads.start();
+    void this.networkOwner.work();
     this.lookForever();
-  }
-
-  private async begin(): Promise<void> {
-    const { time } = this.gateway;
-    await makeNetworks(this.gatewayStore, time);
-  }
-
-  private async grow(): Promise<void> {
-    const outcome = await addSubnet(this.gatewayStore).then(
-      () => 'done' as const,
-      (thrown: unknown) => SkeinError.from(thrown),
-    );
-    if (outcome === 'done') return this.simulation.record('a subnet is added');
-    if (outcome.code === 'internal')
-      this.simulation.violations.report('assertion', outcome.message);
-    this.simulation.record(`no subnet is added: ${outcome.code}`);
   }
 
   private lookForever(): void {
@@ -368,6 +364,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     const startMs = simulation.queue.nowMs;
     simulation.record('faults stop');
     workloads.stop();
+    this.networkOwner.stop();
     faults.stop();
     const convergence = new Convergence({
       simulation,

@@ -14,7 +14,7 @@ import { elapsed } from '@skein/basics';
 import type { Random } from '../random';
 import type { Host } from './host';
 import type { Place } from '../place';
-import { drawAttachOptions, type AttachOptions } from './attach-options';
+import { drawAttachOptions, drawService, type AttachOptions } from './attach-options';
 
 export interface Container {
   readonly name: string;
@@ -165,8 +165,11 @@ export class Workloads {
     if (usable.length === 0) return;
     const network = random.pick(networks);
     const count = random.pick([1, 1, 1, 2, 3]);
-    const attachOptions = count > 1 ? {} : drawAttachOptions(random, network);
     const isOwn = count === 1 && random.chance(0.5);
+    const attachOptions = {
+      ...(isOwn ? {} : drawService(random)),
+      ...(count > 1 ? {} : drawAttachOptions(random, network)),
+    };
     const batch = Array.from({ length: count }, () =>
       this.make(random.pick(usable), network, attachOptions, isOwn),
     );

@@ -3,6 +3,7 @@
 
 import type { ProgramReply } from '@skein/agent';
 import { keyOf, type Change } from '@skein/kernel';
+import { bridgeName } from '@skein/vxlan';
 import type { CommittedHistory } from '../committed';
 import type { Host } from '../host';
 import { netnsPrefix } from '../host';
@@ -23,7 +24,9 @@ export class Authority {
 
   kernelChanged(host: Host, change: Change | null): void {
     if (change?.object.kind !== 'neighbor' || change.action !== 'put') return;
-    const { netns, address, mac } = change.object;
+    const { netns, device, address, mac, purpose } = change.object;
+    // These rows follow from the network alone.
+    if (device !== bridgeName || purpose === 'return path') return;
     const networkId = this.committed.networkIdOf(netns, netnsPrefix);
     if (networkId !== undefined && this.committed.hasHadRow(networkId, address, mac)) return;
     this.violations.report(

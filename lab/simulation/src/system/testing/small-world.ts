@@ -56,7 +56,11 @@ export class SmallWorld {
     this.putHost(id, 'up');
   }
 
-  putHost(id: string, state: 'up' | 'down', more: { readonly isDraining?: true } = {}): void {
+  putHost(
+    id: string,
+    state: 'up' | 'down',
+    more: { readonly isDraining?: true; readonly features?: string[] } = {},
+  ): void {
     this.put(keys.host(id), {
       ...more,
       id,
@@ -98,12 +102,11 @@ export class SmallWorld {
   hold(address: string, endpointId: string, state: 'held' | 'resting' | null = 'held'): void {
     const key = keys.address('n1', sortableAddress(parse(address)));
     const record = { address, networkId: 'n1', state, kind: 'endpoint', endpointId, cause };
-    if (state === null) this.commit(key, '', 'delete');
-    else this.put(key, record);
+    this.put(key, state === null ? null : record);
   }
 
   detach(id: string): number {
-    return this.commit(keys.endpoint('n1', id), '', 'delete');
+    return this.put(keys.endpoint('n1', id), null);
   }
 
   /** Programs the host's kernel to match the committed state. */
@@ -125,23 +128,28 @@ export class SmallWorld {
     if (!isDone) throw new Error('the kernel was not programmed');
   }
 
-  private put(key: string, record: object): number {
-    return this.commit(key, JSON.stringify(record), 'put');
+  /** Commits all records at one revision. Null deletes one. */
+  write(records: Readonly<Record<string, object | null>>): void {
+    const revision = this.revision + 1;
+    const events = Object.entries(records).map(([key, record]) => {
+      const value = record === null ? '' : JSON.stringify(record);
+      const kv: KeyValue = {
+        key,
+        value,
+        createRevision: revision,
+        modRevision: revision,
+        version: 1,
+      };
+      return { type: record === null ? ('delete' as const) : ('put' as const), kv };
+    });
+    this.revision = revision;
+    this.last = { revision, at: 0, events };
+    this.committed.take(this.last);
   }
 
-  private commit(key: string, value: string, type: 'put' | 'delete'): number {
-    this.revision += 1;
-    const { revision } = this;
-    const kv: KeyValue = {
-      key,
-      value,
-      createRevision: revision,
-      modRevision: revision,
-      version: 1,
-    };
-    this.last = { revision, at: 0, events: [{ type, kv }] };
-    this.committed.take(this.last);
-    return revision;
+  private put(key: string, record: object | null): number {
+    this.write({ [key]: record });
+    return this.revision;
   }
 
   last: RevisionEvents = { revision: 0, at: 0, events: [] };

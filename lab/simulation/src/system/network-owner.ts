@@ -1,0 +1,97 @@
+// The owner of the networks: changes their options, adds subnets, and publishes and unpublishes ports, while containers come and go.
+// Many requests are refused, and none is repeated.
+
+import { elapsed, type Time } from '@skein/basics';
+import {
+  addSubnetContract,
+  publishPortsContract,
+  SkeinError,
+  unpublishPortsContract,
+  updateNetworkContract,
+  type NetworkChange,
+} from '@skein/contracts';
+import type { Conversations } from '@skein/messaging';
+import type { Random } from '../random';
+import { services } from './attach-options';
+import { laterSubnets, networks } from './networks';
+
+export interface NetworkOwnerOptions {
+  readonly time: Time;
+  readonly messenger: Conversations;
+  readonly random: Random;
+  readonly said: (line: string) => void;
+  readonly onFailure: (message: string) => void;
+}
+
+const meanThinkMs = 1_500;
+const asking = { retryUnavailable: true };
+
+/** Few, so that services ask for the same ones. */
+const ports = ['8080:80', '8081:80', '8080-8082:80-82', '8080:53/udp', '9090:90'];
+
+const changes: readonly NetworkChange[] = [
+  { services: 'vip' },
+  { services: 'vip', mtu: 1_400 },
+  { services: 'dns' },
+  { outbound: true },
+  { hostAccess: true },
+  { outbound: false, hostAccess: false, mtu: null },
+];
+
+export class NetworkOwner {
+  private isStopped = false;
+  private subnets = 0;
+
+  constructor(private readonly options: NetworkOwnerOptions) {}
+
+  async work(): Promise<void> {
+    const { time, random } = this.options;
+    for (;;) {
+      await elapsed(time, random.duration(meanThinkMs));
+      if (this.isStopped) return;
+      // Without waiting for the answer, so that requests overlap.
+      void this.changeSomething();
+    }
+  }
+
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  async addSubnet(): Promise<void> {
+    const later = laterSubnets[this.subnets++ % laterSubnets.length];
+    if (later === undefined) return;
+    const request = { network: later.networkId, subnet: { cidr: later.cidr } };
+    await this.note(request, this.options.messenger.request(addSubnetContract, request, asking));
+  }
+
+  private changeSomething(): Promise<void> {
+    const { messenger, random } = this.options;
+    const network = random.pick(networks).id;
+    const service = random.pick(services);
+    switch (random.pick(['update', 'publish', 'publish', 'unpublish'] as const)) {
+      case 'update': {
+        const request = { network, change: random.pick(changes) };
+        return this.note(request, messenger.request(updateNetworkContract, request, asking));
+      }
+      case 'publish': {
+        const hosts = random.chance(0.4) ? { hosts: { zone: 'even' } } : {};
+        const request = { network, service, ports: [random.pick(ports)], ...hosts };
+        return this.note(request, messenger.request(publishPortsContract, request, asking));
+      }
+      case 'unpublish': {
+        const request = { network, service, ports: 'all' as const };
+        return this.note(request, messenger.request(unpublishPortsContract, request, asking));
+      }
+    }
+  }
+
+  private async note(request: object, reply: Promise<unknown>): Promise<void> {
+    const refusal = await reply.then(
+      () => undefined,
+      (thrown: unknown) => SkeinError.from(thrown),
+    );
+    this.options.said(`change ${JSON.stringify(request)}: ${refusal?.code ?? 'done'}`);
+    if (refusal?.code === 'internal') this.options.onFailure(refusal.message);
+  }
+}
