@@ -67,15 +67,13 @@ export function damagesOf(object: KernelObject): Damages {
     case 'address':
       return { deleted: `${ip} addr del ${object.address} dev ${object.device}` };
     case 'route': {
-      const { type, prefix, device, gateway, routeTable } = object;
+      const { prefix, device, gateway, routeTable } = object;
       if (object.isOfHostEnd) return { "host's deleted": `ip route del ${prefix}` };
-      const route = `${type ?? ''} ${prefix} dev ${device} ${routeTable ? `table ${routeTable}` : ''}`;
-      return { [`${type ?? (gateway ? 'gateway' : 'plain')} deleted`]: `${ip} route del ${route}` };
+      const route = `${prefix} dev ${device} ${routeTable ? `table ${routeTable}` : ''}`;
+      return { [`${gateway ? 'gateway' : 'plain'} deleted`]: `${ip} route del ${route}` };
     }
     case 'rule':
       return { deleted: `${ip} -${object.family.at(-1)} rule del priority ${object.priority}` };
-    case 'proxy':
-      return { deleted: `${ip} neigh del proxy ${object.address} dev ${object.device}` };
     case 'neighbor': {
       const entry = `${object.address} dev ${object.device}`;
       return {

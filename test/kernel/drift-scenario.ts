@@ -85,7 +85,7 @@ function enter(namespace: string): string {
 }
 
 function shownIn(namespace: string): string[] {
-  const script = `ip -j -d -batch - <<< $'addr show scope global\\nlink\\nroute show table all type unicast\\nneigh show nud permanent\nneigh show proxy\nrule'`;
+  const script = `ip -j -d -batch - <<< $'addr show scope global\\nlink\\nroute show table all type unicast\\nneigh show nud permanent\nrule'`;
   const items = sh(`${enter(namespace)} ${script}; ${enter(namespace)} bridge -j fdb`)
     .trim()
     .split('\n')

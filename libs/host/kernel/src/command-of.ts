@@ -56,8 +56,6 @@ export function commandOf(change: Change): string {
       return `# ${isPut ? 'check' : 'give up'} the ${keyOf(object)}`;
     case 'translation':
       return `# delete the connections that the ${keyOf(object)} no longer allows`;
-    case 'proxy':
-      return `${ip} neigh ${isPut ? 'replace' : 'del'} proxy ${object.address} dev ${object.device}`;
     case 'neighbor':
       return isPut
         ? `${ip} neigh replace ${object.address} lladdr ${object.mac} dev ${object.device} nud permanent`
@@ -108,11 +106,11 @@ function routePut(verb: string, { prefix, metric, gateway }: Destination, device
 }
 
 function routeCommand(route: Route, isPut: boolean): string {
-  const { type, prefix, gateway, device, routeTable, metric } = route;
+  const { prefix, gateway, device, routeTable, metric } = route;
   if (!isMarked(route))
     return isPut ? routePut('add', route, device) : `route del ${prefix} dev ${device}`;
   return [
-    `route ${isPut ? 'replace' : 'del'} ${type ?? 'unicast'} ${prefix} dev ${device}`,
+    `route ${isPut ? 'replace' : 'del'} ${prefix} dev ${device}`,
     ...(gateway === undefined ? [] : [`via ${gateway} onlink`]),
     ...(routeTable === undefined ? [] : [`table ${routeTable}`]),
     ...(metric === undefined ? [] : [`metric ${metric}`]),

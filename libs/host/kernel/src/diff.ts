@@ -42,13 +42,11 @@ const steps: readonly Step[] = [
   'put rule',
   'put port',
   'put neighbor',
-  'put proxy',
   'put fdb',
   'put flood',
   'remove flood',
   'remove fdb',
   'remove neighbor',
-  'remove proxy',
   'remove claim',
   // Last, so that the next packet of a deleted connection finds its new way.
   'put translation',

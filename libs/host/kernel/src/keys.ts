@@ -17,11 +17,10 @@ export function keyOf(object: KernelObject): string {
       return `${object.kind} ${object.device}`;
     case 'address':
     case 'neighbor':
-    case 'proxy':
       return `${object.kind} ${object.address} on ${object.device}`;
     case 'route': {
-      const { type, prefix, gateway, device, routeTable } = object;
-      const to = `${type ? `${type} ` : ''}${prefix}${gateway ? ` via ${gateway}` : ''}`;
+      const { prefix, gateway, device, routeTable } = object;
+      const to = `${prefix}${gateway ? ` via ${gateway}` : ''}`;
       const end = object.isOfHostEnd ? "the host's end of " : '';
       return `route ${to} on ${end}${device}${routeTable ? ` in table ${routeTable}` : ''}`;
     }
@@ -73,7 +72,6 @@ export function needsOf(object: KernelObject): string[] {
     case 'interface':
     case 'address':
     case 'neighbor':
-    case 'proxy':
     case 'flood':
       return [`link ${object.device}`];
     case 'route': {

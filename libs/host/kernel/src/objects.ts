@@ -163,8 +163,8 @@ export interface Address extends Base {
 export const routeProtocol = 83;
 
 /** The others may exist already: the kernel adds one for the subnet of each address. */
-export function isMarked(route: Pick<Route, 'gateway' | 'routeTable' | 'type'>): boolean {
-  return (route.gateway ?? route.routeTable ?? route.type) !== undefined;
+export function isMarked(route: Pick<Route, 'gateway' | 'routeTable'>): boolean {
+  return (route.gateway ?? route.routeTable) !== undefined;
 }
 
 /** Its gateway need not be in a subnet of the device. */
@@ -173,10 +173,8 @@ export interface Route extends Base, Destination {
   readonly device: string;
   /** An address of the device with which the kernel deletes the route. */
   readonly address?: string;
-  /** Below 253. Absent: the main table, or the local one for a local route. */
+  /** Below 253. Absent: the main table. */
   readonly routeTable?: number;
-  /** The namespace takes the prefix as its own, and answers ARP for it. */
-  readonly type?: 'local';
   /** It is a route of the other end of `device`, which is in the host's namespace. It has a gateway. */
   readonly isOfHostEnd?: true;
 }
@@ -188,13 +186,6 @@ export interface RoutingRule extends Base {
   readonly priority: number;
   readonly mark: number;
   readonly routeTable: number;
-}
-
-/** The device answers neighbor discovery for this address, if its `proxy_ndp` and `forwarding` are on. */
-export interface ProxyNeighbor extends Base {
-  readonly kind: 'proxy';
-  readonly device: string;
-  readonly address: string;
 }
 
 /** A permanent neighbor entry. Learned ones are not read. */
@@ -342,7 +333,6 @@ export type KernelObject =
   | Route
   | RoutingRule
   | Neighbor
-  | ProxyNeighbor
   | ForwardingRow
   | FloodRow
   | Claim

@@ -44,7 +44,7 @@ export interface Machine {
 type Sort =
   'firewall' | 'link removals' | 'rows' | 'host routes' | 'claim' | 'translation' | 'single';
 
-const rowKinds = new Set(['address', 'route', 'rule', 'neighbor', 'proxy', 'fdb', 'flood']);
+const rowKinds = new Set(['address', 'route', 'rule', 'neighbor', 'fdb', 'flood']);
 /** Only links of these types are deleted with their namespace. Others, such as the kernel's fallback tunnels, may refuse. */
 const ownTypes = new Set<string | undefined>(['bridge', 'vxlan', 'veth']);
 

@@ -12,15 +12,7 @@ import { getAddresses, parseAddress } from './address-messages';
 import { loopbackIndex, type FoundLink } from './link-messages';
 import type { OpenNamespace } from './open-namespace';
 import { getRoutes, getRules, parseRoute, parseRule, type FoundRoute } from './route-messages';
-import {
-  floodMac,
-  getNeighbors,
-  getProxies,
-  getRows,
-  parseNeighbor,
-  parseProxy,
-  parseRow,
-} from './row-messages';
+import { floodMac, getNeighbors, getRows, parseNeighbor, parseRow } from './row-messages';
 import { atPlaceOf, readSysctl } from './sysctls';
 
 export type Open = (netns: string) => OpenNamespace | undefined;
@@ -66,10 +58,6 @@ export async function readDevices(
   }
   for (const rule of await socket.list(getRules, parseRule)) {
     objects.push({ kind: 'rule', netns, ...rule });
-  }
-  for (const { index, address } of await socket.list(getProxies, parseProxy)) {
-    const device = names.get(index);
-    if (device !== undefined) objects.push({ kind: 'proxy', netns, device, address });
   }
   for (const { index, address, mac } of await socket.list(getNeighbors, parseNeighbor)) {
     const device = names.get(index);

@@ -19,9 +19,9 @@ import {
 const RTM = { NEWROUTE: 24, DELROUTE: 25, GETROUTE: 26, NEWRULE: 32, DELRULE: 33, GETRULE: 34 };
 const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6 };
 const FRA = { PRIORITY: 6, FWMARK: 10, FWMASK: 16, PROTOCOL: 21 };
-const RT_SCOPE = { UNIVERSE: 0, LINK: 253, HOST: 254, NOWHERE: 255 };
-const RT_TABLE = { MAIN: 254, LOCAL: 255 };
-const RTN = { UNICAST: 1, LOCAL: 2 };
+const RT_SCOPE = { UNIVERSE: 0, LINK: 253, NOWHERE: 255 };
+const RT_TABLE_MAIN = 254;
+const RTN_UNICAST = 1;
 const RTPROT_BOOT = 3;
 const RTM_F_CLONED = 0x200;
 const RTNH_F_ONLINK = 4;
@@ -32,7 +32,7 @@ const rtmsgBytes = 12;
 const ipv6Metric = 256;
 const { EEXIST, ENODEV, ENOENT, ESRCH } = constants.errno;
 
-type RouteFields = Pick<Route, 'prefix' | 'metric' | 'gateway' | 'routeTable' | 'type'>;
+type RouteFields = Pick<Route, 'prefix' | 'metric' | 'gateway' | 'routeTable'>;
 type RuleFields = Omit<RoutingRule, 'kind' | 'netns'>;
 
 export interface FoundRoute {
@@ -50,12 +50,10 @@ function routeParts(
   scope: number,
   flags = 0,
 ): Buffer[] {
-  const { prefix, gateway, routeTable, type } = route;
+  const { prefix, gateway, routeTable = RT_TABLE_MAIN } = route;
   const [ip, length] = split(prefix);
-  const table = routeTable ?? (type === 'local' ? RT_TABLE.LOCAL : RT_TABLE.MAIN);
-  const kind = type === 'local' ? RTN.LOCAL : RTN.UNICAST;
   return [
-    Buffer.of(familyOf(ip), length, 0, 0, table, protocol, scope, kind),
+    Buffer.of(familyOf(ip), length, 0, 0, routeTable, protocol, scope, RTN_UNICAST),
     struct([4, flags]),
     ipAttribute(RTA.DST, ip),
     u32(RTA.OIF, index),
@@ -74,9 +72,9 @@ export function addRoute(
   route: RouteFields,
   ifTaken: keyof typeof ifTakenFlags,
 ): Request {
-  const { prefix, metric, gateway, type } = route;
+  const { prefix, metric, gateway } = route;
   const protocol = isMarked(route) ? routeProtocol : RTPROT_BOOT;
-  const scope = gateway ? RT_SCOPE.UNIVERSE : type === 'local' ? RT_SCOPE.HOST : RT_SCOPE.LINK;
+  const scope = gateway ? RT_SCOPE.UNIVERSE : RT_SCOPE.LINK;
   const parts = [
     ...routeParts(index, route, protocol, scope, gateway ? RTNH_F_ONLINK : 0),
     u32(RTA.PRIORITY, metric ?? (prefix.includes(':') ? ipv6Metric : 0)),
@@ -97,15 +95,14 @@ export function parseRoute(body: Buffer): FoundRoute | undefined {
   const [family, length, , , table = 0, protocol, , type] = body;
   const isCached = (numberAt(body, 8, 4) & RTM_F_CLONED) !== 0;
   const isOwn = protocol === routeProtocol;
-  const isUsual = table === RT_TABLE.MAIN && type === RTN.UNICAST;
+  const isUsual = table === RT_TABLE_MAIN && type === RTN_UNICAST;
   if (!isOfIp(body) || isCached || !(isOwn || isUsual)) return undefined;
   const found = new Attributes(body, rtmsgBytes);
   const gateway = found.ip(RTA.GATEWAY);
   const route = {
     prefix: `${found.ip(RTA.DST) ?? (family === AF.INET ? '0.0.0.0' : '::')}/${length}`,
     ...(gateway !== undefined && { gateway }),
-    ...(table < RT_TABLE.MAIN && { routeTable: table }),
-    ...(type === RTN.LOCAL && { type: 'local' as const }),
+    ...(table < RT_TABLE_MAIN && { routeTable: table }),
   };
   return {
     index: found.number(RTA.OIF) ?? 0,

@@ -20,7 +20,6 @@ const NDA = { DST: 1, LLADDR: 2, PORT: 6, VNI: 7, IFINDEX: 8, MASTER: 9, NH_ID: 
 const NUD = { REACHABLE: 0x2, NOARP: 0x40, PERMANENT: 0x80 };
 /** Whose row it is: that of the device itself, or that of its bridge. */
 export const NTF = { SELF: 0x2, MASTER: 0x4 };
-const NTF_PROXY = 0x8;
 const ndmsgBytes = 12;
 const replace = NLM_F.CREATE | NLM_F.REPLACE;
 const gone = [constants.errno.ENOENT, constants.errno.ENODEV];
@@ -53,18 +52,6 @@ export function putNeighbor(index: number, address: string, mac: string): Reques
 export function deleteNeighbor(index: number, address: string): Request {
   const parts = [ndmsg(familyOf(address), index), ipAttribute(NDA.DST, address)];
   return { type: RTM.DELNEIGH, parts, tolerates: gone };
-}
-
-function proxyParts(index: number, address: string): Buffer[] {
-  return [ndmsg(familyOf(address), index, NUD.PERMANENT, NTF_PROXY), ipAttribute(NDA.DST, address)];
-}
-
-export function putProxy(index: number, address: string): Request {
-  return { type: RTM.NEWNEIGH, flags: replace, parts: proxyParts(index, address) };
-}
-
-export function deleteProxy(index: number, address: string): Request {
-  return { type: RTM.DELNEIGH, parts: proxyParts(index, address), tolerates: gone };
 }
 
 function rowParts(head: Buffer, mac: string, destination: string | undefined): Buffer[] {
@@ -126,7 +113,6 @@ function destinationIn(row: Attributes): string | undefined {
 }
 
 export const getNeighbors: Request = { type: RTM.GETNEIGH, parts: [ndmsg(0, 0)] };
-export const getProxies: Request = { type: RTM.GETNEIGH, parts: [ndmsg(0, 0, 0, NTF_PROXY)] };
 export const getRows: Request = { type: RTM.GETNEIGH, parts: [ndmsg(AF.BRIDGE, 0)] };
 
 /** Only permanent entries. */
@@ -135,11 +121,6 @@ export function parseNeighbor(body: Buffer): FoundNeighbor | undefined {
   const found = new Attributes(body, ndmsgBytes);
   const [address = '', mac = ''] = [found.ip(NDA.DST), found.mac(NDA.LLADDR)];
   return { index: numberAt(body, 4, 4), address, mac };
-}
-
-export function parseProxy(body: Buffer): Omit<FoundNeighbor, 'mac'> {
-  const address = new Attributes(body, ndmsgBytes).ip(NDA.DST) ?? '';
-  return { index: numberAt(body, 4, 4), address };
 }
 
 /** The rows of VXLAN devices, and the static ones of bridges: not learned ones, nor those for the ports' own addresses. */

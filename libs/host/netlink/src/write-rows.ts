@@ -6,8 +6,6 @@ import type { Request } from './codec';
 import { addRoute, addRule, deleteRoute, deleteRule } from './route-messages';
 import {
   appendFloodRow,
-  deleteProxy,
-  putProxy,
   deleteNeighbor,
   deleteRow,
   floodMac,
@@ -16,7 +14,7 @@ import {
   putRow,
 } from './row-messages';
 
-export type Row = ObjectOf<'address' | 'route' | 'rule' | 'neighbor' | 'proxy' | 'fdb' | 'flood'>;
+export type Row = ObjectOf<'address' | 'route' | 'rule' | 'neighbor' | 'fdb' | 'flood'>;
 
 /** Undefined if there is no such device. */
 type IndexOf = (device: string) => number | undefined;
@@ -36,8 +34,6 @@ export function rowRequests(change: Change, indexOf: IndexOf): Request[] {
       return [addRoute(existing(row.device), row, isMarked(row) ? 'replace' : 'skip')];
     case 'rule':
       return [addRule(row)];
-    case 'proxy':
-      return [putProxy(existing(row.device), row.address)];
     case 'neighbor':
       return [putNeighbor(existing(row.device), row.address, row.mac)];
     case 'flood':
@@ -82,8 +78,6 @@ function removalsOf(row: Row, indexOf: IndexOf): Request[] {
       return on(row.device, (index) => deleteRoute(index, row));
     case 'rule':
       return [deleteRule(row)];
-    case 'proxy':
-      return on(row.device, (index) => deleteProxy(index, row.address));
     case 'neighbor':
       return on(row.device, (index) => deleteNeighbor(index, row.address));
     case 'flood':

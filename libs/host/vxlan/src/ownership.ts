@@ -37,7 +37,6 @@ export function ownershipOf(netnsPrefix: string): Ownership {
       case 'route':
         return isMarked(object) ? object.kind : null;
       case 'neighbor':
-      case 'proxy':
         return object.device === bridgeName ? object.kind : null;
       case 'namespace':
       case 'rule':
