@@ -15,6 +15,8 @@ export interface MergePlan {
   readonly ended: readonly EndpointRecord[];
   /** Endpoints of the hosts that the store lacks. */
   readonly missing: readonly ShareEndpoint[];
+  /** By id: what stored endpoints stay allowed, if others have got floating addresses of theirs since the backup. */
+  readonly narrowed: ReadonlyMap<string, string[]>;
 }
 
 export function planMerge(
@@ -46,7 +48,13 @@ export function planMerge(
       floatingClaimsOf(endpoint).some((claim) => needed.has(claim))
     );
   });
-  return { ended, missing };
+  const narrowed = new Map<string, string[]>();
+  for (const { id, networkId, allowedAddresses = [] } of stored) {
+    const kept = allowedAddresses.filter((text) => !needed.has(`${networkId} address ${text}`));
+    if (kept.length < allowedAddresses.length) narrowed.set(id, kept);
+  }
+  for (const { id } of ended) narrowed.delete(id);
+  return { ended, missing, narrowed };
 }
 
 function floatingClaimsOf(endpoint: EndpointRecord | ShareEndpoint): string[] {

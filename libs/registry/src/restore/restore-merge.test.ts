@@ -32,7 +32,7 @@ beforeEach(async () => {
   [absent, older] = [new Set(), new Set()];
   world = await World.open();
   await world.network('n1', 'web');
-  for (const id of hosts) await world.host(id, { features: ['services'] });
+  for (const id of hosts) await world.host(id, { features: ['services', 'routing'] });
 });
 afterEach(() => world.close());
 
@@ -179,6 +179,30 @@ it('keeps more endpoints than fit into one answer', async () => {
   expect(await merged()).toEqual(before);
 }, 60_000);
 
+describe('a floating address', () => {
+  const allowedAddresses = ['10.1.0.100'];
+
+  it('is held again for endpoints that the backup lacks', async () => {
+    await takeBackup();
+    for (const host of hosts) await world.attach('web', host, { name: host, allowedAddresses });
+    await restore();
+    expect(await merged()).toHaveLength(2);
+    await expect(run('h1', 'heir', 100)).rejects.toMatchObject({ code: 'address_reserved' });
+  });
+
+  it('stays with the endpoint that has got it as its own since the backup', async () => {
+    await world.attach('web', 'h1', { name: 'former', allowedAddresses });
+    await takeBackup();
+    const withdrawal = { network: 'web', endpoint: 'former', allowedAddresses: [], waitMs: 300 };
+    await world.domain.allowances.set(withdrawal, context());
+    await run('h2', 'heir', 100);
+    const before = await merged();
+    await restore();
+    expect(await merged()).toEqual(before);
+    expect(world.view.endpoint('n1', 'former')).not.toHaveProperty('allowedAddresses');
+  });
+});
+
 describe('in a network with service addresses', () => {
   const network = 'shop';
   const subnets = [{ cidr: '10.2.0.0/24', gateway: '10.2.0.1', reserved: {} }];
@@ -225,6 +249,16 @@ describe('in a network with service addresses', () => {
     expect(after.filter((line) => !line.startsWith('deleted'))).toEqual(before);
     expect(after).toContainEqual(expect.stringMatching(/^deleted 10\.2\.0\.(?!253)/));
     expect(await merged()).toContain('heir h2 10.2.0.253/24');
+  });
+
+  it('keeps a floating address that a service has in the backup', async () => {
+    const { addresses: allowedAddresses } = await declare('deleted');
+    await takeBackup();
+    await withdraw('deleted');
+    await world.attach(network, 'h1', { name: 'heir', allowedAddresses });
+    await restore();
+    expect(await addresses()).toEqual(['deleted 10.2.0.253']);
+    expect(world.view.endpoint('n2', 'heir')).toMatchObject({ allowedAddresses });
   });
 
   it('gives a service no address until every host has reported', async () => {

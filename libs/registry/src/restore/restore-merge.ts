@@ -125,13 +125,18 @@ export class RestoreMerge {
     await view.refresh(keys.allServices, Deadline.after(catchUpMs));
     const stored = view.state.services().flatMap(({ record }) => record ?? []);
     const { trimmed, moved } = planServices(stored, this.#reports);
-    const { ended, missing } = planMerge([...view.state.endpoints()], this.#reports, moved);
+    const { ended, missing, narrowed } = planMerge(
+      [...view.state.endpoints()],
+      this.#reports,
+      moved,
+    );
     // First, because running containers may have their addresses and names.
     for (const [networkId, batch] of batchesOf(ended, batchSize)) {
       const endpointIds = batch.map(({ id }) => id);
       await this.#send(networkId, { kind: 'detach', endpointIds, isSilent: true });
     }
     await this.#releaseUnplugged(new Set(missing.map(({ id }) => id)));
+    for (const [id, allowed] of narrowed) await this.#narrow(id, allowed);
     await this.#restoreServices(trimmed);
     for (const [networkId, batch] of batchesOf(missing, batchSize))
       await this.#keep(networkId, batch);
@@ -150,6 +155,16 @@ export class RestoreMerge {
   #awaited(): HostEntry[] {
     const hosts = this.#options.view.state.hosts();
     return hosts.filter(({ id, bootId }) => this.#reports.get(id)?.bootId !== bootId);
+  }
+
+  async #narrow(endpointId: string, allowedAddresses: string[]): Promise<void> {
+    const known = this.#options.view.state.endpoint(endpointId);
+    if (known === undefined) return;
+    const { revision: ifRevision, allowedAddresses: _, ...rest } = known;
+    const record = allowedAddresses.length === 0 ? rest : { ...rest, allowedAddresses };
+    // Its host has closed the filter already. The record changes last, so that another attempt still finds the difference.
+    await this.#send(known.networkId, { kind: 'update', record, ifRevision, isProgrammed: true });
+    await this.#send(known.networkId, { kind: 'update', record, ifRevision });
   }
 
   async #restoreServices(services: readonly PlannedService[]): Promise<void> {

@@ -2,6 +2,7 @@
 // agree. Pure.
 
 import type { ReportedService, ServiceRecord } from '@skein/contracts';
+import { floatingAddressesOf } from '@skein/share';
 import type { HostReport } from './merge-plan';
 
 export type PlannedService = Pick<ReportedService, 'networkId' | 'name' | 'addresses'>;
@@ -24,8 +25,9 @@ export function planServices(
   const used = new Set<string>();
   const votes = new Map<string, { service: PlannedService; hosts: number }>();
   for (const { endpoints = [], services } of reports.values()) {
-    for (const { networkId, addresses } of endpoints) {
-      for (const text of addresses) used.add(`${networkId} ${text.split('/')[0]}`);
+    for (const endpoint of endpoints) {
+      for (const text of [...endpoint.addresses, ...floatingAddressesOf(endpoint)])
+        used.add(`${endpoint.networkId} ${text.split('/')[0]}`);
     }
     for (const { networkId, name, addresses } of services) {
       const key = `${networkId}/${name} ${addresses.join()}`;
