@@ -4,18 +4,19 @@
 import {
   address,
   addressFromSortable,
-  cidr,
   cidrText,
   compareAddresses,
   formatAddress,
   macFromAddress,
   macFromIpv4,
   parseAddress,
+  parseCidr,
   parseMac,
   sortableAddress,
   type Address,
   type Cidr,
   type Family,
+  type Parsed,
 } from '@skein/ip';
 import { findAddress, holdAddress, type Chosen } from './free-address';
 import { type NetworkView } from './network-view';
@@ -98,7 +99,7 @@ function allocateOne(
   position: Position,
 ): Outcome<Allocation> {
   const { context, index } = position;
-  const wanted = readAddresses(request, index);
+  const wanted = readAll(request.addresses, parseAddress, index, 'addresses');
   if (!wanted.ok) return wanted;
   const held = view.heldByEndpoint(request.endpointId);
   if (held.length > 0) return confirm(view, request, { position, held, wanted: wanted.reply });
@@ -119,8 +120,10 @@ function allocateOne(
   }
   const families = dynamicFamilies(view, request, wanted.reply, index);
   if (!families.ok) return families;
+  const ranges = readAll(request.ranges, parseCidr, index, 'ranges');
+  if (!ranges.ok) return ranges;
   for (const family of families.reply) {
-    const range = request.ranges?.map((text) => cidr(text)).find((one) => one.family === family);
+    const range = ranges.reply.find((one) => one.family === family);
     const chosen = chooseAddress(view, { family, range }, position);
     if (!chosen.ok) return chosen;
     take(chosen.reply);
@@ -168,15 +171,20 @@ function dynamicFamilies(
   );
 }
 
-const noAddresses: Address[] = [];
+const none: never[] = [];
 
-function readAddresses({ addresses }: AllocationRequest, request: number): Outcome<Address[]> {
-  if (addresses === undefined) return accept(noAddresses);
-  const read: Address[] = [];
-  for (const [index, text] of addresses.entries()) {
-    const result = parseAddress(text);
+function readAll<Value>(
+  texts: readonly string[] | undefined,
+  parse: (text: string) => Parsed<Value>,
+  request: number,
+  name: 'addresses' | 'ranges',
+): Outcome<Value[]> {
+  if (texts === undefined) return accept(none);
+  const read: Value[] = [];
+  for (const [index, text] of texts.entries()) {
+    const result = parse(text);
     if (!result.ok) {
-      const field = `requests.${request}.addresses.${index}`;
+      const field = `requests.${request}.${name}.${index}`;
       const rest = { field, facts: { reason: result.reason } };
       return refuse('invalid_request', result.message, rest);
     }

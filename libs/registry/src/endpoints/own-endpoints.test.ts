@@ -47,6 +47,15 @@ describe('attach', () => {
     expect(await prefer('d4', first)).toEqual(first);
   });
 
+  it.each([{}, { preferredAddresses: ['10.1.0.9'] }])(
+    'refuses a malformed range with %j',
+    async (more) => {
+      const request = { host: 'h1', network: 'web', endpointId: 'd1', waitMs: 300, ...more };
+      const refused = own().attach({ ...request, ranges: ['10.1.0.0/99'] }, context());
+      await expect(refused).rejects.toMatchObject({ code: 'invalid_request' });
+    },
+  );
+
   it('returns the same endpoint when repeated', async () => {
     const first = await attach('h1', 'd1');
     const again = await attach('h1', 'd1');

@@ -10,7 +10,7 @@ import {
   type EndpointRecord,
   type ParsedRequestOf,
 } from '@skein/contracts';
-import { cidr, contains, parseAddress } from '@skein/ip';
+import { contains, parseAddress, parseCidr } from '@skein/ip';
 import { within, type RequestContext } from '@skein/messaging';
 import { canonicalJson } from '@skein/share';
 import { atMost, type Time } from '@skein/basics';
@@ -189,10 +189,13 @@ function preferredOf({ addresses, preferredAddresses, ranges = [] }: Attach): st
   const fits = (text: string): boolean => {
     const read = parseAddress(text);
     if (!read.ok) return false;
-    const ofFamily = ranges
-      .map((range) => cidr(range))
-      .filter(({ family }) => family === read.value.family);
-    return ofFamily.every((range) => contains(range, read.value));
+    return ranges
+      .map((range) => parseCidr(range))
+      .every(
+        (range) =>
+          range.ok &&
+          (range.value.family !== read.value.family || contains(range.value, read.value)),
+      );
   };
   return addresses === undefined && preferredAddresses?.every(fits)
     ? preferredAddresses
