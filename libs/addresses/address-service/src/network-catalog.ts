@@ -38,7 +38,7 @@ import {
   type Versioned,
 } from '@skein/ipam';
 import type { RequestContext } from '@skein/messaging';
-import { withOptions } from '@skein/share';
+import { demandOutsideReserved, needsReservedRange, withOptions } from '@skein/share';
 import {
   parseValue,
   readAll,
@@ -119,7 +119,7 @@ export class NetworkCatalog {
       }
       const message = `The cluster would have ${count + 1} networks`;
       demandWithin('networks', count + 1, { field: 'name', message });
-      return this.decide(options, (directory) =>
+      const plan = await this.decide(options, (directory) =>
         planNetwork({ id, name, subnets, vni, families, mtu, ...overlap }, directory, {
           keys,
           pools: this.pools,
@@ -132,6 +132,8 @@ export class NetworkCatalog {
           }),
         }),
       );
+      if (needsReservedRange(plan.reply)) demandOutsideReserved(plan.reply, 'subnets');
+      return plan;
     });
     return { network, revision };
   }
@@ -183,6 +185,13 @@ export class NetworkCatalog {
       const plan = await this.decide(options, (directory) =>
         planSubnetAddition(subnet, network, { ...common, directory }),
       );
+      const ports = {
+        key: keys.ports(network.record.id, ''),
+        prefix: true,
+        countOnly: true,
+      } as const;
+      if (needsReservedRange(plan.reply) || (await this.store.range(ports, options)).count > 0)
+        demandOutsideReserved(plan.reply, 'subnet.cidr');
       await demandRoomForServices(network.record, plan.reply, { ...reading, now: cause.at });
       return demandOfHosts(network.record, plan, { ...reading, field: 'subnet.cidr' });
     });

@@ -15,7 +15,9 @@ import {
 import { checkMtu, put, unchanged, type Plan, type Versioned } from '@skein/ipam';
 import {
   canonicalJson,
+  demandOutsideReserved,
   demandRoutable,
+  needsReservedRange,
   optionsOff,
   routePrefixOf,
   routingLimits,
@@ -68,6 +70,7 @@ export function planChange(
     ...(isPending && { isFencePending: true }),
   };
   demandCompatible(after);
+  if (needsReservedRange(after)) demandOutsideReserved(after, 'network');
   if (change.mtu !== undefined) replyOrThrow(checkMtu(after.mtu, after.subnets, 'mtu'));
   if (change.labels !== undefined) demandSmall(after.labels);
   return { ...replacing(keys.network(after.id), network, after), reply: after };

@@ -25,6 +25,7 @@ export {
 } from './items';
 export * from './port-text';
 export * from './published-port';
+export * from './reserved-range';
 export * from './service-check';
 export * from './service-labels';
 export * from './service-options';

@@ -3,6 +3,7 @@
 import { demandWithin, SkeinError } from '@skein/contracts';
 import {
   canonicalJson,
+  demandOutsideReserved,
   formatPort,
   portsOverlap,
   type PublishedPort,
@@ -115,6 +116,7 @@ function demandPossible({ name, internal, subnets }: NetworkEntry, port: SharedP
     const message = `Network ${name} is internal, so it publishes no ports: use another network`;
     throw new SkeinError('invalid_request', message, { field: 'network' });
   }
+  demandOutsideReserved({ name, subnets }, 'network');
   const isIpv6 = port.address?.includes(':');
   if (isIpv6 === undefined || subnets.some(({ cidr }) => cidr.includes(':') === isIpv6)) return;
   const message = `Network ${name} has no ${isIpv6 ? 'IPv6' : 'IPv4'} subnet for ${formatPort(port)}: add one with \`skein network add-subnet\``;

@@ -1,7 +1,7 @@
 // Published ports, by request and by label, with a store in memory and simulated agents.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { keys, noNetwork } from '@skein/contracts';
+import { keys, networkSpecSchema, noNetwork } from '@skein/contracts';
 import { formatPort } from '@skein/share';
 import { settled } from '../../test/records';
 import { context, World } from '../../test/world';
@@ -242,4 +242,31 @@ describe('the label skein.publish', () => {
     await expect(unpublish('web', '81')).rejects.toThrow('label skein.publish of v1');
     expect(await stop('v1')).toEqual(['n1/api 80:1/tcp']);
   });
+});
+
+it('refuses a subnet in the reserved range only together with the features that use it', async () => {
+  const cidr = 'fd53:6b65:6970:e::/64';
+  const { catalog } = world.ipam;
+  const refusal = {
+    code: 'invalid_request',
+    message: expect.stringContaining('is reserved for'),
+  };
+  const create = (options: object) =>
+    catalog.create(
+      networkSpecSchema.parse({ name: 'odd', subnets: [{ cidr }], vni: 900, ...options }),
+      context(),
+    );
+  await publish('web', '8080');
+  await expect(
+    catalog.addSubnet({ network: 'web', subnet: { cidr } }, context()),
+  ).rejects.toMatchObject(refusal);
+  await expect(create({ outbound: true })).rejects.toMatchObject(refusal);
+  await create({});
+  for (const change of [{ services: 'vip' }, { hostAccess: true }] as const) {
+    await expect(catalog.update({ network: 'odd', change }, context())).rejects.toMatchObject(
+      refusal,
+    );
+  }
+  await world.attach('odd', 'h1', { service: 'api' });
+  await expect(publish('odd', '8081')).rejects.toMatchObject(refusal);
 });
