@@ -297,8 +297,8 @@ export class Programmer {
       logger.error({ fault }, 'check for drift failed');
     }
     this.#isLooking = false;
-    const endpoints = this.#intake.share.endpoints.length;
-    const pauseMs = this.#budget.spend({ startMs, endMs: time.monotonicMs(), endpoints });
+    const { share } = this.#intake;
+    const pauseMs = this.#budget.spend({ startMs, endMs: time.monotonicMs(), share });
     this.#schedule(Math.max(reconcileMs, pauseMs));
   }
 
