@@ -40,6 +40,16 @@ describe('readCall', () => {
     expect(read(['10.1.0.7'])).toMatchObject({ addresses: ['10.1.0.7'] });
   });
 
+  it('takes labels from args and annotations of the pod, and ignores other forms', () => {
+    const labelsOf = (labels: unknown, runtimeConfig = {}) =>
+      readCall(textOf({ ...web, args: { cni: { labels } }, runtimeConfig })).labels;
+    const given = [{ key: 'skein.publish', value: '80' }, { key: 'app' }];
+    const pod = { 'io.kubernetes.cri.pod-annotations': { 'skein.publish': '8080:80' } };
+    expect(labelsOf(given)).toEqual({ 'skein.publish': '80', app: '' });
+    expect(labelsOf(given, pod)).toEqual({ 'skein.publish': '8080:80', app: '' });
+    expect([{ app: 'web' }, null, undefined].map((each) => labelsOf(each))).toEqual([{}, {}, {}]);
+  });
+
   it('accepts unsupported fields that are empty, and any in DEL', () => {
     const empty = { ...web, ipam: { type: '' }, dns: {}, ipMasq: false };
     expect(readCall(textOf(empty)).network).toBe('web');

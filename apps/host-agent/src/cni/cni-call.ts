@@ -75,7 +75,8 @@ const configSchema = z.looseObject({
         .object({
           ips: z.array(z.string()).nullish(),
           mac: z.string().optional(),
-          labels: z.array(z.object({ key: z.string(), value: z.string().default('') })).nullish(),
+          // Labels in another form are meant for other plugins, and earlier releases ignore them.
+          labels: z.array(z.object({ key: z.string(), value: z.string().default('') })).catch([]),
         })
         .nullish(),
     })

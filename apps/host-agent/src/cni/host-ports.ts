@@ -2,7 +2,7 @@
 
 import { SkeinError, maxHostPorts } from '@skein/contracts';
 import { formatAddress, parseAddress } from '@skein/ip';
-import type { SharedPort } from '@skein/share';
+import { portsOverlap, type SharedPort } from '@skein/share';
 import type { PublishedPort } from '../runtimes/published-ports';
 
 /** Joins consecutive ports. Throws for ports that cannot be published, or that overlap `taken`. */
@@ -29,7 +29,7 @@ export function hostPortsOf(
   }
   if (ranges.length > maxHostPorts)
     throw refusal(`${ranges.length} ports and ranges`, `the limit is ${maxHostPorts}`);
-  const clash = ranges.find((own) => taken.some((other) => overlap(own, other)));
+  const clash = ranges.find((own) => taken.some((other) => portsOverlap(own, other)));
   if (clash !== undefined)
     throw refusal(
       `${clash.port}/${clash.protocol}`,
@@ -54,15 +54,6 @@ function singlePort({
 }
 
 const kindOf = ({ protocol, address = '' }: SharedPort): string => `${protocol} ${address}`;
-const isOnAll = ({ address }: SharedPort): boolean =>
-  [undefined, '0.0.0.0', '::'].includes(address);
-
-function overlap(one: SharedPort, other: SharedPort): boolean {
-  const sharesAddress = one.address === other.address || isOnAll(one) || isOnAll(other);
-  const sharesPort =
-    one.port < other.port + (other.count ?? 1) && other.port < one.port + (one.count ?? 1);
-  return one.protocol === other.protocol && sharesAddress && sharesPort;
-}
 
 function refusal(ports: string, reason: string): SkeinError {
   return new SkeinError('invalid_request', `Cannot publish ${ports}: ${reason}`);
