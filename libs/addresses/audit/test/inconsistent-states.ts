@@ -325,4 +325,25 @@ export const faults: [string, () => Promise<unknown>, string[], 'repaired' | 'le
     ['address_without_service'],
     'repaired',
   ],
+  [
+    'a floating address that is not held',
+    () => patch(e1, { allowedAddresses: ['10.0.0.68'] }),
+    ['endpoint_without_address'],
+    'left',
+  ],
+  [
+    'a floating address that is reserved otherwise',
+    () => patch(e1, { allowedAddresses: ['10.0.0.1'] }),
+    ['address_held_by_other'],
+    'left',
+  ],
+  [
+    'a floating address of a deleted endpoint',
+    () => {
+      const group = { kind: 'reserved', reservedAs: 'floating', floating: ['x'] };
+      return put(at('44'), held('x', '10.0.0.68', { ...group, endpointId: undefined }));
+    },
+    ['address_without_endpoint'],
+    'repaired',
+  ],
 ];

@@ -13,7 +13,12 @@ function stateOf(...changes: StateChange[]): CommittedState {
   const state = new CommittedState();
   const hosts = ['h1', 'h2', 'h3'].map((id) => host(id, { features }));
   const edge = host('edge', { features, labels: { role: 'edge' } });
-  state.apply([network('n', { services: 'vip', outbound: true }), ...hosts, edge, ...changes]);
+  state.apply([
+    network('n', { services: 'vip', outbound: true, hostAccess: true }),
+    ...hosts,
+    edge,
+    ...changes,
+  ]);
   return state;
 }
 
@@ -171,6 +176,7 @@ describe('a host that publishes a port without having endpoints', () => {
     expect(share.services?.[0]?.ports).toEqual([http]);
     expect(share.networks[0]).toMatchObject({ id: 'n', entryHosts: ['edge'] });
     expect(share.networks[0]).not.toHaveProperty('outbound');
+    expect(share.networks[0]).not.toHaveProperty('hostAccess');
   });
 
   it('is known to the hosts of the network, which do not get its ports', () => {
