@@ -88,6 +88,10 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein attach': 'test/stack/routing.test.ts',
     'skein endpoint update': 'test/stack/routing.test.ts',
     'skein network route': 'test/stack/routing.test.ts',
+    'skein network update': 'test/docker/outside.ts',
+    'curl http://web.shop': 'not tried: it needs systemd-resolved',
+    sysctl: 'test/kernel/uplink-scenario.ts',
+    iptables: 'not tried: an example of a rule that operators add',
   },
   'docs/runbooks/join-a-host.md': {
     'skein host token revoke': 'test/authority/join-a-host.test.ts',
