@@ -115,12 +115,12 @@ export class CommittedHistory {
     return (this.upSince.get(host) ?? Infinity) <= revision;
   }
 
-  /** Whether the network was in the host's share at that revision and in every share since. */
+  /** Whether the host's share had the network's endpoints at that revision and ever since. A host that only publishes has none. */
   tookPartSince(host: string, networkId: string, revision: number): boolean {
     const then = this.shareAt(host, revision);
     const later = this.shares.get(host)?.filter(({ since }) => since > revision) ?? [];
     return [then, ...later].every(
-      (each) => each?.share.networks.some(({ id }) => id === networkId) === true,
+      (each) => each?.share.endpoints.some((e) => e.networkId === networkId) === true,
     );
   }
 
