@@ -24,7 +24,7 @@ async function findsWithin(
 describe('planted faults of the whole system', () => {
   // These seeds show the faults, until the simulation changes. If the test is slow, look for new ones with `simulate system --plant`.
   it.each([
-    ['ipam-not-fenced', 7],
+    ['ipam-not-fenced', 9],
     ['registry-not-fenced', 23],
   ] as const)(
     'finds %s',
