@@ -62,7 +62,7 @@ const leftovers = `
   docker network ls --filter driver=skein --format 'Docker network {{.Name}}'
   nft list tables | grep skein || true
   ip -o address | grep 169.254.83.107 || true
-  ${networkSettings} | diff /root/before-skein - || true`;
+  ${networkSettings} | diff /root/first-settings - || true`;
 
 /** A manager's agent has no list of installed files until this has run. */
 const installAgent = `cd /root/authority; . /etc/skein/common.env

@@ -28,7 +28,7 @@ export async function install(operator: Operator, sources: Sources): Promise<voi
     'h1',
     `mkdir -p /etc/docker; echo '{ "dns": ["169.254.83.107"] }' >/etc/docker/daemon.json; systemctl restart docker`,
   );
-  await hosts.onAll(`systemctl start docker; { ${networkSettings}; } >/root/before-skein`);
+  await hosts.onAll(`systemctl start docker; { ${networkSettings}; } >/root/first-settings`);
   await hosts.onAll('apt-get -qq install /root/skein.deb');
   await createCluster(operator);
   await hosts.onAll('docker import /root/shop.tar shop; rm /root/shop.tar');
