@@ -67,6 +67,7 @@ function call({
   });
 }
 
-process.on('message', async ({ id, request }: { id: number; request: PeerRequest }) => {
-  process.send?.({ id, answer: request === 'heard' ? [...heard].join('\n') : await call(request) });
+process.on('message', ({ id, request }: { id: number; request: PeerRequest }) => {
+  if (request === 'heard') process.send?.({ id, answer: [...heard].join('\n') });
+  else void call(request).then((answer) => process.send?.({ id, answer }));
 });

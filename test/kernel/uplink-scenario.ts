@@ -241,9 +241,10 @@ async function entries(): Promise<void> {
 async function fencing(): Promise<void> {
   await use(both);
   sh('ip -n a route add 10.1.0.6 via 10.1.0.1');
-  const before = await arrived({ routed: ['a', 'b', '10.1.0.6'] });
+  const attempts = { routed: ['a', 'b', '10.1.0.6'], outside: ['a', 'lan', '192.0.2.50'] } as const;
+  const before = await arrived(attempts);
   await agents[0]?.program(shareWith({ ...both, onHostLoss: 'fence' }));
-  observed['fenced'] = [before, await arrived({ routed: ['a', 'b', '10.1.0.6'] })];
+  observed['fenced'] = [before, await arrived(attempts)];
   sh('ip -n a route del 10.1.0.6');
 }
 

@@ -103,8 +103,8 @@ for (const { title, environment, lacking } of await toolReleases()) {
       expect(seen['internal']).toEqual({ routes: [], out: [], refusal: 'EHOSTUNREACH', entry });
     });
 
-    it('routes nothing of a silenced endpoint to other hosts (P1)', () => {
-      expect(seen['fenced']).toEqual([['routed'], []]);
+    it('routes nothing of a silenced endpoint to other hosts (P1) or to the outside', () => {
+      expect(seen['fenced']).toEqual([['routed', 'outside'], []]);
     });
 
     it('works while the agents are dead (P4)', () => {

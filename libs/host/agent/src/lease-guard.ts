@@ -61,7 +61,8 @@ export class LeaseGuard {
     await Promise.all(networks.map((network) => this.#renew(network)));
   }
 
-  async #renew({ netns, ports }: GuardedNetwork): Promise<void> {
+  async #renew(network: GuardedNetwork): Promise<void> {
+    const { netns, ports } = network;
     const { kernel, time, logger } = this.#options;
     const { end } = this.#lease;
     const leftMs = this.#lease.leftMs(time.monotonicMs());
@@ -70,9 +71,7 @@ export class LeaseGuard {
     const text = ports.join(' ');
     const gainMs = end.monotonicMs - (before?.endMonotonicMs ?? 0);
     if (before?.ports === text && gainMs < leastGainMs) return;
-    const [fault] = await kernel.apply(
-      guardRenewal({ netns, ports, leftMs, endWallMs: end.wallMs }),
-    );
+    const [fault] = await kernel.apply(guardRenewal({ ...network, leftMs, endWallMs: end.wallMs }));
     if (fault === undefined) {
       this.#written.set(netns, { endMonotonicMs: end.monotonicMs, ports: text });
       return;
