@@ -48,9 +48,9 @@ it('contains the product, but no sources, tests or lab', () => {
   const packed = execFileSync('tar', ['-tzf', archive], { encoding: 'utf8' }).trim().split('\n');
   expect(packed).toContain('package/dist/cli.js');
   expect(packed).toContain('package/dist/dashboard/index.html');
-  expect(packed.filter((path) => /\.(ts|tsx|map)$|lab|test|^package\/tools/.test(path))).toEqual(
-    [],
-  );
+  expect(
+    packed.filter((path) => /\.(ts|tsx|map)$|\blab\b|test|^package\/tools/.test(path)),
+  ).toEqual([]);
 });
 
 it('prints its build', () => {

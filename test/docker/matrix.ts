@@ -428,7 +428,9 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       await Promise.all(
         (['h1', 'h2', 'h3'] as HostId[]).map(async (host) => {
           const all = await docker.engines[host].run('ps', '-aq');
-          if (all !== '') await docker.engines[host].run('rm', '-f', ...all.split('\n'));
+          // One at a time: an engine can miscount the endpoints that it removes at once (moby#42119).
+          for (const id of all.split('\n').filter(Boolean))
+            await docker.engines[host].run('rm', '-f', id);
         }),
       );
       // What could not be released at once is released half a minute later, when the agents check for it.

@@ -70,7 +70,7 @@ async function balancing() {
 function reflections(): string {
   const inside = 'nsenter --net=/run/netns/a';
   const rule =
-    'add chain netdev seen arriving { type filter hook ingress device eth0 priority 0; }; add rule netdev seen arriving ether saddr 02:42:0a:01:00:04 counter';
+    'add chain netdev seen arriving { type filter hook ingress device eth0 priority 0; }; add rule netdev seen arriving ether saddr 02:42:0a:01:00:04 @ll,0,8 & 0x01 == 0x01 counter';
   return sh(`${inside} nft 'add table netdev seen; ${rule}'; ip -n a neigh flush dev eth0
     ${inside} ping -c1 -W5 10.1.0.2 >/dev/null; ${inside} nft list table netdev seen | grep -o 'packets [0-9]*'`);
 }

@@ -36,7 +36,10 @@ const reaches = (from: string, to: string) => eventually(() => pings(from, to), 
 
 function cli(line: string) {
   const env = { ...process.env, SKEIN_URL: stack.cluster.url, SKEIN_TOKEN: stack.cluster.token };
-  return spawnSync(join(home, 'skein'), line.split(' '), { env, encoding: 'utf8' });
+  return spawnSync(join(home, 'skein'), [...line.split(' '), '--no-color'], {
+    env,
+    encoding: 'utf8',
+  });
 }
 
 function ok(line: string): string {
