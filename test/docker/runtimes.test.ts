@@ -331,6 +331,13 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
     timeoutMs,
   );
 
+  // Before the reboot: after its staged crash, Podman's API can't list containers.
+  it(
+    'get the health checks that their labels ask for',
+    () => checkBackends(docker, runtimes.podmanClient),
+    timeoutMs,
+  );
+
   it(
     'keep their names if other containers have their alias, which resolves to all',
     async () => {
@@ -400,12 +407,6 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       await keepAddressWhileStopped(docker, runtimes.podman, 'again');
       await runtimes.podman.remove('again');
     },
-    timeoutMs,
-  );
-
-  it(
-    'get the health checks that their labels ask for',
-    () => checkBackends(docker, runtimes.podmanClient),
     timeoutMs,
   );
 

@@ -26,7 +26,7 @@ const sh = (script: string): string =>
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip link add eth0 type bridge; ip link set eth0 up; ip addr add 192.0.2.1/24 dev eth0
-  echo 0 >/proc/sys/net/ipv4/ip_forward
+  ip route add default via 192.0.2.254; echo 0 >/proc/sys/net/ipv4/ip_forward
   ip netns add c5; ip netns add c6`);
 
 const netns = 'sk-100';

@@ -24,13 +24,13 @@ for (const [at, { title, environment, lacking }] of (await toolReleases()).entri
           ...environment,
           SEED: String(seed),
         });
-        // A kernel without `br_netfilter` has none of Skein's sysctls.
-        expect(rounds.map(({ kind }) => kind)).toEqual(expect.arrayContaining(kinds));
         const wrong = rounds.filter(
           ({ wasVisible, repairs, faults, left }) =>
             !wasVisible || repairs.length === 0 || faults.length + left.length > 0,
         );
         expect(wrong).toEqual([]);
+        // A kernel without `br_netfilter` has none of Skein's sysctls.
+        expect(rounds.map(({ kind }) => kind)).toEqual(expect.arrayContaining(kinds));
       },
       330_000,
     );
