@@ -49,7 +49,7 @@ it('contains the product, but no sources, tests or lab', () => {
   expect(packed).toContain('package/dist/cli.js');
   expect(packed).toContain('package/dist/dashboard/index.html');
   expect(
-    packed.filter((path) => /\.(ts|tsx|map)$|\blab\b|test|^package\/tools/.test(path)),
+    packed.filter((path) => /\.(ts|tsx|map)$|lab(?!el)|test|^package\/tools/.test(path)),
   ).toEqual([]);
 });
 

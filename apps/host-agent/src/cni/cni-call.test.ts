@@ -102,7 +102,8 @@ it.each([
   { HostPort: 8080, ContainerPort: 80, Protocol: 'tcp', HostIP: '' },
 ])('reads the port %j', (port) => {
   const { ports } = readCall(textOf({ ...web, runtimeConfig: { portMappings: [port] } }));
-  expect(ports).toMatchObject([{ hostPort: 8080, containerPort: 80, protocol: 'tcp' }]);
+  const hostAddress = 'HostIP' in port ? port.HostIP : undefined;
+  expect(ports).toEqual([{ hostPort: 8080, containerPort: 80, protocol: 'tcp', hostAddress }]);
 });
 
 it('keeps a configured interface in GC, and collects no others of the chain', () => {
