@@ -34,6 +34,7 @@ const groups = {
   service: ['platform', 'messages', 'store'],
   addresses: ['platform', 'messages', 'store', 'host'],
   registry: ['platform', 'messages', 'store', 'host', 'addresses'],
+  install: ['platform', 'messages'],
   'local-cluster': ['platform', 'messages', 'host'],
 };
 

@@ -28,7 +28,7 @@ const lacking =
 const oldestSystemd = 245;
 /** Directives by the release of systemd that introduced them, according to its manual pages. 0: before those mention releases. */
 const directives: Readonly<Record<number, string>> = {
-  0: `CapabilityBoundingSet ConditionPathExists Environment EnvironmentFile ExecStart ExecStartPre NotifyAccess PrivateTmp Restart RestartSec Type UMask
+  0: `CapabilityBoundingSet ConditionPathExists Environment EnvironmentFile ExecReload ExecStart ExecStartPre NotifyAccess PrivateTmp Restart RestartSec Type UMask
     User WorkingDirectory`,
   187: 'KillMode KillSignal NoNewPrivileges PartOf SyslogIdentifier SystemCallFilter',
   188: 'TimeoutStopSec',

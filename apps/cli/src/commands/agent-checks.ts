@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import type { LocalStatus } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent, loggedError } from '../client/local-agent';
-import { settingsPath, stateDir } from './agent-files';
+import { settingsPath, stateDir } from '@skein/install';
 import { stateOfFault, type Finding } from './finding';
 import { hostFaultText } from './host';
 

@@ -3,19 +3,15 @@
 
 import { execFileSync } from 'node:child_process';
 import {
-  chmodSync,
   existsSync,
   lstatSync,
   mkdirSync,
   readdirSync,
   readlinkSync,
-  renameSync,
   rmdirSync,
   rmSync,
-  symlinkSync,
-  writeFileSync,
 } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { idSchema, joinTokenPattern } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { readCertificates, readOwnFile, readSettings } from '@skein/machine';
@@ -35,6 +31,7 @@ import {
   planInstall,
   planPackaged,
   planUninstall,
+  putFile,
   settingsPath,
   settingsText,
   stateDir,
@@ -44,7 +41,7 @@ import {
   type Found,
   type InstalledFile,
   type Manifest,
-} from './agent-files';
+} from '@skein/install';
 import { agentPid, demandPorts, notUp, waitUntilUp } from './agent-start';
 
 const stopCommand = `systemctl stop ${agentUnit}`;
@@ -107,10 +104,10 @@ export async function install(options: InstallOptions): Promise<void> {
     for (const { path, action } of steps) {
       const file = files.find((each) => each.path === path);
       if (action === 'remove') rmSync(join(root, path));
-      if (action !== 'keep' && file !== undefined) put(root, file);
+      if (action !== 'keep' && file !== undefined) putFile(root, file);
     }
     const text = `${JSON.stringify(planned.manifest, null, 2)}\n`;
-    put(root, { path: manifestPath, mode: 0o600, text });
+    putFile(root, { path: manifestPath, mode: 0o600, text });
   }
   // Not `restart`: errors that an earlier agent logs meanwhile would count as those of the new one.
   const first = isLive ? ['systemctl daemon-reload', ...(start ? [stopCommand] : [])] : [];
@@ -233,20 +230,6 @@ function foundIn(root: string): Found {
 function readManifest(found: Found): Manifest {
   const text = found(manifestPath)?.text;
   return text === undefined ? {} : (JSON.parse(text) as Manifest);
-}
-
-/** Atomic. The file never has wider permissions than intended. */
-function put(root: string, { path, mode, link, text }: InstalledFile): void {
-  const full = join(root, path);
-  const isSecret = path.startsWith('/etc/skein/');
-  mkdirSync(dirname(full), { recursive: true, mode: isSecret ? 0o700 : 0o755 });
-  const fresh = `${full}.new`;
-  rmSync(fresh, { force: true });
-  if (link === undefined) {
-    writeFileSync(fresh, text, { mode });
-    chmodSync(fresh, mode);
-  } else symlinkSync(link, fresh);
-  renameSync(fresh, full);
 }
 
 function demandRoot(): void {

@@ -8,8 +8,14 @@ import { fileError, readJson } from '@skein/machine';
 import { parseAddress } from '@skein/ip';
 import { counted, Output } from '@skein/cli-output';
 import { invalidField } from '../invalid-field';
-import { authorityFiles, makeKeys, renewable, type Keys, type Renewable } from './authority-files';
-import type { Manager } from './manager-files';
+import {
+  authorityFiles,
+  makeKeys,
+  renewable,
+  type Keys,
+  type Manager,
+  type Renewable,
+} from '@skein/install';
 
 export interface CreateOptions {
   readonly json: boolean;

@@ -8,7 +8,7 @@ import { swarmDriver } from '@skein/contracts';
 import { readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
-import { dockerSocket, pluginSocket, stateDir } from './agent-files';
+import { dockerSocket, pluginSocket, stateDir } from '@skein/install';
 import type { Finding } from './finding';
 import { checkNames, installedResolver } from './name-checks';
 

@@ -7,7 +7,7 @@ import { readText } from '@skein/machine';
 import { resolverSocket, type ResolverStatus } from '@skein/names';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
-import { settingsPath } from './agent-files';
+import { settingsPath } from '@skein/install';
 import type { Finding } from './finding';
 
 const check = 'names';

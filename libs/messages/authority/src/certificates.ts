@@ -9,6 +9,14 @@ export async function createCertificateAuthority(nowMs: number): Promise<Certifi
   return (await import('./x509')).createCertificateAuthority(nowMs);
 }
 
+/** A certificate that signs those of servers, so that the key of the root can be offline. */
+export async function createIssuer(
+  root: CertificateAndKey,
+  nowMs: number,
+): Promise<CertificateAndKey> {
+  return (await import('./x509')).createIssuer(root, nowMs);
+}
+
 /** `names`: host names and addresses that clients connect to. Servers use the same certificate as clients of each other. */
 export async function createServerCertificate(
   authority: CertificateAndKey,

@@ -2,6 +2,7 @@
 
 export {
   createCertificateAuthority,
+  createIssuer,
   createServerCertificate,
   type CertificateAndKey,
 } from './certificates';

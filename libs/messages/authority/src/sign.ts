@@ -58,7 +58,10 @@ export async function serverConfiguration(keys: AuthorityKeys): Promise<string> 
 }
 
 /** The credentials file for a service, for people or for joining hosts. Never expires. */
-export async function userCredentials(keys: AuthorityKeys, name: UserName): Promise<string> {
+export async function userCredentials(
+  keys: Pick<AuthorityKeys, 'users' | 'account'>,
+  name: UserName,
+): Promise<string> {
   const user = pairOf(keys.users[name]);
   const limits = limitsOf(userPermissions[name]);
   const jwt = await encodeUser(name, user, pairOf(keys.account), limits);
@@ -73,7 +76,10 @@ export interface HostSigning {
   readonly ttlMs: number;
 }
 
-export const hostSigningOf = (keys: AuthorityKeys, ttlMs: number): HostSigning => ({
+export const hostSigningOf = (
+  keys: Pick<AuthorityKeys, 'hosts' | 'account'>,
+  ttlMs: number,
+): HostSigning => ({
   seed: keys.hosts,
   account: pairOf(keys.account).getPublicKey(),
   ttlMs,

@@ -13,6 +13,7 @@ import {
   SubjectAlternativeNameExtension,
   X509Certificate,
   X509CertificateGenerator,
+  type Extension,
 } from '@peculiar/x509';
 
 /** Both in PEM. */
@@ -48,16 +49,38 @@ export async function createCertificateAuthority(nowMs: number): Promise<Certifi
     signingAlgorithm: algorithm,
     keys,
     extensions: [
-      new BasicConstraintsExtension(true, 0, true),
+      new BasicConstraintsExtension(true, 1, true),
       new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
     ],
   });
   return { certificate: `${certificate.toString('pem')}\n`, key: await pemOf(keys.privateKey) };
 }
 
-export async function createServerCertificate(
+export function createIssuer(root: CertificateAndKey, nowMs: number): Promise<CertificateAndKey> {
+  return issue(root, 'skein issuer', validity(nowMs, authorityDays), [
+    new BasicConstraintsExtension(true, 0, true),
+    new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
+  ]);
+}
+
+export function createServerCertificate(
   authority: CertificateAndKey,
   { names, nowMs }: { readonly names: readonly string[]; readonly nowMs: number },
+): Promise<CertificateAndKey> {
+  return issue(authority, names[0] ?? '', validity(nowMs, serverDays), [
+    new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
+    new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
+    new SubjectAlternativeNameExtension(
+      names.map((value) => ({ type: isAddress(value) ? 'ip' : 'dns', value })),
+    ),
+  ]);
+}
+
+async function issue(
+  authority: CertificateAndKey,
+  name: string,
+  period: ReturnType<typeof validity>,
+  extensions: Extension[],
 ): Promise<CertificateAndKey> {
   const issuer = new X509Certificate(authority.certificate);
   const signingKey = await webcrypto.subtle.importKey(
@@ -69,19 +92,13 @@ export async function createServerCertificate(
   );
   const keys = await newKeys();
   const certificate = await X509CertificateGenerator.create({
-    subject: `CN=${names[0] ?? ''}`,
+    subject: `CN=${name}`,
     issuer: issuer.subject,
-    ...validity(nowMs, serverDays),
+    ...period,
     signingAlgorithm: algorithm,
     publicKey: keys.publicKey,
     signingKey,
-    extensions: [
-      new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
-      new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
-      new SubjectAlternativeNameExtension(
-        names.map((value) => ({ type: isAddress(value) ? 'ip' : 'dns', value })),
-      ),
-    ],
+    extensions,
   });
   return { certificate: `${certificate.toString('pem')}\n`, key: await pemOf(keys.privateKey) };
 }

@@ -38,4 +38,5 @@ export * from './own-endpoints';
 export * from './docker-swarm';
 export * from './access';
 export * from './joining';
+export * from './enrolment';
 export * from './events';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { createHash } from 'node:crypto';
-import { makeKeys, renewable, settingsFiles } from './authority-files';
+import { settingsFiles } from './authority-files';
+import { makeKeys, renewable } from './cluster-keys';
 
 const nowMs = 1_800_000_000_000;
 const options = { folder: '/etc/skein/authority', joinToken: true, managers: [] };

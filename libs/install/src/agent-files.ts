@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { SkeinError } from '@skein/errors';
-import { invalidField } from '../invalid-field';
+import { settingsFile, type Settings } from './settings';
 
 export const unitPath = '/etc/systemd/system/skein-agent.service';
 /** Unit of the Debian package. `skein.target` starts it at boot. */
@@ -28,8 +28,6 @@ export interface AgentChoices {
   readonly hasAuthority: boolean;
   readonly hasDocker: boolean;
   readonly labels: Readonly<Record<string, string>>;
-  /** Lines of the authority's `agent.env`, which contains the gossip encryption key. */
-  readonly settings: string;
 }
 
 export interface InstalledFile {
@@ -40,11 +38,10 @@ export interface InstalledFile {
   readonly text: string;
 }
 
-/** Quoted so that systemd and a shell read the same values. */
-export function settingsText(choices: AgentChoices): string {
-  const { hostId, vtep, natsUrls, hasAuthority, hasDocker, labels, settings } = choices;
+export function agentSettings(choices: AgentChoices): Settings {
+  const { hostId, vtep, natsUrls, hasAuthority, hasDocker, labels } = choices;
   const pairs = Object.entries(labels).map(([key, value]) => `${key}=${value}`);
-  const own: Record<string, string> = {
+  return {
     SKEIN_HOST_ID: hostId,
     SKEIN_HOST_NAME: hostId,
     SKEIN_VTEP: vtep,
@@ -61,34 +58,30 @@ export function settingsText(choices: AgentChoices): string {
         }
       : {}),
   };
-  const others = settings
-    .split('\n')
-    .filter((line) => /^\w+=/.test(line))
-    .filter((line) => !Object.hasOwn(own, line.slice(0, line.indexOf('='))))
-    // A join token can be used once, and has its own file, which is deleted afterwards.
-    .filter((line) => !line.startsWith('SKEIN_JOIN_TOKEN='));
-  const lines = Object.entries(own).map(([name, value]) => `${name}=${quoted(name, value)}`);
-  return `${[...lines, ...others].join('\n')}\n`;
 }
 
-function quoted(name: string, value: string): string {
-  if (/^[\w./:,=@%+-]*$/.test(value)) return value;
-  if (/^[^'\n\\]*$/.test(value)) return `'${value}'`;
-  throw invalidField(name, 'quotes, backslashes and line breaks are not allowed');
+/** `settings`: lines of the authority's `agent.env`, which contains the gossip encryption key. */
+export function settingsText(choices: AgentChoices & { readonly settings: string }): string {
+  // A join token can be used once, and has its own file.
+  return settingsFile({ ...agentSettings(choices), SKEIN_JOIN_TOKEN: undefined }, choices.settings);
 }
 
-/** The packaged unit with the paths of the program and of Node on this machine. */
-export function unitText(template: string, program: { home: string; node: string }): string {
-  for (const path of [program.home, program.node]) {
-    if (/^\/[\w./+-]+$/.test(path)) continue;
+/** A packaged unit with the paths of the programs on this machine. */
+export function unitText(
+  template: string,
+  { home, node, natsServer = 'nats-server' }: { home: string; node: string; natsServer?: string },
+): string {
+  for (const path of [home, node, natsServer]) {
+    if (/^[\w./+@-]+$/.test(path)) continue;
     throw new SkeinError(
       'invalid_request',
       `The path '${path}' contains characters that a systemd unit cannot use`,
     );
   }
   return template
-    .replace(/^ExecStart=node /m, `ExecStart=${program.node} `)
-    .replaceAll('/opt/skein/', `${program.home}/`);
+    .replaceAll('/opt/skein/', `${home}/`)
+    .replace(/^(ExecStart=(?:env \S+ )?)node /gm, `$1${node} `)
+    .replace(/^ExecStart=nats-server /m, `ExecStart=${natsServer} `);
 }
 
 /** SHA-256 of each written file, by path. */

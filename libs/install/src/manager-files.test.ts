@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { createHash } from 'node:crypto';
-import { authorityFiles, makeKeys } from './authority-files';
+import { authorityFiles } from './authority-files';
+import { makeKeys } from './cluster-keys';
 
 const nowMs = 1_800_000_000_000;
 const managers = [
@@ -24,7 +25,7 @@ describe("a manager's folder", () => {
 
   it('gives each service its id and the address of NATS', () => {
     const urls = 'nats://192.0.2.1:4222,nats://[2001:db8::2]:4222';
-    expect(linesOf('h2/common.env')).toContain(`SKEIN_NATS_URL=${urls}`);
+    expect(linesOf('h2/common.env')).toContain(`SKEIN_NATS_URL='${urls}'`);
     expect(linesOf('h2/consensus.env')).toEqual(['SKEIN_REPLICA_ID=h2', 'SKEIN_VOTERS=h1,h2']);
     expect(linesOf('h2/registry.env')).toContain('SKEIN_REPLICA_ID=registry-h2');
     expect(linesOf('h2/agent.env')).toContain('SKEIN_VTEP=2001:db8::2');

@@ -1,0 +1,116 @@
+// The keys of a cluster, by who holds them: the root keys can be offline, managers have the secrets, and every host has the access.
+
+import { createHash, randomBytes, X509Certificate } from 'node:crypto';
+import {
+  createAuthorityKeys,
+  createCertificateAuthority,
+  createIssuer,
+  createServerCertificate,
+  serverConfiguration,
+  userCredentials,
+  userNames,
+  type AuthorityKeys,
+  type CertificateAndKey,
+} from '@skein/authority';
+import type { Enrolment } from '@skein/contracts';
+import type { Manager } from './host-description';
+
+/** All secrets of an authority. */
+export interface Keys extends AuthorityKeys {
+  /** Admin token for the gateway. */
+  readonly adminToken: string;
+  readonly joinToken: { readonly id: string; readonly secret: string };
+  /** Key in base64 that encrypts the gossip between hosts. */
+  readonly gossipKey: string;
+  /** The root certificate. */
+  readonly certificates: CertificateAndKey;
+}
+
+/** Not needed while the cluster runs. */
+export type RootKeys = Pick<Keys, 'operator' | 'certificates'>;
+export const rootKeysName = 'root-keys.json';
+
+export interface ManagerSecrets {
+  readonly keys: Omit<Keys, keyof RootKeys>;
+  /** Signs the certificates of managers. */
+  readonly issuer: CertificateAndKey;
+  /** By file name: `nats-authority.conf`, and the credentials of each NATS user. */
+  readonly signed: Readonly<Record<string, string>>;
+}
+
+export type ClusterAccess = Pick<Enrolment, 'ca' | 'joinCredentials' | 'gossipKeys'>;
+
+/**
+ * After a renewal of `account`, everything signed with the old key, for services and hosts alike, is invalid as soon as NATS has the new
+ * one. Keys of single users can't be renewed, because credentials for the old ones would remain valid.
+ */
+export const renewable = ['admin-token', 'join-token', 'account'] as const;
+export type Renewable = (typeof renewable)[number];
+
+const joinTokenIdBytes = 6;
+const clusterIdLength = 12;
+
+const secret = (): string => randomBytes(32).toString('base64url');
+
+/** Returns the existing keys, with new ones for those that are missing or must be renewed. */
+export async function makeKeys(
+  known: Partial<Keys>,
+  renew: readonly Renewable[],
+  nowMs: number,
+): Promise<Keys> {
+  const fresh = createAuthorityKeys();
+  const kept = <Value>(what: Renewable, value: Value | undefined): Value | undefined =>
+    renew.includes(what) ? undefined : value;
+  return {
+    operator: known.operator ?? fresh.operator,
+    account: kept('account', known.account) ?? fresh.account,
+    hosts: kept('account', known.hosts) ?? fresh.hosts,
+    users: kept('account', known.users) ?? fresh.users,
+    adminToken: kept('admin-token', known.adminToken) ?? secret(),
+    joinToken: kept('join-token', known.joinToken) ?? {
+      id: randomBytes(joinTokenIdBytes).toString('hex'),
+      secret: secret(),
+    },
+    gossipKey: known.gossipKey ?? randomBytes(32).toString('base64'),
+    certificates: known.certificates ?? (await createCertificateAuthority(nowMs)),
+  };
+}
+
+export async function managerSecretsOf(
+  all: Keys,
+  issuer: CertificateAndKey,
+): Promise<ManagerSecrets> {
+  const { operator: _operator, certificates: _certificates, ...keys } = all;
+  const signed: Record<string, string> = { 'nats-authority.conf': await serverConfiguration(all) };
+  for (const user of userNames) signed[`${user}.creds`] = await userCredentials(all, user);
+  return { keys, issuer, signed };
+}
+
+export async function createCluster(nowMs: number) {
+  const keys = await makeKeys({}, [], nowMs);
+  const { operator, certificates } = keys;
+  const rootKeys: RootKeys = { operator, certificates };
+  const secrets = await managerSecretsOf(keys, await createIssuer(certificates, nowMs));
+  const access: ClusterAccess = {
+    ca: certificates.certificate,
+    joinCredentials: secrets.signed['join.creds'] ?? '',
+    gossipKeys: [keys.gossipKey],
+  };
+  return { rootKeys, secrets, access };
+}
+
+/** For NATS and the gateway of a manager. With the whole chain, since a host that joins knows only the fingerprint of the root. */
+export async function managerCertificate(
+  { issuer }: Pick<ManagerSecrets, 'issuer'>,
+  ca: string,
+  { id, address }: Manager,
+  nowMs: number,
+): Promise<CertificateAndKey> {
+  const names = [id, address, 'localhost', '127.0.0.1'];
+  const { certificate, key } = await createServerCertificate(issuer, { names, nowMs });
+  return { certificate: [...new Set([certificate, issuer.certificate, ca])].join(''), key };
+}
+
+/** The beginning of the root certificate's fingerprint. */
+export const clusterIdOf = (ca: string): string =>
+  createHash('sha256').update(new X509Certificate(ca).raw).digest('hex').slice(0, clusterIdLength);

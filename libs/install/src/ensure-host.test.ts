@@ -1,0 +1,111 @@
+import { afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import { X509Certificate } from 'node:crypto';
+import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createCluster, managerCertificate } from './cluster-keys';
+import { readSetup, writeHost } from './ensure-host';
+import { defaultPorts } from './host-description';
+import type { HostSetup } from './host-files';
+import { planUnits } from './units';
+
+const nowMs = 1_800_000_000_000;
+const h1 = { id: 'h1', address: '192.0.2.1' };
+const h2 = { id: 'h2', address: '2001:db8::2' };
+let cluster: Awaited<ReturnType<typeof createCluster>>;
+let manager: HostSetup;
+let worker: HostSetup;
+let root: string;
+
+beforeAll(async () => {
+  cluster = await createCluster(nowMs);
+  const { secrets, access } = cluster;
+  const certificate = await managerCertificate(secrets, access.ca, h1, nowMs);
+  const host = { format: 1, hostId: 'h1', address: h1.address, clusterId: 'c1' } as const;
+  worker = { host: { ...host, role: 'worker', managers: [h1], ports: defaultPorts }, access };
+  manager = {
+    host: { ...worker.host, role: 'manager', voters: ['h1'] },
+    access,
+    manager: { secrets, certificate },
+  };
+}, 60_000);
+beforeEach(() => void (root = mkdtempSync(join(tmpdir(), 'skein-host-'))));
+afterEach(() => rmSync(root, { recursive: true }));
+
+const pathOf = (name: string): string => join(root, 'etc/skein', name);
+const names = (): string[] => readdirSync(pathOf(''));
+const allText = (): string => names().reduce((all, name) => all + readFileSync(pathOf(name)), '');
+/** Without the calls that do nothing if a unit is as it should be. */
+const disturbed = (setup: HostSetup): string[] =>
+  planUnits(setup.host, writeHost(setup, root))
+    .filter(([verb = '']) => verb.startsWith('try-'))
+    .map((words) => words.join(' '));
+
+describe('the files of a host', () => {
+  it('are read back as they were written, and a second run changes nothing', () => {
+    for (const setup of [worker, manager]) {
+      writeHost(setup, root);
+      expect(readSetup(root)).toEqual(setup);
+      expect(writeHost(setup, root)).toEqual([]);
+    }
+  });
+
+  it('are for root only, and contain no root key', () => {
+    writeHost(manager, root);
+    expect(names().filter((name) => statSync(pathOf(name)).mode & 0o077)).toEqual(['ca.pem']);
+    expect(allText()).not.toContain(cluster.rootKeys.operator);
+    expect(allText()).not.toContain(cluster.rootKeys.certificates.key.split('\n')[2]);
+  });
+
+  it('keep no secret of a manager on a worker', () => {
+    writeHost(manager, root);
+    writeHost(worker, root);
+    const { adminToken, account, hosts, users } = cluster.secrets.keys;
+    for (const secret of [
+      adminToken,
+      account,
+      hosts,
+      users.gateway,
+      'PRIVATE KEY',
+      'skein-join-',
+    ]) {
+      expect(allText()).not.toContain(secret);
+    }
+    expect(planUnits(worker.host, [])).toContainEqual(['stop', 'skein@nats.service']);
+  });
+
+  it('keep what an operator has added', () => {
+    writeHost(worker, root);
+    const added = "# rack 4\nSKEIN_HOST_LABELS='zone=a'\n";
+    appendFileSync(pathOf('agent.env'), added);
+    writeHost(manager, root);
+    expect(readFileSync(pathOf('agent.env'), 'utf8').endsWith(added)).toBe(true);
+  });
+
+  it('give a manager a certificate with its chain up to the root', () => {
+    const blocks = manager.manager?.certificate.certificate.split(/(?<=END CERTIFICATE-----\n)/);
+    const [own, issuer, ca] = (blocks ?? []).map((block) => new X509Certificate(block));
+    expect([own!.verify(issuer!.publicKey), issuer!.verify(ca!.publicKey)]).toEqual([true, true]);
+    expect(blocks?.[2]).toBe(cluster.access.ca);
+  });
+});
+
+describe('the units of a host', () => {
+  it('are not restarted for another manager', () => {
+    writeHost(manager, root);
+    expect(disturbed({ ...manager, host: { ...manager.host, managers: [h1, h2] } })).toEqual([
+      'try-reload-or-restart skein@nats.service',
+      'try-reload-or-restart skein@gateway.service',
+    ]);
+  });
+
+  it('keep the agent running when a worker becomes a manager', () => {
+    writeHost(worker, root);
+    expect(disturbed(manager).join()).not.toContain('skein-agent');
+  });
+
+  it('include no consensus with an external etcd', () => {
+    const host = { ...manager.host, store: 'etcd://192.0.2.9:2379' };
+    expect(planUnits(host, []).at(-1)).not.toContain('skein@consensus.service');
+  });
+});

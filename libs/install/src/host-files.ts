@@ -1,0 +1,84 @@
+// The files in /etc/skein of a host that `skein init` or `skein join` has set up. Pure.
+
+import type { CertificateAndKey } from '@skein/authority';
+import type { Enrolment } from '@skein/contracts';
+import { agentSettings, authorityPath } from './agent-files';
+import type { ClusterAccess, ManagerSecrets } from './cluster-keys';
+import { descriptionName, hostAndPort, natsUrlsOf, type HostDescription } from './host-description';
+import { joinTokenOf, managerFiles, signedNames, type Files } from './manager-files';
+import { settingsFile } from './settings';
+
+export interface HostSetup {
+  readonly host: HostDescription;
+  readonly access: ClusterAccess;
+  /** Present on a manager. */
+  readonly manager?:
+    { readonly secrets: ManagerSecrets; readonly certificate: CertificateAndKey } | undefined;
+}
+
+export const secretsName = 'manager-secrets.json';
+const enrolmentName = 'enrolment.json';
+
+/** A worker must not have them. Its other settings files have no secret, and stay with what an operator has added. */
+export const managerOnlyNames = [
+  ...signedNames,
+  ...[secretsName, enrolmentName, 'hosts.nk', 'client.env'],
+  ...['nats.conf', 'nats.pem', 'nats.key', 'gateway.pem', 'gateway.key'],
+];
+
+/** `existing`: the file as it is. Settings that an operator has added to it stay. */
+export const textOf = (content: Files[string], existing?: string): string =>
+  typeof content === 'string' ? content : settingsFile(content, existing);
+
+const json = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
+
+export function hostFiles({ host, access, manager }: HostSetup): Files {
+  const { hostId, address: vtep, ports, voters } = host;
+  const natsUrls = natsUrlsOf(host);
+  const joinSecret = voters === undefined ? undefined : manager?.secrets.keys.joinToken.secret;
+  return {
+    ...(manager === undefined ? {} : serviceFiles(host, access, manager)),
+    'ca.pem': access.ca,
+    'join.creds': access.joinCredentials,
+    'agent.env': {
+      ...agentSettings({ hostId, vtep, natsUrls, hasAuthority: true, hasDocker: true, labels: {} }),
+      SKEIN_GOSSIP_PORT: String(ports.gossip),
+      SKEIN_VXLAN_PORT: String(ports.vxlan),
+      SKEIN_GOSSIP_KEYS: access.gossipKeys.join(',') || undefined,
+      SKEIN_JOIN_TOKEN: joinSecret && joinTokenOf(joinSecret, hostId).text,
+    },
+    // Last: a host that has it has all other files.
+    [descriptionName]: json(host),
+  };
+}
+
+function serviceFiles(
+  host: HostDescription,
+  access: ClusterAccess,
+  { secrets, certificate }: NonNullable<HostSetup['manager']>,
+): Files {
+  const { address, clusterId, managers, ports, store } = host;
+  const files = managerFiles(host, secrets, certificate);
+  const enrolment: Enrolment = { clusterId, managers, ports, store, ...access };
+  return {
+    [secretsName]: json(secrets),
+    ...files,
+    ...(store === undefined ? {} : { 'store.env': { SKEIN_STORE: store } }),
+    'gateway.env': {
+      ...files['gateway.env'],
+      SKEIN_HTTP_ADDRESS: `${address},127.0.0.1`,
+      SKEIN_HTTP_PORT: String(ports.gateway),
+      SKEIN_TLS_CERT: 'gateway.pem',
+      SKEIN_TLS_KEY: 'gateway.key',
+      SKEIN_ENROLMENT_FILE: enrolmentName,
+    },
+    'gateway.pem': certificate.certificate,
+    'gateway.key': certificate.key,
+    [enrolmentName]: json(enrolment),
+    'client.env': {
+      SKEIN_URL: `https://${hostAndPort(address, ports.gateway)}`,
+      SKEIN_TOKEN: secrets.keys.adminToken,
+      SKEIN_CA: authorityPath,
+    },
+  };
+}

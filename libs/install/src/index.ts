@@ -1,0 +1,11 @@
+// How Skein is installed on a machine: the description of a host, the keys of a cluster, the files of /etc/skein, and systemd's units.
+
+export * from './agent-files';
+export * from './authority-files';
+export * from './cluster-keys';
+export * from './ensure-host';
+export * from './host-description';
+export * from './host-files';
+export * from './put-file';
+export * from './settings';
+export * from './units';

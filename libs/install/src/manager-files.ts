@@ -1,0 +1,107 @@
+// The files in /etc/skein for the NATS server and the services of a manager. Pure.
+
+import { createHash, createHmac } from 'node:crypto';
+import { hostSigningOf, type CertificateAndKey } from '@skein/authority';
+import { authorityPath } from './agent-files';
+import type { ManagerSecrets } from './cluster-keys';
+import { hostAndPort, natsUrlsOf, type HostDescription } from './host-description';
+import type { Settings } from './settings';
+
+/** By name: the text of a file, or its settings. */
+export type Files = Readonly<Record<string, string | Settings>>;
+
+export type ManagerPlace = Pick<
+  HostDescription,
+  'hostId' | 'address' | 'managers' | 'ports' | 'voters'
+>;
+type ServiceKeys = ManagerSecrets['keys'];
+
+export const signedNames = [
+  'nats-authority.conf',
+  ...['consensus', 'ipam', 'registry', 'gateway'].map((service) => `${service}.creds`),
+];
+/** Folder in which the unit of the NATS server puts its files. */
+const natsFolder = '/run/skein-nats';
+
+export const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
+
+/** A join token for one host. It is derived from the secret, so it need not be stored. */
+export function joinTokenOf(secret: string, host: string) {
+  const own = createHmac('sha256', secret).update(host).digest('base64url');
+  const digest = sha256(own);
+  const id = digest.slice(0, 12);
+  return {
+    text: `skein-join-${id}-${own}`,
+    // The host runs services too, so its engine may create networks.
+    standing: { id, digest, host, declares: true },
+  };
+}
+
+export const gatewaySettings = ({ adminToken }: ServiceKeys): Settings => ({
+  SKEIN_TOKENS: JSON.stringify([{ name: 'authority', role: 'admin', token: sha256(adminToken) }]),
+});
+
+/** The registry accepts a join token for each of `voters`, and the `further` ones. */
+export function registrySettings(
+  keys: ServiceKeys,
+  voters: readonly string[],
+  further: readonly object[] = [],
+): Settings {
+  const own = voters.map((id) => joinTokenOf(keys.joinToken.secret, id).standing);
+  const standing = [...further, ...own];
+  return {
+    SKEIN_NATS_ACCOUNT: hostSigningOf(keys, 0).account,
+    SKEIN_JOIN_TOKENS: standing.length === 0 ? undefined : JSON.stringify(standing),
+  };
+}
+
+export function managerFiles(
+  place: ManagerPlace,
+  { keys, signed }: ManagerSecrets,
+  { certificate, key }: CertificateAndKey,
+) {
+  const { hostId, voters } = place;
+  return {
+    ...Object.fromEntries(signedNames.map((name) => [name, signed[name] ?? ''])),
+    'hosts.nk': `${keys.hosts}\n`,
+    'common.env': { SKEIN_NATS_URL: natsUrlsOf(place), SKEIN_NATS_CA: authorityPath },
+    'consensus.env': {
+      SKEIN_REPLICA_ID: hostId,
+      SKEIN_VOTERS: voters?.join(','),
+      SKEIN_JOIN: voters === undefined ? 'true' : undefined,
+    },
+    'ipam.env': { SKEIN_REPLICA_ID: `ipam-${hostId}` },
+    'registry.env': {
+      ...registrySettings(keys, voters ?? []),
+      SKEIN_REPLICA_ID: `registry-${hostId}`,
+    },
+    'gateway.env': gatewaySettings(keys),
+    'nats.conf': natsConfiguration(place),
+    'nats.pem': certificate,
+    'nats.key': key,
+  } satisfies Files;
+}
+
+/** Listens only on the machine's address, because Debian's nats-server already listens on 127.0.0.1 after its installation. */
+function natsConfiguration({ hostId, address, managers, ports }: ManagerPlace): string {
+  const routes = managers
+    .filter((each) => each.id !== hostId)
+    .map((each) => `"nats-route://${hostAndPort(each.address, ports.routes)}"`);
+  const certificate = `cert_file: "${natsFolder}/nats.pem", key_file: "${natsFolder}/nats.key"`;
+  return `server_name: "${hostId}"
+listen: "${hostAndPort(address, ports.nats)}"
+max_payload: 4MB
+write_deadline: "5s"
+lame_duck_duration: "30s"
+lame_duck_grace_period: "5s"
+tls { ${certificate}, timeout: 5 }
+cluster {
+  name: skein
+  listen: "${hostAndPort(address, ports.routes)}"
+  no_advertise: true
+  routes: [${routes.join(', ')}]
+  tls { ${certificate}, ca_file: "${natsFolder}/ca.pem", verify: true, timeout: 5 }
+}
+include "nats-authority.conf"
+`;
+}

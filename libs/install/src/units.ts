@@ -1,0 +1,101 @@
+// The systemd units of a host: which run, which files each reads, and their installation where no Debian package has brought them.
+
+import { execFile } from 'node:child_process';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { SkeinError } from '@skein/errors';
+import { readOwnFile } from '@skein/machine';
+import { packagedUnitPath, unitText, type InstalledFile } from './agent-files';
+import type { HostDescription } from './host-description';
+import { putFile } from './put-file';
+
+interface Unit {
+  readonly name: string;
+  readonly runsOn: (host: HostDescription) => boolean;
+  /** Files in /etc/skein that it reads only at its start. */
+  readonly restartFor: readonly string[];
+  readonly reloadFor?: readonly string[];
+}
+
+const isManager = ({ role }: HostDescription): boolean => role === 'manager';
+const service = (name: string, ...files: string[]): Unit => ({
+  name: `skein@${name}.service`,
+  runsOn: isManager,
+  restartFor: [`${name}.env`, `${name}.creds`, 'common.env', 'store.env', 'ca.pem', ...files],
+});
+
+/** Each uses those before it. */
+const units: readonly Unit[] = [
+  {
+    name: 'skein@nats.service',
+    runsOn: isManager,
+    restartFor: ['nats-authority.conf'],
+    reloadFor: ['nats.conf', 'nats.pem', 'nats.key', 'ca.pem'],
+  },
+  { ...service('consensus'), runsOn: (host) => isManager(host) && host.store === undefined },
+  service('ipam'),
+  service('registry', 'hosts.nk'),
+  { ...service('gateway', 'gateway.pem', 'gateway.key'), reloadFor: ['enrolment.json'] },
+  {
+    name: 'skein-agent.service',
+    runsOn: () => true,
+    restartFor: ['agent.env', 'join.creds', 'ca.pem'],
+  },
+];
+
+export const unitsOf = (host: HostDescription): string[] =>
+  units.filter(({ runsOn }) => runsOn(host)).map(({ name }) => name);
+
+/** The calls of systemctl after these files have changed. */
+export function planUnits(host: HostDescription, changed: readonly string[]): string[][] {
+  const hasChanged = (files: readonly string[] = []): boolean =>
+    files.some((file) => changed.includes(file));
+  const wanted = units.filter(({ runsOn }) => runsOn(host));
+  const unwanted = units.filter((unit) => !wanted.includes(unit)).map(({ name }) => name);
+  return [
+    ...unwanted.toReversed().map((name) => ['stop', name]),
+    ...wanted.flatMap(({ name, restartFor, reloadFor }) => {
+      if (hasChanged(restartFor)) return [['try-restart', name]];
+      return hasChanged(reloadFor) ? [['try-reload-or-restart', name]] : [];
+    }),
+    ['start', 'skein.target', ...unitsOf(host)],
+  ];
+}
+
+/** Returns its output. */
+export async function systemctl(...words: string[]): Promise<string> {
+  try {
+    return (await promisify(execFile)('systemctl', words)).stdout;
+  } catch (thrown) {
+    const { stderr = '', message } = thrown as Error & { stderr?: string };
+    throw new SkeinError(
+      'unavailable',
+      `systemctl ${words.join(' ')}: ${stderr.trim() || message}`,
+    );
+  }
+}
+
+export const unitFolder = '/etc/systemd/system';
+
+/** The units for the program in `home`, or none if the Debian package has brought them. */
+export function ownUnitFiles(home: string, natsServer = 'nats-server'): InstalledFile[] {
+  if (existsSync(packagedUnitPath)) return [];
+  const folder = join(home, 'deploy/systemd');
+  const program = { home: resolve(home), node: process.execPath, natsServer };
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => statSync(join(folder, name)).isFile())
+    .map((name) => ({
+      path: join(unitFolder, name),
+      mode: 0o644,
+      text: unitText(readOwnFile(join(folder, name)), program),
+    }));
+}
+
+/** Installs the units, and lets them start at each boot. `natsServer`: path of that program, if it is not on systemd's PATH. */
+export async function ensureUnits(home: string, natsServer?: string): Promise<void> {
+  const files = ownUnitFiles(home, natsServer);
+  for (const file of files) putFile('/', file);
+  // It also makes systemd read the new files.
+  await systemctl('enable', ...(files.length > 0 ? [] : ['--no-reload']), 'skein.target');
+}

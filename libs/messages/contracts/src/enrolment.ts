@@ -1,0 +1,32 @@
+// What a machine needs before its agent can join: `skein join` gets it from a gateway, in exchange for a join token.
+
+import * as z from 'zod';
+import { idSchema } from './names';
+
+const portSchema = z.int().min(1).max(65_535);
+
+export const managerAddressSchema = z.object({ id: idSchema, address: z.string() });
+
+export const clusterPortsSchema = z.object({
+  nats: portSchema,
+  /** Between NATS servers. */
+  routes: portSchema,
+  gateway: portSchema,
+  gossip: portSchema,
+  vxlan: portSchema,
+});
+
+/** The file SKEIN_ENROLMENT_FILE of a gateway. It has no secret of managers. */
+export const enrolmentSchema = z.object({
+  clusterId: z.string(),
+  managers: z.array(managerAddressSchema).min(1),
+  ports: clusterPortsSchema,
+  /** Address of an external etcd. */
+  store: z.string().optional(),
+  /** The cluster's root certificate, in PEM. */
+  ca: z.string(),
+  /** NATS credentials that only allow a request to join. */
+  joinCredentials: z.string(),
+  gossipKeys: z.array(z.string()),
+});
+export type Enrolment = z.output<typeof enrolmentSchema>;
