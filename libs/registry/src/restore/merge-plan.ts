@@ -15,8 +15,10 @@ export interface MergePlan {
   readonly ended: readonly EndpointRecord[];
   /** Endpoints of the hosts that the store lacks. */
   readonly missing: readonly ShareEndpoint[];
-  /** By id: what stored endpoints stay allowed, if others have got floating addresses of theirs since the backup. */
+  /** By id: what stored endpoints stay allowed, if their host has withdrawn some of it, or others have got it since the backup. */
   readonly narrowed: ReadonlyMap<string, string[]>;
+  /** By id: what hosts allow their endpoints, and the store does not. Also for the missing ones. */
+  readonly widened: ReadonlyMap<string, string[]>;
 }
 
 export function planMerge(
@@ -29,17 +31,17 @@ export function planMerge(
     endpoints.filter(({ host }) => host === hostId),
   );
   const storedIds = new Set(stored.map(({ id }) => id));
-  const reportedIds = new Set(reported.map(({ id }) => id));
+  const permitted = new Map(reported.map(({ id, allowedAddresses = [] }) => [id, allowedAddresses]));
   const missing = reported.filter(({ id }) => !storedIds.has(id));
   const needed = new Set(missing.flatMap(claimsOf));
   for (const { networkId, addresses } of services) {
     for (const text of addresses) needed.add(`${networkId} address ${text}`);
   }
   // Endpoints may share a floating address, but none may have it as its own.
-  const floating = new Set(missing.flatMap(floatingClaimsOf));
+  const floating = new Set(reported.flatMap(floatingClaimsOf));
   const ended = stored.filter((endpoint) => {
     const { id, host, engine, container } = endpoint;
-    if (reportedIds.has(id) || reports.get(host)?.endpoints === undefined) return false;
+    if (permitted.has(id) || reports.get(host)?.endpoints === undefined) return false;
     // An endpoint that was attached by a request returns, since its deletion may be the reason for the restore.
     const isOfRuntime = engine !== undefined || container !== undefined;
     return (
@@ -50,11 +52,19 @@ export function planMerge(
   });
   const narrowed = new Map<string, string[]>();
   for (const { id, networkId, allowedAddresses = [] } of stored) {
-    const kept = allowedAddresses.filter((text) => !needed.has(`${networkId} address ${text}`));
+    const kept = allowedAddresses.filter(
+      (text) => permitted.get(id)?.includes(text) !== false && !needed.has(`${networkId} address ${text}`),
+    );
     if (kept.length < allowedAddresses.length) narrowed.set(id, kept);
   }
   for (const { id } of ended) narrowed.delete(id);
-  return { ended, missing, narrowed };
+  const allowed = new Map(stored.map(({ id, allowedAddresses }) => [id, allowedAddresses]));
+  const widened = new Map<string, string[]>();
+  for (const [id, texts] of permitted) {
+    const added = texts.filter((text) => allowed.get(id)?.includes(text) !== true);
+    if (added.length > 0) widened.set(id, added);
+  }
+  return { ended, missing, narrowed, widened };
 }
 
 function floatingClaimsOf(endpoint: EndpointRecord | ShareEndpoint): string[] {

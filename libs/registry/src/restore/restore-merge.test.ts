@@ -190,11 +190,49 @@ describe('a floating address', () => {
     await expect(run('h1', 'heir', 100)).rejects.toMatchObject({ code: 'address_reserved' });
   });
 
+  const allow = (endpoint: string, ...allowedAddresses: string[]) =>
+    world.domain.allowances.set({ network: 'web', endpoint, allowedAddresses, waitMs: 300 }, context());
+  const allowedOf = (name: string) => world.view.endpoint('n1', name)?.allowedAddresses;
+
+  it('is held again if it was allowed after the backup, and stays withdrawn if it was withdrawn', async () => {
+    await world.attach('web', 'h1', { name: 'a', allowedAddresses: ['10.1.0.99'] });
+    await world.attach('web', 'h2', { name: 'b' });
+    await takeBackup();
+    await allow('a', '10.1.0.100', '192.168.7.0/24');
+    await allow('b', '10.1.0.100');
+    await restore();
+    await merged();
+    expect(['a', 'b'].map(allowedOf)).toEqual([['10.1.0.100', '192.168.7.0/24'], ['10.1.0.100']]);
+    await expect(run('h1', 'heir', 100)).rejects.toMatchObject({ code: 'address_reserved' });
+    await run('h1', 'next', 99);
+  });
+
+  it('is not given to a deleted endpoint that had it as its own in the backup', async () => {
+    await world.attach('web', 'h1', { name: 'deleted', addresses: allowedAddresses });
+    await world.attach('web', 'h2', { name: 'heir', addresses: ['10.1.0.7'] });
+    await takeBackup();
+    await detach('deleted');
+    await allow('heir', ...allowedAddresses);
+    await restore();
+    expect(await merged()).toEqual(['heir h2 10.1.0.7/16']);
+    expect(allowedOf('heir')).toEqual(allowedAddresses);
+  });
+
+  it('is given up alone if a host that cannot report may use it', async () => {
+    await run('h1', 'unknown', 100);
+    await takeBackup();
+    await end('h1', 'unknown');
+    await world.attach('web', 'h2', { name: 'new', allowedAddresses: ['10.1.0.100', '10.1.0.101'] });
+    older.add('h1');
+    await restore();
+    expect(await merged()).toHaveLength(2);
+    expect(allowedOf('new')).toEqual(['10.1.0.101']);
+  });
+
   it('stays with the endpoint that has got it as its own since the backup', async () => {
     await world.attach('web', 'h1', { name: 'former', allowedAddresses });
     await takeBackup();
-    const withdrawal = { network: 'web', endpoint: 'former', allowedAddresses: [], waitMs: 300 };
-    await world.domain.allowances.set(withdrawal, context());
+    await allow('former');
     await run('h2', 'heir', 100);
     const before = await merged();
     await restore();

@@ -125,7 +125,7 @@ export class RestoreMerge {
     await view.refresh(keys.allServices, Deadline.after(catchUpMs));
     const stored = view.state.services().flatMap(({ record }) => record ?? []);
     const { trimmed, moved } = planServices(stored, this.#reports);
-    const { ended, missing, narrowed } = planMerge(
+    const { ended, missing, narrowed, widened } = planMerge(
       [...view.state.endpoints()],
       this.#reports,
       moved,
@@ -141,6 +141,8 @@ export class RestoreMerge {
     for (const [networkId, batch] of batchesOf(missing, batchSize))
       await this.#keep(networkId, batch);
     await this.#restoreServices(moved);
+    if (widened.size > 0) await view.refresh(keys.allEndpoints, Deadline.after(catchUpMs));
+    for (const [id, added] of widened) await this.#widen(id, added);
     const { succeeded, revision } = await store.txn({
       compare: [fence()],
       success: [{ type: 'delete', key: keys.restored }],
@@ -165,6 +167,26 @@ export class RestoreMerge {
     // Its host has closed the filter already. The record changes last, so that another attempt still finds the difference.
     await this.#send(known.networkId, { kind: 'update', record, ifRevision, isProgrammed: true });
     await this.#send(known.networkId, { kind: 'update', record, ifRevision });
+  }
+
+  /** One by one, so that a refused address costs the endpoint no other. The next share closes the host's filter for it. */
+  async #widen(endpointId: string, added: readonly string[]): Promise<void> {
+    const known = this.#options.view.state.endpoint(endpointId);
+    if (known === undefined) return;
+    const { revision, allowedAddresses = [], ...rest } = known;
+    let [ifRevision, allowed] = [revision, allowedAddresses];
+    for (const address of added) {
+      const record = { ...rest, allowedAddresses: [...new Set([...allowed, address])].sort() };
+      try {
+        ifRevision = await this.#send(known.networkId, { kind: 'update', record, ifRevision });
+        allowed = record.allowedAddresses;
+      } catch (thrown) {
+        const { code, message: reason } = SkeinError.from(thrown);
+        if (!isRefusal(thrown) || code === 'precondition_failed') throw thrown;
+        const facts = { endpoint: known.name, address, code, reason };
+        this.#options.logger.error(facts, 'an allowed address of an endpoint cannot be kept');
+      }
+    }
   }
 
   async #restoreServices(services: readonly PlannedService[]): Promise<void> {
@@ -210,7 +232,7 @@ export class RestoreMerge {
     const { view } = this.#options;
     const hosts = new Map<string, HostEntry>();
     const endpoints = batch.flatMap((endpoint) => {
-      const { addresses, mac, ...record } = endpoint;
+      const { addresses, mac, allowedAddresses: _, ...record } = endpoint;
       const host = view.state.host(record.host);
       // The host was removed or has rebooted since its report.
       if (host === undefined || host.bootId !== this.#reports.get(host.id)?.bootId) return [];
@@ -227,8 +249,9 @@ export class RestoreMerge {
     await this.#send(networkId, { kind: 'attach', endpoints, conditions });
   }
 
-  async #send(networkId: string, command: WithoutCause<Parameters<SendCommand>[1]>): Promise<void> {
-    await this.#options.send(networkId, { ...command, cause: this.#cause() });
+  /** Returns the revision of the commit. */
+  async #send(networkId: string, command: WithoutCause<Parameters<SendCommand>[1]>): Promise<number> {
+    return (await this.#options.send(networkId, { ...command, cause: this.#cause() })).revision;
   }
 
   #cause(): { request: string; at: number } {
