@@ -173,7 +173,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       preset: config.gossipPreset,
       keys: config.gossipKeys,
       keysFile: config.gossipKeysFile,
-      services: () => this.#programmer.share.services ?? [],
+      share: () => this.#programmer.share,
       onLostHosts: (lost) => this.#programmer.avoid(lost),
       time: systemTime,
       logger,

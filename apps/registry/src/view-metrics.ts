@@ -29,8 +29,8 @@ export function measureView(meter: Meter, { view, history, isServing }: Measured
   meter.gauge('services', () => {
     const counts = { serving: 0, failing: 0, empty: 0 };
     for (const service of view.state.services()) {
-      const { backends } = service.shared ?? service.describe();
-      if (backends.some(({ state }) => state === 'serving')) counts.serving += 1;
+      const { backends } = service.describe();
+      if (backends.some(({ reason }) => reason === undefined)) counts.serving += 1;
       else counts[backends.length > 0 ? 'failing' : 'empty'] += 1;
     }
     return Object.entries(counts).map(([state, count]) => [{ state }, count]);

@@ -2,7 +2,7 @@
 // registry, and lost hosts to the balancer.
 
 import { LostHosts, type LostHostsOptions } from '@skein/agent';
-import type { agentStatusContract, Opinion, ReplyOf } from '@skein/contracts';
+import type { agentStatusContract, Opinion, ReplyOf, Share } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { isLive, swimConfig, type SwimPreset } from '@skein/swim';
 import type { Time } from '@skein/basics';
@@ -21,7 +21,7 @@ export interface GossipOptions {
   readonly keys: readonly string[];
   /** A file with keys. It overrides `keys` and is read again when it changes. */
   readonly keysFile: string | undefined;
-  readonly services: LostHostsOptions['services'];
+  readonly share: () => Pick<Share, 'hosts' | 'services'>;
   readonly onLostHosts: LostHostsOptions['onChange'];
   readonly time: Time;
   readonly logger: Logger;
@@ -39,11 +39,12 @@ export class Gossip {
   #keyFile: GossipKeyFile | undefined;
 
   constructor(options: GossipOptions) {
-    const { preset, services, onLostHosts: onChange, time, logger } = options;
+    const { preset, share, onLostHosts: onChange, time, logger } = options;
     const answerMs = Math.max(minAnswerMs, swimConfig(preset).probeTimeoutMs);
     this.#options = options;
     this.#lostHosts = new LostHosts({
-      ...{ services, onChange, time, logger },
+      ...{ onChange, time, logger },
+      services: () => share().services ?? [],
       suspects: () => this.#suspects(),
       answers: (address) => kernelAnswers(address, answerMs),
     });
@@ -92,8 +93,16 @@ export class Gossip {
   }
 
   #suspects(): Map<string, string> {
-    const doubted = this.members().filter(({ state }) => state !== 'alive');
-    return new Map(doubted.map(({ name, address }) => [name, address]));
+    const { hostId, port, share } = this.#options;
+    const suspects = new Map<string, string>();
+    // Gossip forgets dead members, and a restarted agent has never known them.
+    for (const { id, vtep: host, live } of share().hosts) {
+      if (!live && id !== hostId) suspects.set(id, formatAddress({ host, port }));
+    }
+    for (const { name, address, state } of this.members()) {
+      if (state !== 'alive' || suspects.has(name)) suspects.set(name, address);
+    }
+    return suspects;
   }
 
   opinions(): Opinion[] {

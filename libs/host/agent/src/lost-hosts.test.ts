@@ -57,18 +57,12 @@ describe('a host is lost', () => {
 });
 
 it.each([
-  [
-    ['h1 serving', 'h2 serving'],
-    ['h1 serving', 'h2 gone'],
-  ],
-  [
-    ['h1 serving', 'h2 draining'],
-    ['h1 serving', 'h2 gone'],
-  ],
-  [
-    ['h1 draining', 'h2 serving'],
-    ['h1 draining', 'h2 serving'],
-  ],
-])('without h2, the backends %j are %j', (before, after) => {
-  expect(withoutHosts(service(...before), new Set(['h2']))).toEqual(service(...after));
+  ['up', ['h1 serving', 'h2 serving'], ['h1 serving', 'h2 gone']],
+  ['up', ['h1 serving', 'h2 draining'], ['h1 serving', 'h2 gone']],
+  ['up', ['h1 draining', 'h2 serving'], ['h1 draining', 'h2 serving']],
+  ['down', ['h1 draining', 'h2 serving'], ['h1 draining', 'h2 gone']],
+  ['down', ['h2 serving', 'h3 serving'], ['h2 gone', 'h3 serving']],
+])('if h2 is lost and %s, and h3 only down, the backends %j are %j', (state, before, after) => {
+  const down = new Set(state === 'down' ? ['h2', 'h3'] : ['h3']);
+  expect(withoutHosts(service(...before), new Set(['h2']), down)).toEqual(service(...after));
 });

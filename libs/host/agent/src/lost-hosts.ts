@@ -1,14 +1,15 @@
-// Finds the hosts of backends that this host cannot reach, so that its balancer avoids them before the registry has marked them as down.
-// The registry needs much longer if the lost host was a manager, and never notices a broken path between two hosts.
+// Finds the hosts of backends that this host cannot reach, so that its balancer avoids them. It needs no registry for that, which is slower,
+// and never notices a broken path between two hosts.
 //
-// Gossip also suspects a host whose agent restarts. So a suspect is lost only while its kernel does not answer either.
+// Gossip suspects a host, and the registry marks it as down, also if only its agent is away. Its containers then run on (P4). So a host is
+// lost only while its kernel does not answer either.
 
 import { every, type Time } from '@skein/basics';
 import type { Logger } from '@skein/messaging';
 import type { OverlayService } from '@skein/vxlan';
 
 export interface LostHostsOptions {
-  /** The gossip addresses of the hosts that are suspect or dead, by id. */
+  /** The gossip addresses of the other hosts that are suspect, dead or down, by id. */
   readonly suspects: () => ReadonlyMap<string, string>;
   readonly services: () => readonly OverlayService[];
   /** Whether the kernel at this address accepts or refuses a connection. Never rejects. */
@@ -71,13 +72,18 @@ export class LostHosts {
   }
 }
 
-/** The service with the backends of lost hosts as gone. Unchanged if no other serves, since the hosts may only seem lost. */
-export function withoutHosts(service: OverlayService, lost: ReadonlySet<string>): OverlayService {
+/** The service with the backends of lost hosts as gone. If no other serves, only of those that are also down: the others may only seem lost. */
+export function withoutHosts(
+  service: OverlayService,
+  lost: ReadonlySet<string>,
+  down: ReadonlySet<string>,
+): OverlayService {
   const { backends } = service;
   if (lost.size === 0 || !backends.some(({ host }) => lost.has(host))) return service;
-  if (!backends.some(({ host, state }) => state === 'serving' && !lost.has(host))) return service;
+  const otherServes = backends.some(({ host, state }) => state === 'serving' && !lost.has(host));
+  const isGone = (host: string): boolean => lost.has(host) && (otherServes || down.has(host));
   return {
     ...service,
-    backends: backends.map((each) => (lost.has(each.host) ? { ...each, state: 'gone' } : each)),
+    backends: backends.map((each) => (isGone(each.host) ? { ...each, state: 'gone' } : each)),
   };
 }

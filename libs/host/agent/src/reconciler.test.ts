@@ -129,6 +129,11 @@ describe('a new share', () => {
     expect(left(avoiding)).toEqual([]);
     await reconciler.programChanges({ endpoints: [], services: [{ before: both, after: both }] });
     expect(left(avoiding)).toEqual([]);
+    const last = { ...vip, services: [{ ...api, backends: [far] }] };
+    await program(last);
+    expect(left(last)).toEqual([]);
+    await program({ ...last, hosts: vip.hosts.map((each) => ({ ...each, live: each.id !== b.host })) });
+    expect(left({ ...vip, services: [{ ...api, backends: [] }] })).toEqual([]);
     reconciler.lostHosts = new Set();
     await program(vip);
     expect(left(vip)).toEqual([]);

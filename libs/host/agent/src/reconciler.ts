@@ -69,6 +69,7 @@ const resolverWaitMs = 250;
 export class Reconciler {
   /** The balancer avoids their backends, from the next whole share on. */
   lostHosts: ReadonlySet<string> = new Set();
+  #downHosts: ReadonlySet<string> = new Set();
   readonly #options: ReconcilerOptions;
   readonly #schedule = new DriftSchedule();
   #desired: DesiredState;
@@ -105,7 +106,8 @@ export class Reconciler {
     this.#isInStep = false;
     if (!wasInStep) this.#desired = new DesiredState(settings);
     this.#desired.setGsoMaxBytes(this.#options.gsoMaxBytes?.());
-    const services = share.services?.map((each) => withoutHosts(each, this.lostHosts));
+    this.#downHosts = new Set(share.hosts.flatMap(({ id, live }) => (live ? [] : id)));
+    const services = share.services?.map((each) => withoutHosts(each, this.lostHosts, this.#downHosts));
     this.#desired.setShare({ ...share, services });
     names.withdraw(share);
     this.#observe(await this.#readAll(wasInStep ? this.#failed.keys() : this.#namespaces()));
@@ -125,7 +127,7 @@ export class Reconciler {
     this.#desired.changeServices(
       services.map(({ before, after }) => ({
         before,
-        after: after && withoutHosts(after, this.lostHosts),
+        after: after && withoutHosts(after, this.lostHosts, this.#downHosts),
       })),
     );
     // A changed endpoint keeps its names until the new ones replace them.

@@ -228,8 +228,6 @@ export const hostRecordSchema = z.object({
   /** When `state` last changed, and why. */
   since: timeSchema,
   reason: z.string().optional(),
-  /** It is down because its agent was stopped, so its containers probably still run. */
-  isAgentStopped: z.literal(true).optional(),
   labels: labelsSchema,
   /** Prefixes that the host routes, except its default route. */
   routes: z.array(cidrSchema).max(256).optional(),

@@ -10,7 +10,7 @@ export type BackendReason = 'host_down' | UnreadyFact | 'check_failing' | 'check
 export interface ServiceBackend<Endpoint extends EndpointFact = EndpointFact> {
   readonly endpoint: Endpoint;
   readonly state: BackendState;
-  /** Why it does not serve. */
+  /** Why it does not serve, or only for lack of others. */
   readonly reason?: BackendReason;
 }
 
@@ -70,10 +70,10 @@ export function backendStates<Endpoint extends EndpointFact>(
     const isPending = onePasses && resultOf(endpoint) === undefined;
     const reason = faultOf(endpoint) ?? (isPending ? 'check_pending' : undefined);
     if (reason === undefined) return { endpoint, state: 'serving' };
-    // Containers outlive their agent (P4). Nothing watches them, so they are only the last choice.
-    const isUnwatched = isBalanced && hostOf(endpoint.host)?.isAgentStopped === true;
-    if (isUnwatched && !oneServes && !ownFaultOf(endpoint)) return { endpoint, state: 'serving' };
-    const isGone = (reason === 'host_down' && !isUnwatched) || endpoint.unready === 'stopped';
-    return { endpoint, state: isGone ? 'gone' : 'draining', reason };
+    if (endpoint.unready === 'stopped') return { endpoint, state: 'gone', reason };
+    // A host is also down if only its agent has ended, and its containers then run on (P4). Nothing watches them, so they are the last
+    // choice. Each host finds out by itself whether they are gone (libs/host/agent/src/lost-hosts.ts).
+    const isLastChoice = isBalanced && !oneServes && !ownFaultOf(endpoint);
+    return { endpoint, state: isLastChoice ? 'serving' : 'draining', reason };
   });
 }

@@ -39,7 +39,6 @@ export interface HostFact {
   readonly vtep: string;
   readonly underlayMtu: number;
   readonly state: 'up' | 'down';
-  readonly isAgentStopped?: true | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Absent: its agent reports none. */
   readonly features?: readonly string[] | undefined;

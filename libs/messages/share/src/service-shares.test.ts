@@ -37,29 +37,24 @@ describe('the backends of a service', () => {
     { checks: { web: 'failing' } },
   ] as const;
   const other = { service: undefined };
-  const stoppedAgent = host('h2', { features, state: 'down', isAgentStopped: true });
+  const down = host('h2', { features, state: 'down' });
   it.each<[string, StateChange[], string[]]>([
     ['are sorted', [backend('b', 'h1'), backend('a', 'h2')], ['a serving', 'b serving']],
     ['drain while they stop', [backend('a', 'h1', { unready: 'stopping' })], ['a draining']],
     ['are gone once stopped', [backend('a', 'h1', { unready: 'stopped' })], ['a gone']],
     [
-      'are gone with their host',
-      [backend('a', 'h1'), backend('b', 'h2'), host('h2', { features, state: 'down' })],
-      ['a serving', 'b gone'],
-    ],
-    [
-      'drain while their agent is stopped',
-      [backend('a', 'h1'), backend('b', 'h2'), stoppedAgent],
+      'drain while their host is down',
+      [backend('a', 'h1'), backend('b', 'h2'), down],
       ['a serving', 'b draining'],
     ],
     [
-      'serve while their agent is stopped, if no other can',
+      'serve while their host is down, if no other can',
       [
         backend('a', 'h1', { unready: 'starting' }),
         backend('b', 'h2'),
         backend('c', 'h2', { unready: 'unhealthy' }),
         backend('d', 'h2', { unready: 'stopped' }),
-        stoppedAgent,
+        down,
       ],
       ['a draining', 'b serving', 'c draining', 'd gone'],
     ],

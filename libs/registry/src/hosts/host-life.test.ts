@@ -20,16 +20,6 @@ async function check(): Promise<string[]> {
   return taken;
 }
 
-it('notes that a host is down because its agent was stopped, until the agent is back', async () => {
-  const marks = () => ['h1', 'h2'].map((id) => world.view.state.host(id)?.isAgentStopped);
-  const last = { host: 'h1', bootId: 'boot-1', programmed: 0, digest: '', repairs: {} };
-  world.domain.registry.heartbeat({ ...last, opinions: [], isStopping: true });
-  await world.domain.registry.takeDown(['h1', 'h2'].map((host) => ({ host, reason: 'silent' })));
-  expect(marks()).toEqual([true, undefined]);
-  await world.host('h1');
-  expect(marks()).toEqual([undefined, undefined]);
-});
-
 describe('a new boot', () => {
   beforeEach(async () => {
     for (const name of ['a', 'b']) await world.attach('web', 'h1', { name });

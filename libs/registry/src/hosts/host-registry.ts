@@ -137,7 +137,6 @@ export class HostRegistry {
           state: 'down',
           since: time.wallMs(),
           reason,
-          isAgentStopped: roster.heard(entry.id)?.isStopping === true ? true : undefined,
           flaps: countFlaps(entry.flaps ?? 0, now - roster.upSince(entry.id)),
         }),
       ),
