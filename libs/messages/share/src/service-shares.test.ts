@@ -227,9 +227,10 @@ describe('among 10,000 services, one of them with 1,000 backends', () => {
   });
 
   it('a host that goes down sends only the services of its backends', () => {
-    expect(ids(sentFor(host('h3', { features, state: 'down' })).services)).toEqual(
-      [0, 1, 2, 3, 4].map((at) => `n/s${at}`),
-    );
+    // The others keep their last backend.
+    state.apply([0, 1, 2].map((at) => backend(`second${at}`, 'h1', { service: `s${at}` })));
+    const { services } = sentFor(host('h3', { features, state: 'down' }));
+    expect(ids(services)).toEqual(['n/s0', 'n/s1', 'n/s2']);
     expect(state.digestOf('h1')).toBe(digestOf(state.shareOf('h1')));
   });
 });
