@@ -57,6 +57,51 @@ async function followed(old: string): Promise<void> {
 const asking = (contract: Contract, body: unknown) => () =>
   raw.all(contract.subject(), body, listenMs);
 
+/** False if the lease `kept` has ended, but not before its time. */
+async function outlivesOldLeader(kept: string, ended: string, ttlMs: number): Promise<boolean> {
+  const goneAt = new Map<string, number>();
+  const watch = store.watch({
+    prefix: 'leased/',
+    onEvents: (revisions) => {
+      for (const { type, kv } of revisions.flatMap(({ events }) => events))
+        if (type === 'delete') goneAt.set(kv.key, performance.now());
+    },
+  });
+  await watch.opened;
+  await store.grantLease({ lease: ended, ttlMs: 600_000 });
+  await store.put({ key: `leased/${ended}`, value: '', lease: ended });
+  /** When the last acknowledged renewal was sent. */
+  let renewedAt = performance.now();
+  await store.grantLease({ lease: kept, ttlMs });
+  const renewing = setInterval(() => {
+    const sentAt = performance.now();
+    store.keepAlive(kept).then(
+      () => (renewedAt = Math.max(renewedAt, sentAt)),
+      () => undefined,
+    );
+  }, 100);
+  const key = `leased/${kept}`;
+  try {
+    await store.put({ key, value: '', lease: kept }).catch((thrown: unknown) => {
+      expect(thrown).toMatchObject({ code: 'lease_not_found' });
+      goneAt.set(key, performance.now());
+    });
+    const old = await freezeLeader();
+    await store.revokeLease(ended);
+    // By the old leader's clock, `kept` has then expired.
+    await wait(ttlMs);
+    expect(await askWhileItWakes(old, asking(keepAliveContract, { lease: ended }))).toEqual([]);
+    await followed(old);
+    if ((await store.get(key)) !== undefined) return true;
+    await eventually(() => goneAt.has(key));
+    expect((goneAt.get(key) ?? 0) - renewedAt).toBeGreaterThanOrEqual(ttlMs);
+    return false;
+  } finally {
+    clearInterval(renewing);
+    watch.close();
+  }
+}
+
 describe('a leader that continues after a pause', () => {
   it.each(levels)(
     'answers no %s read with outdated data',
@@ -97,37 +142,12 @@ describe('a leader that continues after a pause', () => {
   }, 60_000);
 
   it('expires no lease that its successor has renewed, and renews none that has ended', async () => {
-    for (let round = 0; round < rounds; round += 1) {
-      const [kept, ended] = [`kept-${round}`, `ended-${round}`];
-      for (const lease of [kept, ended]) {
-        await store.grantLease({ lease, ttlMs: 700 });
-        await store.put({ key: `leased/${lease}`, value: '', lease });
-      }
-      const gone: string[] = [];
-      const watch = store.watch({
-        prefix: 'leased/',
-        onEvents: (revisions) =>
-          revisions.forEach(({ events }) =>
-            events.forEach(({ type, kv }) => type === 'delete' && gone.push(kv.key)),
-          ),
-      });
-      await watch.opened;
-      const old = await freezeLeader();
-      const renewing = setInterval(() => void store.keepAlive(kept).catch(() => undefined), 100);
-      await store.revokeLease(ended);
-      // By the old leader's clock both leases have expired long ago.
-      await wait(1_000);
-      const renewed = await askWhileItWakes(old, asking(keepAliveContract, { lease: ended }));
-      await followed(old);
-      await wait(300);
-      clearInterval(renewing);
-      watch.close();
-      expect(renewed).toEqual([]);
-      expect(gone).toEqual([`leased/${ended}`]);
-      expect(await store.get(`leased/${kept}`)).toBeDefined();
-      await store.revokeLease(kept);
+    // A busy machine may renew too late. The lease then ends rightly, and the round is repeated with a longer one.
+    for (let round = 0, ttlMs = 700, attempt = 0; round < rounds; attempt += 1) {
+      if (await outlivesOldLeader(`kept-${attempt}`, `ended-${attempt}`, ttlMs)) round += 1;
+      else ttlMs *= 2;
     }
-  }, 60_000);
+  }, 120_000);
 
   it('leaves one leader that all replicas follow', async () => {
     const { replicaId } = await cluster.leader();

@@ -1,6 +1,6 @@
 // An etcd that several clusters share, each with a prefix, and that does not answer every request.
 
-import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { historyContract, SkeinError, type Contract } from '@skein/contracts';
 import { KVService } from '@skein/etcd-protocol';
 import { EtcdRequests, type EtcdStore } from '@skein/store-etcd';
@@ -52,9 +52,12 @@ describeWherePossible(lacksEtcd, 'an etcd that several clusters share', () => {
   it('does a write once although its results can be read only later', async () => {
     const store = etcd.store({ prefix: 'one', timeoutMs: 1_000 });
     await store.put({ key: 'once', value: '0' }, { timeoutMs: 20_000 });
-    loseAnswers(store, { writes: 1, reads: 16 });
+    loseFirstWriteAnswer(store);
+    // The marker is read directly, so only the results are missing.
+    const range = jest.spyOn(store, 'range').mockRejectedValueOnce(noAnswer);
     const put = { key: 'once', value: '1', previous: true };
     expect(await store.put(put, { timeoutMs: 30_000 })).toMatchObject({ previous: { value: '0' } });
+    expect(range).toHaveBeenCalledTimes(2);
     expect(await one.get('once')).toMatchObject({ version: 2 });
   }, 60_000);
 
@@ -67,13 +70,14 @@ describeWherePossible(lacksEtcd, 'an etcd that several clusters share', () => {
   }, 10_000);
 });
 
-function loseAnswers({ connection }: EtcdStore, left: { writes: number; reads: number }): void {
+const noAnswer = new SkeinError('unavailable', 'no answer', { facts: { outcome: 'unknown' } });
+
+function loseFirstWriteAnswer({ connection }: EtcdStore): void {
   const call = connection.call.bind(connection);
   connection.call = async (method, ...rest) => {
     const answer = await call(method, ...rest);
-    const kind = method.path === KVService.range.path ? 'reads' : 'writes';
-    left[kind] -= 1;
-    if (left[kind] < 0) return answer;
-    throw new SkeinError('unavailable', 'no answer', { facts: { outcome: 'unknown' } });
+    if (method.path !== KVService.txn.path) return answer;
+    connection.call = call;
+    throw noAnswer;
   };
 }
