@@ -23,6 +23,8 @@ export interface NatsServer {
 export interface NatsServerOptions {
   /** Additional lines for its configuration file. */
   readonly config?: string;
+  /** Default: 127.0.0.1. */
+  readonly address?: string;
 }
 
 const startLimitMs = 10_000;
@@ -31,10 +33,11 @@ export async function startNatsServer(options: NatsServerOptions = {}): Promise<
   const folder = await mkdtemp(join(tmpdir(), 'skein-nats-'));
   const configPath = join(folder, 'nats.conf');
   await writeFile(configPath, options.config ?? '');
-  let running = await launch(folder, configPath, -1);
+  const { address = '127.0.0.1' } = options;
+  let running = await launch(folder, configPath, address, -1);
   const port = running.port;
   return {
-    url: `nats://127.0.0.1:${port}`,
+    url: `nats://${address}:${port}`,
     port,
     get pid() {
       return running.child.pid ?? 0;
@@ -45,13 +48,13 @@ export async function startNatsServer(options: NatsServerOptions = {}): Promise<
     },
     async restart() {
       await end(running.child);
-      running = await launch(folder, configPath, port);
+      running = await launch(folder, configPath, address, port);
     },
     async pause() {
       await end(running.child);
     },
     async start() {
-      running = await launch(folder, configPath, port);
+      running = await launch(folder, configPath, address, port);
     },
   };
 }
@@ -75,12 +78,17 @@ interface Running {
   readonly port: number;
 }
 
-async function launch(folder: string, configPath: string, port: number): Promise<Running> {
+async function launch(
+  folder: string,
+  configPath: string,
+  address: string,
+  port: number,
+): Promise<Running> {
   for (const name of await readdir(folder))
     if (name.endsWith('.ports')) await rm(join(folder, name));
   const child = spawn(
     natsServerPath(),
-    ['-c', configPath, '-a', '127.0.0.1', '-p', String(port), '--ports_file_dir', folder],
+    ['-c', configPath, '-a', address, '-p', String(port), '--ports_file_dir', folder],
     { stdio: ['ignore', 'ignore', 'pipe'] },
   );
   let output = '';

@@ -7,9 +7,11 @@ import { SkeinError, withRetry } from '@skein/contracts';
 import { readCertificates } from '@skein/machine';
 import { Deadline } from './deadline';
 import type { Logger } from './logger';
+import type { OwnServer } from './own-server';
 import { signIn } from './sign-in';
 import {
   defaultConnectTimeoutMs,
+  maxUnansweredPings,
   pingIntervalMs,
   reconnectWaitMs,
   type NatsSettings,
@@ -18,14 +20,24 @@ import {
 export async function openConnection(
   settings: NatsSettings,
   logger: Logger,
+  ownServer: OwnServer,
 ): Promise<NatsConnection> {
   // Read once here: within a connection, its error would look like a server that does not answer.
   if (settings.caFile !== undefined) readAuthority(settings.caFile);
   const timeoutMs = settings.connectTimeoutMs ?? defaultConnectTimeoutMs;
   const deadline = Deadline.after(timeoutMs);
   let isLogged = false;
+  const attempt = async (): Promise<NatsConnection> => {
+    const connection = await connect({
+      ...connectOptions(settings, deadline),
+      reconnectToServer: (pool) => ownServer.choose(pool),
+    });
+    // The client forgets the servers that it has tried in vain before its first connection.
+    connection.setServers([...settings.servers]);
+    return connection;
+  };
   try {
-    return await withRetry(() => connect(connectOptions(settings, deadline)), {
+    return await withRetry(attempt, {
       mayRepeat: ({ cause }) => {
         if (isRefusal(cause)) return false;
         if (!isLogged)
@@ -45,6 +57,20 @@ export async function openConnection(
     }
     const facts = { servers: settings.servers, timeoutMs, reason: reasonOf(cause) };
     throw new SkeinError('unavailable', 'NATS does not answer', { facts, cause });
+  }
+}
+
+/** Whether this one server lets the process sign in. */
+export async function isAccepted(settings: NatsSettings, server: string): Promise<boolean> {
+  try {
+    const options = connectOptions(
+      { ...settings, servers: [server] },
+      Deadline.after(pingIntervalMs),
+    );
+    await (await connect({ ...options, reconnect: false })).close();
+    return true;
+  } catch {
+    return false;
   }
 }
 
@@ -73,7 +99,7 @@ function connectOptions(settings: NatsSettings, deadline: Deadline): Parameters<
     ignoreClusterUpdates: true,
     reconnectDelayHandler: () => jitter(reconnectWaitMs),
     pingInterval: pingIntervalMs,
-    maxPingOut: 2,
+    maxPingOut: maxUnansweredPings,
     noAsyncTraces: true,
   };
 }

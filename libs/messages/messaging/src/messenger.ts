@@ -2,11 +2,18 @@
 
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Contract, ReplyOf, RequestOf } from '@skein/contracts';
-import { followStatus, openConnection, pause, type ConnectionStatus } from './connection';
+import {
+  followStatus,
+  isAccepted,
+  openConnection,
+  pause,
+  type ConnectionStatus,
+} from './connection';
 import { Conversations } from './conversations';
 import { Deadline } from './deadline';
 import { silentLogger, type Logger } from './logger';
 import { natsTransport } from './nats-transport';
+import { OwnServer } from './own-server';
 import type { RequestOptions } from './requester';
 import type { NatsSettings } from './settings';
 
@@ -33,9 +40,11 @@ export class Messenger extends Conversations {
 
   /** Waits for the server for up to `settings.connectTimeoutMs`. Later it reconnects without a limit. Throws a SkeinError. */
   static async connect(settings: NatsSettings, logger: Logger = silentLogger): Promise<Messenger> {
-    const connection = await openConnection(settings, logger);
+    const ownServer = new OwnServer((server) => isAccepted(settings, server));
+    const connection = await openConnection(settings, logger, ownServer);
     const messenger = new Messenger(connection, settings, logger);
     void followStatus(connection, logger, (status) => messenger.#changed(status));
+    void ownServer.keep(connection, () => messenger.reconnect());
     return messenger;
   }
 

@@ -1,0 +1,67 @@
+// Which of several servers a process uses. They form no cluster, so a request finds the process only on the server that it is connected to.
+// No interface has the address 127.0.0.2, so that server counts as one of another host.
+
+import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals';
+import { Messenger } from '@skein/messaging';
+import { startNatsServer, type NatsServer } from '../support/nats-server';
+import { echo } from './test-conversations';
+
+let own: NatsServer;
+let other: NatsServer;
+const opened: Messenger[] = [];
+
+async function open(...servers: NatsServer[]): Promise<Messenger> {
+  const messenger = await Messenger.connect({
+    servers: servers.map(({ url }) => url),
+    name: 'test',
+  });
+  opened.push(messenger);
+  return messenger;
+}
+
+async function startProvider(): Promise<Messenger> {
+  const provider = await open(other, own);
+  provider.serve(echo, ({ text }) => ({ text }));
+  await provider.flush();
+  return provider;
+}
+
+async function isFoundOn(server: NatsServer, retryUnavailable: boolean): Promise<boolean> {
+  const client = await open(server);
+  const asked = client.request(echo, { text: '' }, { retryUnavailable, timeoutMs: 9_000 });
+  return asked
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => client.drain());
+}
+
+beforeAll(async () => {
+  [own, other] = await Promise.all([startNatsServer(), startNatsServer({ address: '127.0.0.2' })]);
+});
+afterEach(() => Promise.all(opened.splice(0).map((messenger) => messenger.drain())));
+afterAll(() => Promise.all([own.stop(), other.stop()]));
+
+it('starts on the server of its own host', async () => {
+  for (let count = 0; count < 10; count += 1) await startProvider();
+  expect([await isFoundOn(own, false), await isFoundOn(other, false)]).toEqual([true, false]);
+});
+
+it('returns to the server of its own host, also if that was away at its start', async () => {
+  await own.pause();
+  await startProvider();
+  expect(await isFoundOn(other, false)).toBe(true);
+  await own.start();
+  expect(await isFoundOn(own, true)).toBe(true);
+}, 20_000);
+
+it('leaves a silent server', async () => {
+  await startProvider();
+  process.kill(own.pid, 'SIGSTOP');
+  try {
+    expect(await isFoundOn(other, true)).toBe(true);
+  } finally {
+    process.kill(own.pid, 'SIGCONT');
+  }
+}, 20_000);
