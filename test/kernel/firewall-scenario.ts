@@ -48,6 +48,14 @@ for (const variant of ['nft', 'legacy']) {
   inBoth(variant, '-N DOCKER-USER', '-A FORWARD -j DOCKER-USER', '-P FORWARD DROP');
   const forbidden = { faults: keep(web, false), passing: await passing(300) };
   const docker = { faults: keep(web), passing: await passing() };
+  inBoth(
+    variant,
+    '-A DOCKER-USER -o skup+ -p tcp -m conntrack --ctorigdstport 80 --ctdir ORIGINAL -m comment --comment "not -j yet" -j DROP',
+  );
+  const closing = keep(web);
+  const closed = { faults: closing, passing: (await passing(300)).slice(2) };
+  obey(closing);
+  const opened = { faults: keep(web), passing: await passing() };
   inBoth(variant, '-A FORWARD -j REJECT');
   const faults = keep(web);
   const rejected = { faults, passing: await passing(300) };
@@ -55,6 +63,8 @@ for (const variant of ['nft', 'legacy']) {
   observed[variant] = {
     forbidden,
     docker,
+    closed,
+    opened,
     rejected,
     obeyed: { faults: keep(web), passing: await passing() },
   };

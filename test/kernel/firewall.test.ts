@@ -32,6 +32,15 @@ describeWherePossible(lacking, "uplinks beside the host's firewall", () => {
       });
     });
 
+    it(`name the rule of iptables-${variant} that closes one port, with a command that opens it`, () => {
+      const fault = expect.stringMatching(/^firewall_closes_port: .* -A DOCKER-USER .* port 80/);
+      expect(seen[variant]?.['closed']).toEqual({
+        faults: [fault, fault],
+        passing: [false, false],
+      });
+      expect(seen[variant]?.['opened']).toEqual({ faults: [], passing: all });
+    });
+
     it(`do not pass a later rule of the operator in iptables-${variant}, which is named with a command that helps`, () => {
       expect(seen[variant]?.['rejected']).toEqual({
         faults: naming('-A FORWARD -j REJECT'),

@@ -124,6 +124,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     this.#hostServices = new HostServices({
       hostId,
       mayChangeIptables: config.iptables,
+      services: () => this.#programmer.share.services,
       time: systemTime,
       logger,
     });

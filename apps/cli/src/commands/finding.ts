@@ -7,7 +7,12 @@ export interface Finding {
 }
 
 /** The host does what it was told, but the operator should know. */
-const warningCodes = ['firewall_opened', 'firewall_may_block', 'host_access_overlaps'];
+const warningCodes = [
+  'firewall_opened',
+  'firewall_may_block',
+  'firewall_closes_port',
+  'host_access_overlaps',
+];
 
 export const stateOfFault = ({ code }: { readonly code: string }): Finding['state'] =>
   warningCodes.includes(code) ? 'warning' : 'broken';

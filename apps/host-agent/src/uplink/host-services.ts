@@ -14,6 +14,7 @@ import type { UplinkUse } from './iptables-plan';
 export interface HostServicesOptions {
   readonly hostId: string;
   readonly mayChangeIptables: boolean;
+  readonly services: () => Share['services'];
   readonly time: Pick<Time, 'after'>;
   readonly logger: Logger;
 }
@@ -111,7 +112,14 @@ export class HostServices {
     const networks = this.#networks.filter(({ subnets }) =>
       subnets.some(({ cidr }) => cidr.includes(':') === isIpv6),
     );
+    const ids = new Set(networks.map(({ id }) => id));
+    const services = this.#options.services()?.filter(({ networkId }) => ids.has(networkId)) ?? [];
     return {
+      ports: services.flatMap(({ id: serviceId, name: service, ports = [] }) =>
+        ports
+          .filter(({ address }) => address === undefined || address.includes(':') === isIpv6)
+          .map((port) => ({ serviceId, service, port })),
+      ),
       hasOutbound: networks.some(hasOutbound),
       hasPorts: networks.some(({ entryHosts }) => entryHosts?.includes(this.#options.hostId)),
     };

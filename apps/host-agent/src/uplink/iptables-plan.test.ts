@@ -64,6 +64,44 @@ describe('with ufw', () => {
   });
 });
 
+describe('the port 8080:80 and the range 7000-7009/udp', () => {
+  const ports = [
+    { protocol: 'tcp', port: 8080, targetPort: 80 } as const,
+    { protocol: 'udp', port: 7000, targetPort: 7000, count: 10 } as const,
+  ].map((port) => ({ serviceId: 'n/api', service: 'api', port }));
+  const use = { hasOutbound: false, hasPorts: true, ports };
+  const tcp = '-p tcp -m tcp';
+  const others = Array.from({ length: 10_000 }, (_, at) => `OWN ${tcp} --dport ${at + 81} -j DROP`);
+
+  it.each<[string[], string[]]>([
+    [[...others, `OWN ${tcp} --dport 80 -j REJECT --reject-with tcp-reset`], ['10000 all']],
+    [
+      ['OWN -o skup+ -m conntrack --ctproto 6 --ctorigdstport 8080 --ctdir ORIGINAL -j DROP'],
+      ['0 all'],
+    ],
+    [['OWN -p udp -m multiport --dports 53,6000:7999 -j DROP'], ['0 all']],
+    [['OWN -p udp -m udp --dport 7009 -j DROP'], ['0 some']],
+    [[`OWN ! -s 10.0.0.0/8 -i eth0 ${tcp} --dport 80 -j DROP`], ['0 some']],
+    [
+      [`OWN -s 10.0.0.0/8 ${tcp} --dport 80 -j ACCEPT`, `OWN ${tcp} --dport 80 -j DROP`],
+      ['1 some'],
+    ],
+    [['LOGGED -j LOG', 'LOGGED -j DROP', `OWN ${tcp} --dport 80 -j LOGGED`], ['1 all']],
+    [['OWN -m state --state ESTABLISHED -j RETURN', `OWN ${tcp} --dport 80 -j DROP`], ['1 all']],
+    [['OWN -o skup+ -j RETURN', `OWN ${tcp} --dport 80 -j DROP`], []],
+    [[`OWN -o docker0 ${tcp} --dport 80 -j DROP`, `OWN -i skup+ ${tcp} --dport 80 -j DROP`], []],
+    [[`OWN -d 10.0.0.1/32 ${tcp} --dport 80 -j DROP`, `UNUSED ${tcp} --dport 80 -j DROP`], []],
+    [[`OWN ${tcp} --dport 80 -j ACCEPT`, 'OWN -p udp -j ACCEPT', 'OWN -j DROP'], []],
+  ])('are closed by the rule that is named (%#)', (rules, expected) => {
+    const listing = ['FORWARD -j OWN', ...rules].map((rule) => `-A ${rule}`);
+    const named = iptablesFindings('iptables', listing, use, true).map(({ message, serviceId }) => {
+      const at = rules.findIndex((rule) => message.startsWith(`\`iptables -A ${rule}\``));
+      return `${at} ${serviceId === undefined ? 'some' : 'all'}`;
+    });
+    expect(named).toEqual(expected);
+  });
+});
+
 it.each([
   [both, false, ['firewall_blocks']],
   [{ ...both, hasOutbound: false }, false, ['firewall_opened']],

@@ -4,16 +4,23 @@
 // overrides only the policy, which Docker and ufw set to DROP. Every rule of the operator comes first.
 
 import { hostLinkPrefix } from '@skein/kernel';
+import { formatPort, type SharedPort } from '@skein/share';
+import { portVerdicts } from './port-rules';
 
 const chain = 'SKEIN-FORWARD';
 const jump = `-A FORWARD -j ${chain}`;
+/** Leaves room for other faults in a heartbeat. */
+const maxNamedPorts = 8;
 export const uplinks = `${hostLinkPrefix}+`;
 
 /** The lines of `iptables -S`. */
 export type Listing = readonly string[];
 
 export interface FirewallFinding {
-  readonly code: 'firewall_blocks' | 'firewall_may_block' | 'firewall_opened';
+  readonly code:
+    'firewall_blocks' | 'firewall_may_block' | 'firewall_opened' | 'firewall_closes_port';
+  /** If no client reaches a port of this service. */
+  readonly serviceId?: string;
   readonly message: string;
 }
 
@@ -50,7 +57,7 @@ type Verdict = { readonly rule: string; readonly accepts: boolean };
 
 /**
  * The rule that decides about all packets from the uplinks (`-i`) or to them (`-o`). Undefined: the policy does. Rules with other
- * conditions are for some packets only, and are the operator's choice.
+ * conditions are for some packets only: see port-rules.ts.
  */
 function verdictIn(listing: Listing, name: string, side: '-i' | '-o'): Verdict | undefined {
   for (const rule of rulesOf(listing, name)) {
@@ -72,6 +79,27 @@ function verdictIn(listing: Listing, name: string, side: '-i' | '-o'): Verdict |
 export interface UplinkUse {
   readonly hasOutbound: boolean;
   readonly hasPorts: boolean;
+  /** The published ports that this host accepts. */
+  readonly ports?: readonly { serviceId: string; service: string; port: SharedPort }[];
+}
+
+/** Also tells whether the operator's rules accept each port, so that neither the policy nor a later rule matters. */
+function portFindings(program: string, listing: Listing, { ports = [] }: UplinkUse) {
+  if (ports.length === 0) return { findings: [], areAccepted: false };
+  const verdictOf = portVerdicts(listing, chain);
+  const verdicts = ports.map((each) => ({ ...each, ...verdictOf(each.port) }));
+  const findings = verdicts.flatMap(
+    ({ serviceId, service, port, rule, isPartly }): FirewallFinding[] => {
+      if (rule === undefined) return [];
+      // ufw would write the rule again.
+      const remedy = rule.startsWith('-A ufw')
+        ? 'find it with `ufw status numbered`, and delete it'
+        : `run \`${program} ${rule.replace('-A', '-D')}\``;
+      const message = `\`${program} ${rule}\` blocks ${isPartly ? 'some connections to ' : ''}the port ${formatPort(port)} of ${service}: to open it, ${remedy}`;
+      return [{ code: 'firewall_closes_port', message, ...(!isPartly && { serviceId }) }];
+    },
+  );
+  return { findings, areAccepted: verdicts.every(({ isAccepted }) => isAccepted) };
 }
 
 /** `hasChain`: Skein's chain is in place. */
@@ -85,11 +113,12 @@ export function iptablesFindings(
   // Docker sets the policy to protect its own networks, not because the operator wants the host closed.
   const isOfDocker =
     !isUfw && listing.includes('-N DOCKER-USER') && !listing.includes('-P INPUT DROP');
+  const { findings: ofPorts, areAccepted } = portFindings(program, listing, use);
   const sides = [
     { side: '-i', way: 'in', traffic: 'outbound traffic', isUsed: use.hasOutbound },
-    { side: '-o', way: 'out', traffic: 'published ports', isUsed: use.hasPorts },
+    { side: '-o', way: 'out', traffic: 'published ports', isUsed: use.hasPorts && !areAccepted },
   ] as const;
-  return sides.flatMap(({ side, way, traffic, isUsed }): FirewallFinding[] => {
+  const ofAll = sides.flatMap(({ side, way, traffic, isUsed }): FirewallFinding[] => {
     const verdict = verdictIn(listing, 'FORWARD', side);
     if (!isUsed || (verdict?.accepts ?? !dropsByPolicy(listing))) return [];
     // ufw accepts replies by itself. It takes no rule that differs from another only in its action.
@@ -110,6 +139,7 @@ export function iptablesFindings(
     const message = `Skein lets ${traffic} pass the DROP policy of ${isUfw ? 'ufw' : program}: run \`${allow}\` to confirm it, or set SKEIN_IPTABLES=false`;
     return [{ code: 'firewall_opened', message }];
   });
+  return [...ofAll, ...ofPorts.slice(0, maxNamedPorts)];
 }
 
 /** A base chain of nftables at the forward hook. */

@@ -73,11 +73,11 @@ export class LostHosts {
 }
 
 /** The service with the backends of lost hosts as gone. If no other serves, only of those that are also down: the others may only seem lost. */
-export function withoutHosts(
-  service: OverlayService,
+export function withoutHosts<Service extends OverlayService>(
+  service: Service,
   lost: ReadonlySet<string>,
   down: ReadonlySet<string>,
-): OverlayService {
+): Service {
   const { backends } = service;
   if (lost.size === 0 || !backends.some(({ host }) => lost.has(host))) return service;
   const otherServes = backends.some(({ host, state }) => state === 'serving' && !lost.has(host));

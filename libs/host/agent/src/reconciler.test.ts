@@ -129,14 +129,41 @@ describe('a new share', () => {
     expect(left(avoiding)).toEqual([]);
     await reconciler.programChanges({ endpoints: [], services: [{ before: both, after: both }] });
     expect(left(avoiding)).toEqual([]);
-    const last = { ...vip, services: [{ ...api, backends: [far] }] };
+    const last = {
+      ...vip,
+      hosts: vip.hosts.map((each) => ({ ...each, live: true })),
+      services: [{ ...api, backends: [far] }],
+    };
     await program(last);
     expect(left(last)).toEqual([]);
-    await program({ ...last, hosts: vip.hosts.map((each) => ({ ...each, live: each.id !== b.host })) });
+    await program({
+      ...last,
+      hosts: vip.hosts.map((each) => ({ ...each, live: each.id !== b.host })),
+    });
     expect(left({ ...vip, services: [{ ...api, backends: [] }] })).toEqual([]);
     reconciler.lostHosts = new Set();
     await program(vip);
     expect(left(vip)).toEqual([]);
+  });
+
+  it('leaves a published port to the container that has mapped it, and reports that until it ends', async () => {
+    const port = (port: number) => ({ protocol: 'tcp' as const, port, targetPort: 80 });
+    const mapping = { ...a, defaultRoutes: ['ipv4' as const], hostPorts: [port(8080)] };
+    const networks = [{ ...web, outbound: true as const, entryHosts: [a.host] }];
+    const api = { id: 'api', networkId: web.id, name: 'api', addresses: [], backends: [] };
+    const published = { ...api, ports: [{ ...port(8079), count: 2 }, port(443)] };
+    const before = { ...share, networks, endpoints: [mapping] };
+    await program(before);
+    await reconciler.programChanges({
+      endpoints: [],
+      services: [{ before: undefined, after: published }],
+    });
+    expect(left({ ...before, services: [{ ...api, ports: [port(443)] }] })).toEqual([]);
+    expect(reconciler.faults).toMatchObject([{ serviceId: 'api', code: 'port_in_use' }]);
+    expect(await change(mapping)).toBe(false);
+    const after = { ...before, endpoints: [], services: [published] };
+    await program(after);
+    expect([left(after), reconciler.faults]).toEqual([[], []]);
   });
 
   it('makes the same few changes for one more endpoint among 15,000, and reads nothing', async () => {

@@ -2,7 +2,7 @@
 // A new share is compared with the last one. The kernel itself is read at the start, after a failure, and in the checks for drift.
 
 import { atMost, type Time } from '@skein/basics';
-import type { AgentFault, Share } from '@skein/contracts';
+import type { AgentFault, Share, ShareEndpoint, ShareService } from '@skein/contracts';
 import {
   commandOf,
   hostNetns,
@@ -26,6 +26,7 @@ import {
 import { DriftSchedule } from './drift-schedule';
 import { agentFaults, isReported, type FailedChange } from './faults';
 import { withoutHosts } from './lost-hosts';
+import { mappedPortsOf, withoutMappedPorts } from './mapped-ports';
 import type { ChangeWatch, Names } from './ports';
 import { repairsOf, type Repair } from './repairs';
 import type { ShareChanges } from './share-intake';
@@ -70,6 +71,9 @@ export class Reconciler {
   /** The balancer avoids their backends, from the next whole share on. */
   lostHosts: ReadonlySet<string> = new Set();
   #downHosts: ReadonlySet<string> = new Set();
+  /** The endpoints with port mappings, and by service id the faults that they cause. */
+  #mapping: readonly ShareEndpoint[] = [];
+  readonly #portFaults = new Map<string, AgentFault>();
   readonly #options: ReconcilerOptions;
   readonly #schedule = new DriftSchedule();
   #desired: DesiredState;
@@ -87,7 +91,7 @@ export class Reconciler {
 
   /** Everything that could not be programmed. */
   get faults(): readonly AgentFault[] {
-    return this.#faults;
+    return [...this.#faults, ...this.#portFaults.values()];
   }
 
   /** From the last time that each namespace was read. */
@@ -107,7 +111,9 @@ export class Reconciler {
     if (!wasInStep) this.#desired = new DesiredState(settings);
     this.#desired.setGsoMaxBytes(this.#options.gsoMaxBytes?.());
     this.#downHosts = new Set(share.hosts.flatMap(({ id, live }) => (live ? [] : id)));
-    const services = share.services?.map((each) => withoutHosts(each, this.lostHosts, this.#downHosts));
+    this.#mapping = share.endpoints.filter((each) => mappedPortsOf(each).length > 0);
+    this.#portFaults.clear();
+    const services = share.services?.map((each) => this.#usable(each));
     this.#desired.setShare({ ...share, services });
     names.withdraw(share);
     this.#observe(await this.#readAll(wasInStep ? this.#failed.keys() : this.#namespaces()));
@@ -120,14 +126,17 @@ export class Reconciler {
 
   /** Programs the endpoints and services that were added, removed or changed since the last share. False: a whole share is needed first. */
   async programChanges({ endpoints: changed, services }: ShareChanges): Promise<boolean> {
-    if (!this.#isInStep) return false;
+    const mapped = (endpoint?: ShareEndpoint): string => JSON.stringify(mappedPortsOf(endpoint));
+    if (!this.#isInStep || changed.some(({ before, after }) => mapped(before) !== mapped(after)))
+      return false;
     const { names } = this.#options;
+    for (const { before } of services) if (before !== undefined) this.#portFaults.delete(before.id);
     this.#isInStep = false;
     this.#desired.changeEndpoints(changed);
     this.#desired.changeServices(
       services.map(({ before, after }) => ({
         before,
-        after: after && withoutHosts(after, this.lostHosts, this.#downHosts),
+        after: after && this.#usable(after),
       })),
     );
     // A changed endpoint keeps its names until the new ones replace them.
@@ -165,6 +174,13 @@ export class Reconciler {
     void this.#options.names.openAll();
     const ids = new Map(this.#desired.networks.map(({ netns, network }) => [netns, network.id]));
     return [...made].flatMap(([netns, changes]) => repairsOf(changes, ids.get(netns) ?? null));
+  }
+
+  /** The service without the backends and ports that this host cannot use. */
+  #usable(shared: ShareService): ShareService {
+    const { service, fault } = withoutMappedPorts(shared, this.#mapping);
+    if (fault !== undefined) this.#portFaults.set(service.id, fault);
+    return withoutHosts(service, this.lostHosts, this.#downHosts);
   }
 
   /** What the kernel holds now in one namespace. */

@@ -31,7 +31,9 @@ export function planMerge(
     endpoints.filter(({ host }) => host === hostId),
   );
   const storedIds = new Set(stored.map(({ id }) => id));
-  const permitted = new Map(reported.map(({ id, allowedAddresses = [] }) => [id, allowedAddresses]));
+  const permitted = new Map(
+    reported.map(({ id, allowedAddresses = [] }) => [id, allowedAddresses]),
+  );
   const missing = reported.filter(({ id }) => !storedIds.has(id));
   const needed = new Set(missing.flatMap(claimsOf));
   for (const { networkId, addresses } of services) {
@@ -53,7 +55,8 @@ export function planMerge(
   const narrowed = new Map<string, string[]>();
   for (const { id, networkId, allowedAddresses = [] } of stored) {
     const kept = allowedAddresses.filter(
-      (text) => permitted.get(id)?.includes(text) !== false && !needed.has(`${networkId} address ${text}`),
+      (text) =>
+        permitted.get(id)?.includes(text) !== false && !needed.has(`${networkId} address ${text}`),
     );
     if (kept.length < allowedAddresses.length) narrowed.set(id, kept);
   }

@@ -191,7 +191,10 @@ describe('a floating address', () => {
   });
 
   const allow = (endpoint: string, ...allowedAddresses: string[]) =>
-    world.domain.allowances.set({ network: 'web', endpoint, allowedAddresses, waitMs: 300 }, context());
+    world.domain.allowances.set(
+      { network: 'web', endpoint, allowedAddresses, waitMs: 300 },
+      context(),
+    );
   const allowedOf = (name: string) => world.view.endpoint('n1', name)?.allowedAddresses;
 
   it('is held again if it was allowed after the backup, and stays withdrawn if it was withdrawn', async () => {
@@ -222,7 +225,10 @@ describe('a floating address', () => {
     await run('h1', 'unknown', 100);
     await takeBackup();
     await end('h1', 'unknown');
-    await world.attach('web', 'h2', { name: 'new', allowedAddresses: ['10.1.0.100', '10.1.0.101'] });
+    await world.attach('web', 'h2', {
+      name: 'new',
+      allowedAddresses: ['10.1.0.100', '10.1.0.101'],
+    });
     older.add('h1');
     await restore();
     expect(await merged()).toHaveLength(2);

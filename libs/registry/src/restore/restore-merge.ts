@@ -250,7 +250,10 @@ export class RestoreMerge {
   }
 
   /** Returns the revision of the commit. */
-  async #send(networkId: string, command: WithoutCause<Parameters<SendCommand>[1]>): Promise<number> {
+  async #send(
+    networkId: string,
+    command: WithoutCause<Parameters<SendCommand>[1]>,
+  ): Promise<number> {
     return (await this.#options.send(networkId, { ...command, cause: this.#cause() })).revision;
   }
 
