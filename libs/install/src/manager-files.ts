@@ -92,6 +92,8 @@ function natsConfiguration({ hostId, address, managers, ports }: ManagerPlace): 
 listen: "${hostAndPort(address, ports.nats)}"
 max_payload: 4MB
 write_deadline: "5s"
+ping_interval: "1s"
+ping_max: 3
 lame_duck_duration: "30s"
 lame_duck_grace_period: "5s"
 tls { ${certificate}, timeout: 5 }
