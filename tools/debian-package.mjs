@@ -1,5 +1,5 @@
 // `node tools/debian-package.mjs [FOLDER]` creates a Debian package from a clone that is set up, and prints its path. The package contains
-// the release folder (release.mjs) and Node, since most supported distributions have a Node that is too old.
+// the release folder (release.mjs), Node and nats-server, since most supported distributions have none or one that is too old.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -43,13 +43,17 @@ const put = (path, content, mode = 0o644) => {
   chmodSync(join(tree, path), mode);
 };
 const node = (...args) => execFileSync(process.execPath, args, { encoding: 'utf8' }).trim();
+const provided = (name) => node(join(root, 'tools/setup/provide.mjs'), name);
 
 try {
   node(join(root, 'tools/release.mjs'), join(tree, home));
-  const program = node(join(root, 'tools/setup/provide.mjs'), 'node-26');
+  const program = provided('node-26');
   cpSync(program, join(tree, home, 'node'));
+  const natsFolder = dirname(provided('nats-portable'));
+  const filter = (path) => !/\/(LICENSE|README\.md)$/.test(path);
+  cpSync(natsFolder, join(tree, home, 'nats'), { recursive: true, filter });
   putUnits();
-  putDocumentation(dirname(dirname(program)));
+  putDocumentation({ node: dirname(dirname(program)), nats: natsFolder });
   putCompletions();
   put(
     'usr/bin/skein',
@@ -82,21 +86,22 @@ function putUnits() {
   for (const path of filesBelow(units)) {
     const text = readFileSync(path, 'utf8')
       .replace(/^(ExecStart=(?:env \S+ )?)node /gm, `$1${home}/node `)
+      .replace(/^ExecStart=nats-server /m, `ExecStart=${home}/nats/nats-server `)
       .replaceAll('/opt/skein/', `${home}/`);
     writeFileSync(path, text);
   }
 }
 
-function putDocumentation(nodeFolder) {
+/** `folders` are those of the programs that the package contains, by their place in it. */
+function putDocumentation(folders) {
   const documents = 'usr/share/doc/skein';
   const changelog = readFileSync(join(root, 'CHANGELOG.md'));
   put(`${documents}/changelog.gz`, gzipSync(changelog, { level: 9 }));
-  const ours = readFileSync(join(root, 'LICENSE'), 'utf8');
-  const nodes = readFileSync(join(nodeFolder, 'LICENSE'), 'utf8');
-  put(
-    `${documents}/copyright`,
-    `Skein: ${license}\n\n${ours}\n\n${home}/node: Node.js\n\n${nodes}`,
+  const textOf = (folder) => readFileSync(join(folder, 'LICENSE'), 'utf8');
+  const others = Object.entries(folders).map(
+    ([place, folder]) => `${home}/${place}:\n\n${textOf(folder)}`,
   );
+  put(`${documents}/copyright`, [`Skein: ${license}`, textOf(root), ...others].join('\n\n'));
 }
 
 /** Shells load these files at the first completion of `skein`. */
@@ -125,11 +130,10 @@ function putControl() {
     Maintainer: 'The Skein authors <skein@localhost>',
     'Installed-Size': size,
     Depends: depends,
-    Recommends: 'nats-server (>= 2.9)',
     Suggests: 'docker.io',
     Section: 'net',
     Priority: 'optional',
-    Description: `${description.replace(/\.$/, '')}\n The managers, services and agent of a cluster, its command line, and the Node.js that they run on.`,
+    Description: `${description.replace(/\.$/, '')}\n The managers, services and agent of a cluster, its command line, and the Node.js and nats-server that they need.`,
   };
   const lines = Object.entries(control).map(([name, value]) => `${name}: ${value}\n`);
   put('DEBIAN/control', lines.join(''));
@@ -141,17 +145,12 @@ function putControl() {
 
 /** Sets modes that do not depend on the umask or the clone. Only programs are executable. */
 function setModes(folder) {
+  const isProgram = /\/usr\/(bin\/skein|lib\/skein\/(node|nats\/(lib\/)?nats-server))$/;
   chmodSync(folder, 0o755);
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
     if (entry.isDirectory()) setModes(path);
-    else
-      chmodSync(
-        path,
-        ['usr/bin/skein', `${home.slice(1)}/node`].includes(path.slice(tree.length + 1))
-          ? 0o755
-          : 0o644,
-      );
+    else chmodSync(path, isProgram.test(path) ? 0o755 : 0o644);
   }
 }
 

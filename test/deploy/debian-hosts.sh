@@ -16,8 +16,7 @@ export world=$folder/world
 if [ -z "${SKEIN_HOSTS_WORLD:-}" ]; then
   common=systemd,systemd-sysv,dbus,procps,iproute2,nftables,iputils-ping,libatomic1
   [ -e "$folder/bullseye/bin/systemctl" ] || debootstrap --variant=minbase --include=$common bullseye "$folder/bullseye"
-  [ -e "$folder/bookworm/bin/systemctl" ] ||
-    debootstrap --variant=minbase --include=$common,nats-server,adduser bookworm "$folder/bookworm"
+  [ -e "$folder/bookworm/bin/systemctl" ] || debootstrap --variant=minbase --include=$common bookworm "$folder/bookworm"
   groups=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/skein-debian-hosts
   export groups SKEIN_HOSTS_WORLD=1
   in_world "$0" "$package" "$folder" "$store"

@@ -25,7 +25,7 @@ changes() {
   find . \\( -path ./var/lib/dpkg -o -path ./var/log -o -path ./var/cache -o -name skein.deb \\) -prune -o ! -type d -print -o -name '*skein*' -print
 }
 inside "$1" 'dpkg --force-depends --force-unsafe-io --install skein.deb' >&2
-inside "$1" 'skein --version; ls /etc/systemd/system/multi-user.target.wants | grep skein'
+inside "$1" 'skein --version; ls /etc/systemd/system/multi-user.target.wants | grep skein; /usr/lib/skein/nats/nats-server --version'
 inside "$1" '
   mkdir -p /var/lib/private/skein-ipam /var/lib/skein-agent
   ln -s private/skein-ipam /var/lib/skein-ipam
@@ -38,15 +38,15 @@ echo left; (changes "$1") | sort
 
 const root = process.getuid?.() === 0;
 const isDebian = spawnSync('deb-systemd-helper', ['--help']).error === undefined;
-const provided = () =>
-  spawnSync(process.execPath, ['tools/setup/provide.mjs', 'node-26'], { cwd: home });
+const isProvided = (name: string) =>
+  spawnSync(process.execPath, ['tools/setup/provide.mjs', name], { cwd: home }).status === 0;
 const lacking = !root
   ? 'only root can install packages'
   : !isDebian
     ? 'not a Debian system'
-    : provided().status === 0
+    : ['node-26', 'nats-portable'].every(isProvided)
       ? null
-      : 'Node 26 is missing';
+      : 'Node 26 or nats-server is missing';
 
 describeWherePossible(lacking, 'the Debian package', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-deb-'));
@@ -70,6 +70,8 @@ describeWherePossible(lacking, 'the Debian package', () => {
     const runnable = files.filter(([mode]) => mode !== '-rw-r--r--');
     expect(runnable.map(([mode, , , , , path]) => `${mode} ${path}`).sort()).toEqual([
       '-rwxr-xr-x ./usr/bin/skein',
+      '-rwxr-xr-x ./usr/lib/skein/nats/lib/nats-server',
+      '-rwxr-xr-x ./usr/lib/skein/nats/nats-server',
       '-rwxr-xr-x ./usr/lib/skein/node',
     ]);
     const paths = files.map(([, , , , , path = '']) => path);
@@ -86,10 +88,12 @@ describeWherePossible(lacking, 'the Debian package', () => {
       archive,
     ]).toString();
     expect(units).not.toContain('/opt/');
-    expect(units.match(/^ExecStart=(?!nats-server).+/gm)).toHaveLength(3);
-    expect(
-      units.match(/^ExecStart=.*\/usr\/lib\/skein\/node .*\/usr\/lib\/skein\/dist\/[\w%-]+\.js$/gm),
-    ).toHaveLength(3);
+    const programs = [...units.matchAll(/^ExecStart=(?:env \S+ )?(\S+)/gm)].map(([, path]) => path);
+    expect(new Set(programs)).toEqual(
+      new Set(['/usr/lib/skein/node', '/usr/lib/skein/nats/nats-server']),
+    );
+    // A distribution's nats-server starts at its installation, without a password.
+    expect(ask('--field', archive, 'Depends', 'Recommends')).not.toContain('nats');
   });
 
   it('runs after its installation, keeps keys and data when removed, and leaves nothing when purged', () => {
@@ -100,9 +104,10 @@ describeWherePossible(lacking, 'the Debian package', () => {
       encoding: 'utf8',
     });
     const [installed = '', kept = '', left = stderr] = stdout.split(/^(?:kept|left)\n/m);
-    const [version = '', target] = installed.split('\n');
+    const [version = '', target, nats] = installed.split('\n');
     expect(version.split(' ')[0]).toBe(ask('--field', archive, 'Version').trim());
     expect(target).toBe('skein.target');
+    expect(nats).toMatch(/^nats-server: v2\./);
     expect(kept.trim().split('\n')).toEqual(
       expect.arrayContaining(['./etc/skein/ipam.creds', './var/lib/skein-agent/host.nk']),
     );

@@ -1,7 +1,17 @@
 // Finds the programs of local clusters, tests and benchmarks on PATH, or unpacks them into .skein/tools, where libs/local-cluster looks
 // too. Nothing is installed on the machine, and root is not needed.
 import { createHash } from 'node:crypto';
-import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { machine } from 'node:os';
 import { join } from 'node:path';
 import { unpackDebianPackages } from './debian.mjs';
 import { isFile, onPath, root, run, SetupError } from './process.mjs';
@@ -17,6 +27,11 @@ const natsRelease = {
   },
 };
 
+const natsSource = (name) => [
+  `release ${natsRelease.version}`,
+  (temporary) => fetchNatsRelease(temporary, name),
+];
+
 const debian = (name) => [
   "Debian's package",
   async (temporary) => install(await unpackDebianPackages([name], temporary), name),
@@ -29,7 +44,7 @@ const debian = (name) => [
 export const programs = {
   'nats-server': {
     paths: ['nats-server/nats-server', 'nats-server/usr/sbin/nats-server'],
-    sources: [[`release ${natsRelease.version}`, fetchNatsRelease], debian('nats-server')],
+    sources: [natsSource('nats-server'), debian('nats-server')],
     remedy: 'Install nats-server 2.9 or newer and run this again: https://nats.io/download',
   },
   ping: {
@@ -107,6 +122,15 @@ const nodePrograms = Object.fromEntries(
   ]),
 );
 
+/** The nats-server of the Debian package. It needs no library of its machine, so it runs on every supported distribution. */
+const packagedPrograms = {
+  'nats-portable': {
+    paths: ['nats-portable/nats-server'],
+    sources: [["Debian's packages of trixie", unpackPortableNats], natsSource('nats-portable')],
+    remedy: 'The Debian package cannot be built without it.',
+  },
+};
+
 /** A newer etcd than the machine's, for tests of what differs between releases. */
 const storePrograms = {
   'etcd-3.5': {
@@ -142,7 +166,7 @@ const clientPrograms = {
 
 const known = {
   ...{ ...programs, ...peerPrograms, ...enginePrograms },
-  ...{ ...oldPrograms, ...nodePrograms, ...storePrograms, ...clientPrograms },
+  ...{ ...oldPrograms, ...nodePrograms, ...packagedPrograms, ...storePrograms, ...clientPrograms },
 };
 
 /** Path of the program, on PATH or unpacked; null if it is neither. */
@@ -220,6 +244,32 @@ async function unpackNode(temporary, name, version) {
   install(join(temporary, 'package'), name);
 }
 
+/** Debian's build needs a newer libc than Debian 11 has, so it is started by the loader of its own. */
+async function unpackPortableNats(temporary) {
+  const all = await unpackDebianPackages(['nats-server', 'libc6'], temporary, 'trixie');
+  const libraries = join(all, 'usr/lib', `${machine()}-linux-gnu`);
+  const loader = readdirSync(libraries).find((name) => name.startsWith('ld-linux'));
+  const folder = join(temporary, 'portable');
+  const places = {
+    server: join(all, 'usr/sbin/nats-server'),
+    // `ps` shows the loader's name.
+    'lib/nats-server': join(libraries, loader),
+    'lib/libc.so.6': join(libraries, 'libc.so.6'),
+  };
+  for (const [place, from] of Object.entries(places))
+    cpSync(from, join(folder, place), { dereference: true });
+  const notices = ['nats-server', 'libc6'].map((name) =>
+    readFileSync(join(all, 'usr/share/doc', name, 'copyright'), 'utf8'),
+  );
+  writeFileSync(join(folder, 'LICENSE'), notices.join('\n'));
+  const script = `#!/bin/sh
+# Go's own resolver, since the modules of the machine's libc do not fit this one.
+GODEBUG=netdns=go exec "\${0%/*}/lib/nats-server" --library-path "\${0%/*}/lib" "\${0%/*}/server" "$@"
+`;
+  writeFileSync(join(folder, 'nats-server'), script, { mode: 0o755 });
+  install(folder, 'nats-portable');
+}
+
 async function unpackNewerEtcd(temporary) {
   install(await unpackDebianPackages(['etcd-server'], temporary, 'forky'), 'etcd-3.5');
 }
@@ -233,7 +283,7 @@ async function unpackConda(temporary, name, packages) {
   install(folder, name);
 }
 
-async function fetchNatsRelease(temporary) {
+async function fetchNatsRelease(temporary, place) {
   const [arch, sha256] = natsRelease.sha256[process.arch] ?? [];
   if (!arch) throw new SetupError(`no release is pinned for ${process.arch}`);
   const name = `nats-server-v${natsRelease.version}-linux-${arch}`;
@@ -248,5 +298,5 @@ async function fetchNatsRelease(temporary) {
   writeFileSync(join(folder, 'nats.tar.gz'), archive);
   await run('tar', ['-xzf', join(folder, 'nats.tar.gz'), '-C', folder]);
   chmodSync(join(folder, name, 'nats-server'), 0o755);
-  install(join(folder, name), 'nats-server');
+  install(join(folder, name), place);
 }

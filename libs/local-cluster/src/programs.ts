@@ -1,4 +1,4 @@
-// Finds the programs that a local cluster needs: on PATH, or where set-up has unpacked them
+// Finds the programs that a local cluster needs: in the Debian package, on PATH, or where set-up has unpacked them
 // (tools/setup/programs.mjs).
 
 import { existsSync, statSync } from 'node:fs';
@@ -23,7 +23,8 @@ export type Program =
 export function searchPath(home: string, path: string): string {
   const folders = `${path}:/usr/local/sbin:/usr/sbin:/sbin`.split(':').filter((dir) => dir !== '');
   const places = unpacked.map((place) => join(home, '.skein', 'tools', place));
-  return [...new Set([...folders, ...places])].join(':');
+  const packaged = [join(home, 'nats')].filter((folder) => existsSync(folder));
+  return [...new Set([...packaged, ...folders, ...places])].join(':');
 }
 
 /** LD_LIBRARY_PATH for the programs in a cluster, with which agents find the libnftables that set-up has unpacked. */
