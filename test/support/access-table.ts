@@ -32,9 +32,9 @@ const openPaths = [
   '/metrics',
 ];
 
-function answersTo(required: Role | undefined): RouteAccess['answers'] {
+function answersTo(required: Token): RouteAccess['answers'] {
   const answerWith = (token: Token) => {
-    if (required === undefined) return 'answered';
+    if (required === 'none') return 'answered';
     if (token === 'none') return 401;
     return roles.indexOf(token) >= roles.indexOf(required) ? 'answered' : 403;
   };
@@ -42,7 +42,7 @@ function answersTo(required: Role | undefined): RouteAccess['answers'] {
 }
 
 export const routeTable: readonly RouteAccess[] = [
-  ...openPaths.map((path) => ({ method: 'GET', path, answers: answersTo(undefined) })),
+  ...openPaths.map((path) => ({ method: 'GET', path, answers: answersTo('none') })),
   ...routes
     .map(({ method, path, role }) => ({ method, path, answers: answersTo(role) }))
     .sort((one, other) => (one.path < other.path ? -1 : one.path > other.path ? 1 : 0)),

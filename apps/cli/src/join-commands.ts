@@ -22,6 +22,8 @@ export function registerJoinCommands(program: SkeinCommand, host: SkeinCommand):
     .option('--ttl <duration>', 'how long the token is valid, such as 30m, 12h or 2d; default 1h')
     .option('--uses <n>', 'how many hosts can join with the token; default 1', count)
     .option('--declares-networks', 'allow the Docker engines of these hosts to create networks')
+    .option('--no-declares-networks', "do not allow that, as is the default without 'skein init'")
+    .option('--manager', 'allow these hosts to join as managers, which gives them all secrets')
     .examples('skein host token create --host h4', 'skein host token create --uses 20 --ttl 12h')
     .runs(load, 'create');
   token

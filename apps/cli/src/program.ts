@@ -16,6 +16,7 @@ import { registerOperatorCommands } from './operator-commands';
 import { registerTokenCommands } from './token-commands';
 import { registerStoreCommands } from './store-commands';
 import { registerServiceCommands } from './service-commands';
+import { registerSetupCommands } from './setup-commands';
 import { registerSimulateCommands } from './simulate-commands';
 import { SkeinCommand } from './skein-command';
 
@@ -33,6 +34,7 @@ export async function makeProgram(wanted?: string): Promise<SkeinCommand> {
     );
   const { registerLocalCommands } = await import('./local/commands');
   const groups = [
+    registerSetupCommands,
     registerLocalCommands,
     networks,
     endpoints,

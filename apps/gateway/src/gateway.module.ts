@@ -27,6 +27,7 @@ import { StatusController } from './controllers/status.controller';
 import { measureEtcd } from './etcd-metrics';
 import type { GatewayConfig } from './gateway.config';
 import { ContextPipe } from './http/context.pipe';
+import { EnrolmentFile } from './http/enrolment-file';
 import { EventFeed } from './http/event-feed';
 import { HttpHooks } from './http/http-hooks';
 import { Idempotency } from './http/idempotency';
@@ -49,6 +50,7 @@ export interface GatewayParts extends OpenedStore {
     { provide: APP_GUARD, useExisting: RolesGuard },
     { provide: APP_FILTER, useClass: ProblemFilter },
     RolesGuard,
+    EnrolmentFile,
     ZodPipe,
     ContextPipe,
     HttpHooks,

@@ -3,7 +3,12 @@
 
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, Server } from 'node:http';
-import type { ListenOptions } from 'node:net';
+import {
+  createServer,
+  type AddressInfo,
+  type ListenOptions,
+  type Server as Listener,
+} from 'node:net';
 import type { DynamicModule } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -67,12 +72,33 @@ export async function startHttp(
   await fastify.ready();
   const server = fastify.server as Server;
   refuseExpectations(server);
-  await listen(server, listenOptions(config));
-  server.on('error', ({ message }) =>
-    logger.error({ error: message }, 'failed to accept a connection'),
-  );
+  const [host = '', ...others] = config.httpAddress.split(',').map((each) => each.trim());
+  const { httpFd: fd, httpPort } = config;
+  await listen(server, fd === undefined ? { host, port: httpPort } : { fd });
+  const further = fd === undefined ? await listenAlso(server, others) : [];
+  for (const each of [server, ...further]) {
+    each.on('error', ({ message }) =>
+      logger.error({ error: message }, 'failed to accept a connection'),
+    );
+  }
   logger.info({ address: server.address() }, 'listening');
-  return { server, close: () => closeGently(server, application) };
+  const close = (): Promise<void> => {
+    for (const each of further) each.close();
+    return closeGently(server, application);
+  };
+  return { server, close };
+}
+
+/** A server has one address. Listeners on further ones pass their connections to it. */
+async function listenAlso(server: Server, hosts: readonly string[]): Promise<Listener[]> {
+  const { port } = server.address() as AddressInfo;
+  const listeners: Listener[] = [];
+  for (const host of hosts) {
+    const listener = createServer({ noDelay: true }, (socket) => server.emit('connection', socket));
+    await listen(listener, { host, port });
+    listeners.push(listener);
+  }
+  return listeners;
 }
 
 /** Running requests get `closeGraceMs` to finish. Fastify closes connections only if it opened the listening socket itself. */
@@ -92,12 +118,7 @@ function serverOf({ tlsCert, tlsKey }: Pick<GatewayConfig, 'tlsCert' | 'tlsKey'>
   return { https: { ...serverOptions, ...pair, minVersion: 'TLSv1.2' as const } };
 }
 
-function listenOptions(config: ListenConfig): ListenOptions & { fd?: number } {
-  if (config.httpFd !== undefined) return { fd: config.httpFd };
-  return { host: config.httpAddress, port: config.httpPort };
-}
-
-function listen(server: Server, options: ListenOptions): Promise<void> {
+function listen(server: Listener, options: ListenOptions & { fd?: number }): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
     server.listen(options, () => {

@@ -3,7 +3,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileError, readJson, readOwnFile, readText } from '@skein/machine';
-import type { ManagerSecrets } from './cluster-keys';
+import { rootKeysName, type ManagerSecrets } from './cluster-keys';
 import {
   configFolder,
   descriptionName,
@@ -12,7 +12,7 @@ import {
 } from './host-description';
 import { hostFiles, managerOnlyNames, secretsName, textOf, type HostSetup } from './host-files';
 import { putFile } from './put-file';
-import { settingsIn } from './settings';
+import { settingsFile, settingsIn } from './settings';
 import { planUnits, systemctl } from './units';
 
 /** Only a start reads them, and a process that runs does not need their new values. */
@@ -61,6 +61,21 @@ export function writeHost(setup: HostSetup, root = '/'): string[] {
     if (!Object.hasOwn(files, name)) rmSync(join(root, configFolder, name), { force: true });
   }
   return changed;
+}
+
+/** Deletes the files of the host. Settings that an operator has added stay. */
+export function removeHost(setup: HostSetup, root = '/'): void {
+  const ofKeys = [rootKeysName, ...managerOnlyNames].map((name) => [name, ''] as const);
+  const all = { ...Object.fromEntries(ofKeys), ...hostFiles(setup) };
+  for (const [name, content] of Object.entries(all)) {
+    const path = join(configFolder, name);
+    const full = join(root, path);
+    if (!existsSync(full)) continue;
+    const unset = Object.fromEntries(Object.keys(content).map((key) => [key, undefined]));
+    const text = typeof content === 'string' ? '' : settingsFile(unset, readText(full));
+    if (text === '') rmSync(full);
+    else putFile(root, { path, text, mode: 0o600 });
+  }
 }
 
 function matters(before: string, after: string): boolean {

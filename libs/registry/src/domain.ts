@@ -141,7 +141,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     feeds,
     registry,
     fencing,
-    removal: new HostRemoval({ store, view, roster, release, fencing, time, fence }),
+    removal: new HostRemoval({ store, view, registry, roster, release, fencing, time, fence }),
     attachments,
     allowances,
     detachments: new Detachments({

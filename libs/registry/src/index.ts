@@ -11,3 +11,4 @@ export { changeOf } from './state/entries';
 export { FreshView } from './state/fresh-view';
 export { StoreFollower } from './state/store-follower';
 export { RevisionWaiters } from './state/revision-waiters';
+export { checkNewHost } from './joining/join-check';

@@ -1,9 +1,19 @@
 // Finds the gateway's address and token for a command: SKEIN_URL and SKEIN_TOKEN, else the first `.skein/client.json` in this folder or a
-// parent folder, else the `client.json` that `up` and `demo` of this copy of Skein write.
+// parent folder, else the `client.json` that `up` and `demo` of this copy of Skein write, else a manager's
+// /etc/skein/client.env.
 
+import { accessSync, constants } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
-import { fileError, isMissingFile, readJson, stateFolder } from '@skein/machine';
+import {
+  fileError,
+  isMissingFile,
+  readCertificates,
+  readJson,
+  readText,
+  settingsIn,
+  stateFolder,
+} from '@skein/machine';
 import { plainValue } from '@skein/basics';
 
 export interface GatewayAddress {
@@ -11,6 +21,10 @@ export interface GatewayAddress {
   readonly token: string | undefined;
   /** The file or variable with the address, for messages. */
   readonly source: string;
+  /** Certificates in PEM, one of which must have signed the gateway's. Default: those that Node trusts. */
+  readonly ca?: string | undefined;
+  /** The address of this machine to connect from. */
+  readonly localAddress?: string | undefined;
   /** A file whose token is not sent, because it belongs to another address. */
   readonly tokenElsewhere?: string;
 }
@@ -19,18 +33,49 @@ export const defaultUrl = 'http://127.0.0.1:8480';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-export function findGateway(environment: Environment, folder: string): GatewayAddress {
+export const managerFile = '/etc/skein/client.env';
+
+export function findGateway(
+  environment: Environment,
+  folder: string,
+  ofManager = managerFile,
+): GatewayAddress {
   const givenUrl = given(environment['SKEIN_URL']);
   const givenToken = given(environment['SKEIN_TOKEN']);
+  const givenCa = given(environment['SKEIN_CA']);
   const isGiven = givenUrl !== undefined && givenToken !== undefined;
-  const file = isGiven ? undefined : findClientFile(folder, environment['SKEIN_HOME']);
+  const own = isGiven ? undefined : findClientFile(folder, environment['SKEIN_HOME']);
+  const file = own ?? readManagerFile(ofManager);
   const fileUrl = gatewayUrl(file?.url ?? defaultUrl, file?.path ?? 'default');
   const url = givenUrl === undefined ? fileUrl : gatewayUrl(givenUrl, 'SKEIN_URL');
   const source = givenUrl === undefined ? (file?.path ?? 'default') : 'SKEIN_URL';
-  if (givenToken !== undefined || file?.token === undefined)
-    return { url, token: givenToken, source };
-  if (new URL(url).origin === new URL(fileUrl).origin) return { url, token: file.token, source };
-  return { url, token: undefined, source, tokenElsewhere: file.path };
+  const isSame = new URL(url).origin === new URL(fileUrl).origin;
+  const caPath = givenCa ?? (isSame ? file?.ca : undefined);
+  const place = {
+    url,
+    source,
+    ...(caPath === undefined ? {} : { ca: readCertificates(caPath, 'SKEIN_CA') }),
+  };
+  if (givenToken !== undefined || file?.token === undefined) return { ...place, token: givenToken };
+  if (isSame) return { ...place, token: file.token };
+  return { ...place, token: undefined, tokenElsewhere: file.path };
+}
+
+/** The gateway of this manager, whatever the environment says. */
+export function managerGateway(): GatewayAddress {
+  const { url = defaultUrl, token, ca } = readManagerFile(managerFile) ?? {};
+  return { url, token, ca: ca && readCertificates(ca, 'SKEIN_CA'), source: managerFile };
+}
+
+/** Undefined also for users other than root, who can't read it. */
+function readManagerFile(path: string): ClientFile | undefined {
+  try {
+    accessSync(path, constants.R_OK);
+  } catch {
+    return undefined;
+  }
+  const { SKEIN_URL: url, SKEIN_TOKEN: token, SKEIN_CA: ca } = settingsIn(readText(path));
+  return { path, url, token, ca };
 }
 
 /** An empty variable counts as unset. */
@@ -53,6 +98,8 @@ interface ClientFile {
   readonly path: string;
   readonly url: string | undefined;
   readonly token: string | undefined;
+  /** Path of a PEM file. */
+  readonly ca?: string | undefined;
 }
 
 function findClientFile(folder: string, home: string | undefined): ClientFile | undefined {

@@ -10,7 +10,13 @@ export class Api extends GatewayClient {
 
   /** `attempts` is how many times a repeatable request is sent. */
   constructor(address: GatewayAddress, attempts?: number) {
-    super({ url: address.url, token: address.token, name: 'cli', attempts, send: sendWithNode });
+    super({
+      url: address.url,
+      token: address.token,
+      name: 'cli',
+      attempts,
+      send: (url, request) => sendWithNode(url, request, address),
+    });
     this.address = address;
   }
 

@@ -1,16 +1,23 @@
 // Sends requests with Node's own HTTP client. Loading `fetch` would take more CPU time than all else that a short command does.
 
-import { request as requestPlain, type IncomingMessage, type RequestOptions } from 'node:http';
+import { request as requestPlain, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
-import type { HttpRequest, SendHttp } from '@skein/gateway-client';
+import type { HttpReply, HttpRequest } from '@skein/gateway-client';
+import type { GatewayAddress } from './address';
 
 /** As many as `fetch` follows. */
 const maxRedirects = 20;
 
-export const sendWithNode: SendHttp = async (url, request) => {
+type Connection = Pick<GatewayAddress, 'ca' | 'localAddress'>;
+
+export const sendWithNode = async (
+  url: string,
+  request: HttpRequest,
+  connection: Connection = {},
+): Promise<HttpReply> => {
   let target = url;
   for (let redirects = 0; ; redirects += 1) {
-    const message = await sendOnce(target, request);
+    const message = await sendOnce(target, request, connection);
     const next = redirects < maxRedirects ? redirectOf(message, target, request.method) : undefined;
     if (next === undefined) {
       return {
@@ -28,9 +35,10 @@ export const sendWithNode: SendHttp = async (url, request) => {
 async function sendOnce(
   url: string,
   { method, headers, body, signal }: HttpRequest,
+  { ca, localAddress }: Connection,
 ): Promise<IncomingMessage> {
   const request = url.startsWith('https:') ? (await import('node:https')).request : requestPlain;
-  const options: RequestOptions = { method, headers, ...(signal === undefined ? {} : { signal }) };
+  const options = { method, headers, signal, ca, localAddress };
   return new Promise((resolve, reject) => {
     request(url, options, resolve).on('error', reject).end(body);
   });

@@ -32,26 +32,30 @@ export function demandPorts(settings: string, agentPid: number): void {
   }
   const gossipPort = Number(valueOf('SKEIN_GOSSIP_PORT') ?? 7_946);
   const vxlanPort = Number(valueOf('SKEIN_VXLAN_PORT') ?? 4_789);
-  const others = (filter: string[]): Listener[] =>
-    listeners(filter).filter(({ holder }) => holder?.pid !== agentPid);
+  const hint =
+    'Choose another port for gossip with --gossip-port, and open it in the firewalls. Docker Swarm uses 7946.';
+  demandFreePort(vtep, gossipPort, hint, agentPid);
+  demandVxlanPort(vxlanPort);
+}
 
-  const places = [vtep.includes(':') ? `[${vtep}]` : vtep, ...wildcardsFor(vtep)];
-  const [atGossip] = others(['--tcp', '--udp', `sport = :${gossipPort}`]).filter(({ place }) =>
-    places.includes(place),
+/** What listens on this port of the address, by TCP or UDP. `exceptPid`: a process that will be restarted. */
+export function holderOf(at: string, port: number, exceptPid?: number): Listener | undefined {
+  const places = [at.includes(':') ? `[${at}]` : at, ...wildcardsFor(at)];
+  return listeners(['--tcp', '--udp', `sport = :${port}`]).find(
+    ({ place, holder }) => places.includes(place) && (holder?.pid ?? -1) !== exceptPid,
   );
-  if (atGossip !== undefined) {
-    throw inUse(
-      atGossip,
-      'Choose another port for gossip with --gossip-port, and open it in the firewalls. Docker Swarm uses 7946.',
-    );
-  }
-  // VXLAN devices share the kernel's socket.
-  const atVxlan = others(['--udp', `sport = :${vxlanPort}`]).find(
-    ({ holder }) => holder !== undefined,
-  );
-  if (atVxlan !== undefined) {
-    throw inUse(atVxlan, 'Stop that program, or set another SKEIN_VXLAN_PORT on all hosts.');
-  }
+}
+
+export function demandFreePort(at: string, port: number, hint: string, exceptPid?: number): void {
+  const found = holderOf(at, port, exceptPid);
+  if (found !== undefined) throw inUse(found, hint);
+}
+
+/** VXLAN devices share the kernel's socket. */
+export function demandVxlanPort(port: number): void {
+  const found = listeners(['--udp', `sport = :${port}`]).find(({ holder }) => holder !== undefined);
+  if (found === undefined) return;
+  throw inUse(found, 'Stop that program, or set another SKEIN_VXLAN_PORT on all hosts.');
 }
 
 /** As `ss` prints them. `*` is both families. */

@@ -265,7 +265,7 @@ function leftBehind(root: string, removed: readonly string[]) {
 }
 
 /** Removes what the agent has created on this machine. Returns what running containers still need. */
-function cleanUp(home: string): { path: string; reason: string }[] {
+export function cleanUp(home: string): { path: string; reason: string }[] {
   const script = join(home, 'deploy/skein-cleanup');
   const printed = execFileSync('sh', [script, 'start'], { encoding: 'utf8' });
   return [...printed.matchAll(/^(.+?): (.+)$/gm)].map(([, path = '', reason = '']) => ({

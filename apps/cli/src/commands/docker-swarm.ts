@@ -38,13 +38,19 @@ const pluginConfig = {
 const infoSchema = z.object({ Swarm: z.object({ LocalNodeState: z.string() }) });
 const pluginSchema = z.object({ Enabled: z.boolean() });
 const networksSchema = z.array(z.object({ Name: z.string(), Driver: z.string() }));
-export async function enableSwarm({ dockerSocket, json = false }: SwarmOptions): Promise<void> {
-  const ask = engineAt(dockerSocket);
-  const { Swarm } = infoSchema.parse((await ask('GET', '/info')).body);
-  const found = await ask('GET', `/plugins/${swarmPlugin}/json`, 404);
+
+/** Returns whether it was enabled before. */
+export async function ensureSwarmPlugin(dockerSocket: string): Promise<boolean> {
+  const found = await engineAt(dockerSocket)('GET', `/plugins/${swarmPlugin}/json`, 404);
   if (found.status === 404) await createPlugin(dockerSocket);
   const wasEnabled = found.status !== 404 && pluginSchema.parse(found.body).Enabled;
   if (!wasEnabled) await enablePlugin(dockerSocket);
+  return wasEnabled;
+}
+
+export async function enableSwarm({ dockerSocket, json = false }: SwarmOptions): Promise<void> {
+  const { Swarm } = infoSchema.parse((await engineAt(dockerSocket)('GET', '/info')).body);
+  const wasEnabled = await ensureSwarmPlugin(dockerSocket);
   const inSwarm = Swarm.LocalNodeState === 'active';
   const result = { plugin: swarmPlugin, changed: !wasEnabled, swarm: Swarm.LocalNodeState };
   new Output(json).show(result, () =>

@@ -8,25 +8,30 @@ interface CreateOptions {
   readonly ttl?: string;
   readonly uses?: number;
   readonly declaresNetworks?: boolean;
+  readonly manager?: boolean;
 }
 
 export async function create({ api, out }: Session, options: CreateOptions) {
-  const { host, ttl, uses, declaresNetworks = false } = options;
+  const { host, ttl, uses, declaresNetworks, manager = false } = options;
   const made = await api.post('/v1/join-tokens', {
     ...(host === undefined ? {} : { host }),
     ...(ttl === undefined ? {} : { ttlMs: parseDuration(ttl, 'ttl') }),
     ...(uses === undefined ? {} : { uses }),
-    ...(declaresNetworks ? { declares: true } : {}),
+    ...(declaresNetworks === undefined ? {} : { declares: declaresNetworks }),
+    ...(manager ? { manager } : {}),
   });
   const whom = made.host === undefined ? `${made.uses} host(s)` : `host ${made.host}`;
-  out.show(made, () =>
-    [
-      made.token,
-      '',
-      `join token for ${whom}, valid until ${time(made.expiresAt)}; it is not shown again`,
-      `on the host, set SKEIN_JOIN_TOKEN or write it to the file join-token in the agent's state folder`,
-    ].join('\n'),
-  );
+  const facts = `join token for ${whom}, valid until ${time(made.expiresAt)}; it is not shown again`;
+  const lines =
+    made.clusterToken === undefined
+      ? [
+          ...[made.token, '', facts],
+          `on the host, set SKEIN_JOIN_TOKEN or write it to the file join-token in the agent's state folder`,
+        ]
+      : [`skein join ${made.clusterToken}${manager ? ' --manager' : ''}`];
+  out.show(made, () => lines.join('\n'));
+  // Not on standard output, which a script may write into a file for `skein join`.
+  if (made.clusterToken !== undefined) out.note(`\n${facts}`);
 }
 
 export async function list({ api, out }: Session) {
@@ -34,7 +39,7 @@ export async function list({ api, out }: Session) {
   out.show(found, () => {
     const rows = found.tokens.map((each) => [
       each.id,
-      each.host ?? 'any',
+      `${each.host ?? 'any'}${each.manager === true ? ', as manager' : ''}`,
       each.state,
       `${each.usesLeft} of ${each.uses}`,
       time(each.expiresAt),

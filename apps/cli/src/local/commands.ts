@@ -1,5 +1,6 @@
 // Commands that work on this machine instead of through a gateway: the local cluster, its containers, the demo and the tests.
 
+import { existsSync } from 'node:fs';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { commandName, homeFolder, stateFolder } from '@skein/machine';
@@ -142,9 +143,12 @@ function registerCluster(program: SkeinCommand): void {
     });
   program
     .command('status')
-    .description('list the local clusters and their processes')
+    .description('show the state of this host, or list the local clusters and their processes')
     .option('--json', 'print JSON')
     .action(async (options: { json?: boolean }) => {
+      if (existsSync('/etc/skein/host.json')) {
+        return (await import('../setup/host-status')).hostStatus(options.json ?? false);
+      }
       const { status } = await import('./cluster');
       await status({ home: homeFolder(), json: options.json ?? false });
     });

@@ -5,6 +5,7 @@ import { routesOf } from '../http/route.decorator';
 import { AddressesController } from './addresses.controller';
 import { ClusterController } from './cluster.controller';
 import { EndpointsController } from './endpoints.controller';
+import { EnrolmentsController } from './enrolments.controller';
 import { HistoryController } from './history.controller';
 import { HostsController } from './hosts.controller';
 import { JoinTokensController } from './join-tokens.controller';
@@ -28,6 +29,7 @@ export const apiControllers = [
   HostsController,
   ReachabilityController,
   JoinTokensController,
+  EnrolmentsController,
   TokensController,
   HistoryController,
   ClusterController,

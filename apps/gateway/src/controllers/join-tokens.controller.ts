@@ -1,6 +1,6 @@
 // Routes for join tokens, with which new hosts join the cluster. A token is shown only when it is created; its digest is stored.
 
-import { Controller } from '@nestjs/common';
+import { Controller, Inject } from '@nestjs/common';
 import {
   createJoinTokenContract,
   idSchema,
@@ -10,6 +10,7 @@ import {
   revokeJoinTokenContract,
 } from '@skein/contracts';
 import * as z from 'zod';
+import { EnrolmentFile } from '../http/enrolment-file';
 import type { Body, Params, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
 import { pageQuery, type Paged } from '../http/shapes';
@@ -27,19 +28,33 @@ const tokenParams = z.strictObject({
   token: idSchema.meta({ description: 'Id of a join token.', example: '4kz0w1qd' }),
 });
 
+const tokenBody = createJoinTokenContract.request.extend({
+  declares: z.boolean().optional().meta({
+    description:
+      'Whether engines of these hosts may create networks. Default: only in clusters made by `skein init`.',
+  }),
+});
+const tokenReply = createJoinTokenContract.reply.extend({
+  clusterToken: z.string().optional().meta({
+    description: 'The token for `skein join`. Only in clusters made by `skein init`.',
+  }),
+});
+
 @Controller()
 @Tag('hosts')
 export class JoinTokensController {
+  constructor(@Inject(EnrolmentFile) private readonly enrolment: EnrolmentFile) {}
+
   @Route('POST', '/v1/join-tokens', {
     summary: 'Creates a join token for new hosts.',
     description:
       'Creates a join token for new hosts. The token is only shown in this answer. `Idempotency-Key` is ignored: a repeated request creates another token.',
     role: 'admin',
-    body: createJoinTokenContract.request,
+    body: tokenBody,
     bodyExample: { host: 'h4', ttlMs: 3_600_000 },
     status: 201,
     returns: 'The join token.',
-    reply: createJoinTokenContract.reply,
+    reply: tokenReply,
     example: {
       ...tokenExample,
       token: 'skein-join-4kz0w1qd-x3yL0Qk2fO8m7y0bq9h5wJz1rVt4uXn6pKc2sDa8eG0',
@@ -49,8 +64,10 @@ export class JoinTokensController {
     errors: ['joining_disabled', 'unknown_outcome'],
     isUnkeyed: true,
   })
-  createJoinToken({ body }: Body<typeof createJoinTokenContract.request>, { ask }: RouteContext) {
-    return ask(createJoinTokenContract, body);
+  async createJoinToken({ body }: Body<typeof tokenBody>, { ask }: RouteContext) {
+    const { exists } = this.enrolment;
+    const made = await ask(createJoinTokenContract, { ...body, declares: body.declares ?? exists });
+    return exists ? { ...made, clusterToken: this.enrolment.clusterTokenOf(made.token) } : made;
   }
 
   @Route('GET', '/v1/join-tokens', {

@@ -87,6 +87,7 @@ describe('route table', () => {
       'POST /v1/cluster/replicas/{replica}:rotate-key',
       'POST /v1/cluster/replicas/{replica}:unlock',
       'POST /v1/cluster/settings',
+      'POST /v1/enrolments',
       'POST /v1/exclusions',
       'POST /v1/hosts/{host}:drain',
       'POST /v1/hosts/{host}:readmit',

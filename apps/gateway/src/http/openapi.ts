@@ -65,7 +65,8 @@ function operationOf(route: TaggedRoute): ZodOpenApiOperationObject {
     operationId: route.operation,
     tags: [route.tag],
     summary: route.summary,
-    description: `${route.description ?? route.summary} Requires the role \`${route.role}\`.`,
+    description: `${route.description ?? route.summary} ${route.role === 'none' ? 'Needs no bearer token.' : `Requires the role \`${route.role}\`.`}`,
+    ...(route.role === 'none' ? { security: [] } : {}),
     requestParams: {
       path: route.params as z.ZodObject,
       query: route.query as z.ZodObject,

@@ -5,7 +5,7 @@ import { CONFIG } from '@skein/service-boot';
 import type { FastifyRequest } from 'fastify';
 import type { GatewayConfig } from '../gateway.config';
 import { TokenCache } from './token-cache';
-import { authenticator, authorize, type Authenticate } from './tokens';
+import { anonymous, authenticator, authorize, type Authenticate } from './tokens';
 
 @Injectable()
 export class RolesGuard implements CanActivate {
@@ -24,6 +24,10 @@ export class RolesGuard implements CanActivate {
   admit(request: FastifyRequest): void {
     const { route } = request.routeOptions.config;
     if (route === undefined) return;
+    if (route.role === 'none') {
+      request.caller ??= anonymous(request.ip);
+      return;
+    }
     const caller = request.caller ?? this.#authenticate(request.headers.authorization);
     authorize(caller, route.role);
     request.caller = caller;

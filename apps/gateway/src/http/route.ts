@@ -55,7 +55,8 @@ export interface RouteOptions<
 > {
   readonly summary: string;
   readonly description?: string;
-  readonly role: Role;
+  /** `none`: it needs no bearer token, since the request carries another proof. */
+  readonly role: Role | 'none';
   /** Without a schema, the request must not have that part. */
   readonly params?: P;
   readonly query?: Q;

@@ -30,7 +30,8 @@ export class Streams {
       return '';
     }
     const token = new AbortController();
-    const cancel = this.tokens.onEnd(caller, role, (refusal) => token.abort(refusal));
+    const needed = role === 'none' ? caller.role : role;
+    const cancel = this.tokens.onEnd(caller, needed, (refusal) => token.abort(refusal));
     reply.raw.once('close', cancel);
     const takeOver = (): void => void reply.hijack();
     await write({ ask, requestId, response: reply.raw, takeOver, tokenEnd: token.signal });

@@ -23,6 +23,15 @@ export interface Caller {
   readonly maxBodyBytes?: number | undefined;
 }
 
+/** The caller of a route that needs no bearer token. Its limits are low, but enough for many hosts that join at once. */
+export const anonymous = (address: string): Caller => ({
+  id: `address/${address}`,
+  name: address,
+  role: 'viewer',
+  requestsPerSecond: 100,
+  maxBodyBytes: 32_768,
+});
+
 export type Authenticate = (authorization: string | undefined) => Caller;
 
 /** Tokens that are kept in the store. */

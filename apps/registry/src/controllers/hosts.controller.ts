@@ -2,12 +2,14 @@
 
 import { Controller, Inject, UseGuards } from '@nestjs/common';
 import {
+  checkJoinContract,
   createJoinTokenContract,
   declareNetworkContract,
   drainHostContract,
   enrolmentContract,
   heartbeatContract,
   joinContract,
+  leaveHostContract,
   readmitHostContract,
   registerHostContract,
   removeHostContract,
@@ -16,6 +18,7 @@ import {
   type ParsedRequestOf,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
+import { checkNewHost } from '@skein/registry';
 import { Serve } from '@skein/service-boot';
 import { ActivationGuard, CurrentDomain } from '../current-domain';
 
@@ -35,6 +38,21 @@ export class RegistryHostsController {
   @Serve(revokeJoinTokenContract, { role: 'active' })
   revokeToken(request: ParsedRequestOf<typeof revokeJoinTokenContract>, context: RequestContext) {
     return this.current.joinService.revoke(request, context);
+  }
+
+  @Serve(checkJoinContract, joining)
+  async checkJoin(request: ParsedRequestOf<typeof checkJoinContract>, context: RequestContext) {
+    await this.current.joinService.check(request, context);
+    return checkNewHost(this.current.domain, request, context);
+  }
+
+  @Serve(leaveHostContract, { role: 'active' })
+  async leave(
+    { host, dryRun }: ParsedRequestOf<typeof leaveHostContract>,
+    context: RequestContext,
+  ) {
+    await this.current.domain.removal.leave(host, dryRun, context);
+    return {};
   }
 
   @Serve(joinContract, joining)

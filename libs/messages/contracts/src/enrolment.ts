@@ -1,6 +1,7 @@
 // What a machine needs before its agent can join: `skein join` gets it from a gateway, in exchange for a join token.
 
 import * as z from 'zod';
+import { checkJoinContract } from './joining';
 import { idSchema } from './names';
 
 const portSchema = z.int().min(1).max(65_535);
@@ -30,3 +31,12 @@ export const enrolmentSchema = z.object({
   gossipKeys: z.array(z.string()),
 });
 export type Enrolment = z.output<typeof enrolmentSchema>;
+
+export const enrolmentRequestSchema = checkJoinContract.request.extend({
+  /** The gateway sends `portProbeText` to these UDP ports of the caller, which then knows that no firewall blocks them. */
+  probePorts: z.array(portSchema).max(2).optional(),
+});
+export const portProbeText = 'skein port probe';
+
+export const enrolmentReplySchema = enrolmentSchema.extend(checkJoinContract.reply.shape);
+export type EnrolmentReply = z.output<typeof enrolmentReplySchema>;

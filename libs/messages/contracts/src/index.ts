@@ -39,4 +39,5 @@ export * from './docker-swarm';
 export * from './access';
 export * from './joining';
 export * from './enrolment';
+export * from './cluster-token';
 export * from './events';

@@ -4,7 +4,7 @@
 import * as z from 'zod';
 import { defineContract } from './contract';
 import { longListReply, longListRequest } from './long-list';
-import { idSchema, revisionSchema, timeSchema } from './names';
+import { addressSchema, cidrSchema, idSchema, revisionSchema, timeSchema } from './names';
 import { causeSchema } from './state';
 
 const service = 'registry';
@@ -27,6 +27,8 @@ export const joinTokenRecordSchema = z.object({
   isRevoked: z.literal(true).optional(),
   /** Container engines of hosts that join with it may create networks in the cluster. */
   declares: z.literal(true).optional(),
+  /** Hosts that join with it may become managers. */
+  manager: z.literal(true).optional(),
   created: causeSchema,
 });
 export type JoinTokenRecord = z.output<typeof joinTokenRecordSchema>;
@@ -64,6 +66,8 @@ export const createJoinTokenContract = defineContract({
     uses: z.int().min(1).max(1_000).default(1),
     /** Whether container engines of these hosts may create networks in the cluster. */
     declares: z.boolean().default(false),
+    /** Whether these hosts may join as managers. Older registries refuse the field. */
+    manager: z.boolean().optional(),
   }),
   reply: joinTokenViewSchema.extend({ token: z.string(), revision: revisionSchema }),
   idempotent: false,
@@ -87,6 +91,39 @@ export const revokeJoinTokenContract = defineContract({
   description: 'Revokes a join token. Hosts that have joined with it stay in the cluster.',
   request: z.strictObject({ id: idSchema }),
   reply: z.object({ revision: revisionSchema }),
+  idempotent: true,
+});
+
+export const checkJoinContract = defineContract({
+  service,
+  verb: 'check-join',
+  description: 'Checks that a host could join with a token. Does not count as a use.',
+  request: z.strictObject({
+    token: z.string().min(1).max(256),
+    host: idSchema,
+    vtep: addressSchema,
+    bootId: z.string().max(64).optional(),
+    /** Prefixes that the host routes. */
+    routes: z.array(cidrSchema).max(256).optional(),
+    /** It wants to be a manager. */
+    manager: z.boolean().optional(),
+  }),
+  reply: z.object({
+    /** Some hosts that are up, with `address:port` of their gossip. */
+    peers: z.array(z.object({ host: idSchema, gossip: z.string() })),
+    /** Networks with a subnet that the host routes elsewhere. */
+    overlaps: z.array(z.object({ network: z.string(), route: z.string() })),
+  }),
+  idempotent: true,
+});
+export const leaveHostContract = defineContract({
+  service,
+  verb: 'leave-host',
+  description:
+    'Removes the host that asks, if it has no endpoints. It can join again with a token.',
+  request: z.strictObject({ host: idSchema, dryRun: z.boolean().default(false) }),
+  speaker: 'host',
+  reply: z.object({}),
   idempotent: true,
 });
 

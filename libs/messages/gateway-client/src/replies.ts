@@ -17,6 +17,7 @@ import type {
   deleteNetworkContract,
   drainHostContract,
   EndpointView,
+  EnrolmentReply,
   eventsContract,
   excludeContract,
   explainContract,
@@ -118,11 +119,12 @@ export interface PostReplies {
   '/v1/cluster/replicas/{replica}:rotate-key': ReplyOf<typeof rotateKeyContract>;
   '/v1/cluster/replicas/{replica}:unlock': ReplyOf<typeof unlockContract>;
   '/v1/cluster/settings': ReplyOf<typeof settingsContract>;
+  '/v1/enrolments': EnrolmentReply;
   '/v1/exclusions': ReplyOf<typeof excludeContract>;
   '/v1/hosts/{host}:drain': ReplyOf<typeof drainHostContract>;
   '/v1/hosts/{host}:readmit': ReplyOf<typeof readmitHostContract>;
   '/v1/hosts/{host}:undrain': ReplyOf<typeof drainHostContract>;
-  '/v1/join-tokens': ReplyOf<typeof createJoinTokenContract>;
+  '/v1/join-tokens': ReplyOf<typeof createJoinTokenContract> & { readonly clusterToken?: string };
   '/v1/kv/txn': ReplyOf<typeof transactionContract>;
   '/v1/kv:compact': ReplyOf<typeof compactContract>;
   '/v1/leases': ReplyOf<typeof grantLeaseContract>;

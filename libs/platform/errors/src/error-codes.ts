@@ -52,6 +52,9 @@ export const errorCodes = {
   join_token_for_other_host: entry(403, 'denied', 'Join token is for another host'),
   host_already_joined: entry(409, 'conflict', 'Host id already joined with another key'),
   host_not_joined: entry(403, 'denied', 'Host has not joined this cluster'),
+  host_check_failed: entry(409, 'conflict', 'This machine cannot be a host yet'),
+  already_set_up: entry(409, 'conflict', 'This machine is already set up'),
+  wrong_cluster: entry(403, 'denied', 'The server is not of the cluster of the token'),
   joining_disabled: entry(409, 'conflict', 'Joining is disabled: the cluster has no signing key'),
   // Not found.
   network_not_found: entry(404, 'notFound', 'Network not found'),

@@ -78,7 +78,7 @@ export function refuseUnconfirmed(
 
 /** Throws if the host was removed while it was running and has not been readmitted. */
 export function refuseRemoved(
-  { id, bootId }: Registration,
+  { id, bootId }: Pick<Registration, 'id' | 'bootId'>,
   removed: RemovedHostRecord | undefined,
 ): void {
   if (removed === undefined || removed.isReadmitted === true || removed.bootId !== bootId) return;

@@ -60,6 +60,7 @@ export interface HostRegistryOptions {
 export type Admit = (hostId: string, context: RequestContext) => Promise<readonly Compare[]>;
 
 type Registered = ReplyOf<typeof registerHostContract>;
+type NewHost = Pick<Registration, 'id' | 'name' | 'vtep' | 'bootId'>;
 type Drain = ParsedRequestOf<typeof drainHostContract>;
 
 /** A boot without a heartbeat for this long (three intervals) has ended if another boot registers. */
@@ -96,6 +97,12 @@ export class HostRegistry {
       await this.#options.view.refresh(keys.hosts, context.deadline);
     }
     throw new SkeinError('unavailable', 'Timed out while registering the host');
+  }
+
+  /** Throws `host_conflict` or `host_removed` if a registration would. */
+  async demandWelcome(host: NewHost, context: RequestContext): Promise<void> {
+    this.#refuseConflict(host);
+    refuseRemoved(host, (await this.#removed(host.id, context))?.record);
   }
 
   heartbeat(heartbeat: Heartbeat): ReplyOf<typeof heartbeatContract> {
@@ -287,7 +294,7 @@ export class HostRegistry {
     throw new SkeinError('unavailable', message, { facts: { host: id, retryInMs } });
   }
 
-  #refuseConflict({ id, name, vtep }: Registration): void {
+  #refuseConflict({ id, name, vtep }: NewHost): void {
     for (const other of this.#options.view.state.hosts()) {
       if (other.id === id) continue;
       const field = other.name === name ? 'name' : other.vtep === vtep ? 'vtep' : undefined;

@@ -18,14 +18,15 @@ import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { holdingsOf } from '../views/holdings';
 import type { FenceReclaim } from './fence-reclaim';
-import { unchanged } from './host-record';
-import { tombstoneOf } from './host-registry';
+import { absent, unchanged } from './host-record';
+import { tombstoneOf, type HostRegistry } from './host-registry';
 import type { HostRelease } from './host-release';
 import type { Roster } from './roster';
 
 export interface HostRemovalOptions {
   readonly store: Store;
   readonly view: FreshView;
+  readonly registry: Pick<HostRegistry, 'takeDown'>;
   readonly roster: Roster;
   readonly release: HostRelease;
   readonly fencing: FenceReclaim;
@@ -79,6 +80,28 @@ export class HostRemoval {
     roster.forget(host.id);
     await view.reached(revision, context.deadline.remainingMs());
     return { revision, releasedEndpoints };
+  }
+
+  /** For a host that asks itself. Invariant (P1): it has no endpoints, so no container keeps an address that becomes free. */
+  async leave(hostId: string, dryRun: boolean, context: RequestContext): Promise<void> {
+    const { view, store, registry, release, fence } = this.#options;
+    const count = release.endpointsOf(hostId).length;
+    if (count > 0) {
+      const message = `Host ${hostId} still has ${count} endpoint${count === 1 ? '' : 's'}`;
+      throw new SkeinError('host_in_use', message, { facts: { host: hostId } });
+    }
+    if (dryRun) return;
+    const host = view.state.host(hostId);
+    if (host === undefined) {
+      // It has joined, but never registered.
+      const compare = [fence(), absent(keys.host(hostId))];
+      const success = [{ type: 'delete' as const, key: keys.hostIdentity(hostId) }];
+      if ((await store.txn({ compare, success }, { context })).succeeded) return;
+      throw new SkeinError('unavailable', 'The host has just registered again');
+    }
+    if (host.state === 'up') await registry.takeDown([{ host: hostId, reason: 'it has left' }]);
+    await this.remove(hostId, context);
+    await this.readmit(hostId, context);
   }
 
   /** Lets a removed host register again with the boot in which it was removed. */

@@ -8,6 +8,7 @@ import { JoinService } from './join-service';
 
 let world: World;
 let joinService: JoinService;
+let tokens = 0;
 
 beforeEach(async () => {
   world = await World.open();
@@ -15,7 +16,7 @@ beforeEach(async () => {
     store: world.store,
     fence: () => ({ key: '/fence', target: 'version', operator: '=', value: 0 }),
     time: { ...systemTime, wallMs: () => world.now },
-    ids: { id: () => 'token' },
+    ids: { id: () => `token${(tokens += 1)}` },
     signer: {
       newSecret: () => 'a-secret-of-some-length',
       digest: (secret) => secret,
@@ -62,5 +63,36 @@ describe('a host', () => {
     };
     await expect(world.host('h1')).rejects.toMatchObject({ code: 'host_not_joined' });
     expect(await world.store.get(keys.host('h1'))).toBeUndefined();
+  });
+});
+
+describe('a host that leaves', () => {
+  const leave = (dryRun = false) => world.domain.removal.leave('h1', dryRun, context());
+
+  it('loses its identity, and can join again without a reboot', async () => {
+    await join('h1');
+    await world.host('h1');
+    await leave(true);
+    expect(world.view.state.host('h1')?.state).toBe('up');
+    await leave();
+    expect(world.view.state.host('h1')).toBeUndefined();
+    await expect(world.host('h1')).rejects.toMatchObject({ code: 'host_not_joined' });
+    await join('h1');
+    expect((await world.host('h1')).host.state).toBe('up');
+  });
+
+  it('before it has registered frees its id', async () => {
+    await join('h1');
+    await leave();
+    expect(await world.store.get(keys.hostIdentity('h1'))).toBeUndefined();
+  });
+
+  it('is refused while it has an endpoint', async () => {
+    await join('h1');
+    await world.host('h1');
+    await world.network('n1', 'web');
+    await world.attach('web', 'h1', { name: 'a' });
+    await expect(leave()).rejects.toMatchObject({ code: 'host_in_use' });
+    expect(world.view.state.host('h1')?.state).toBe('up');
   });
 });

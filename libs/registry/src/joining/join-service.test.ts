@@ -32,8 +32,9 @@ function joinServiceWith(options: Partial<JoinServiceOptions> = {}): JoinService
   });
 }
 
-const create = (options: { host?: string; uses?: number; declares?: boolean } = {}) =>
-  joinServiceWith().create({ ttlMs: hourMs, uses: 1, declares: false, ...options }, context());
+const create = (
+  options: { host?: string; uses?: number; declares?: boolean; manager?: boolean } = {},
+) => joinServiceWith().create({ ttlMs: hourMs, uses: 1, declares: false, ...options }, context());
 
 const join = (
   token: string,
@@ -216,5 +217,25 @@ describe('an identity', () => {
     expect(await codeOf(join(`skein-join-x-${'s'.repeat(20)}`, 'h1', 'k', service))).toBe(
       'joining_disabled',
     );
+  });
+});
+
+describe('the check before a join', () => {
+  const check = (token: string, host: string, manager = false) =>
+    codeOf(joinServiceWith().check({ token, host, vtep: '192.0.2.4', manager }, context()));
+
+  it('refuses what the join would refuse, and costs no use', async () => {
+    const { token } = await create({ uses: 2 });
+    for (const host of ['h1', 'h2', 'h3']) expect(await check(token, host)).toBe('ok');
+    await join(token, 'h1');
+    expect(await check(token, 'h1')).toBe('host_already_joined');
+    expect(await check(`${token}x`, 'h2')).toBe('join_token_unknown');
+    now += hourMs;
+    expect(await check(token, 'h2')).toBe('join_token_expired');
+  });
+
+  it('accepts a manager only with a token for managers', async () => {
+    expect(await check((await create()).token, 'h1', true)).toBe('forbidden');
+    expect(await check((await create({ manager: true })).token, 'h1', true)).toBe('ok');
   });
 });

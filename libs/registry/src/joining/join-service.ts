@@ -15,6 +15,7 @@ import {
   type KeyValue,
   type ParsedRequestOf,
   type ReplyOf,
+  type checkJoinContract,
   type createJoinTokenContract,
   type joinContract,
   type listJoinTokensContract,
@@ -77,7 +78,7 @@ export class JoinService {
   }
 
   async create(
-    { host, ttlMs, uses, declares }: ParsedRequestOf<typeof createJoinTokenContract>,
+    { host, ttlMs, uses, declares, manager }: ParsedRequestOf<typeof createJoinTokenContract>,
     context: RequestContext,
   ): Promise<ReplyOf<typeof createJoinTokenContract>> {
     const { ids, time, store, fence } = this.#options;
@@ -102,6 +103,7 @@ export class JoinService {
       usesLeft: uses,
       expiresAt: now + ttlMs,
       ...(declares ? { declares } : {}),
+      ...(manager === true ? { manager } : {}),
       created: { request: context.requestId, at: now },
     };
     const lease = await this.#remember(id, ttlMs + rememberMs, context);
@@ -144,6 +146,23 @@ export class JoinService {
       if (succeeded) return { revision };
     }
     throw outdated();
+  }
+
+  /** Throws what `join` would throw for a new key, or `forbidden` if the token allows no managers. */
+  async check(
+    { token, host, manager }: ParsedRequestOf<typeof checkJoinContract>,
+    context: RequestContext,
+  ): Promise<void> {
+    const { id, secret } = parseJoinToken(token);
+    const request = { host, publicKey: '', digest: this.#signer().digest(secret) };
+    const [found, identity] = await Promise.all([
+      this.#token(id, context),
+      this.#identity(host, context),
+    ]);
+    judgeJoin(request, found?.record, identity?.record, this.#options.time.wallMs());
+    if (manager !== true || found?.record.manager === true) return;
+    const hint = "Create one with 'skein host token create --manager', or join without --manager.";
+    throw new SkeinError('forbidden', 'This join token is only for workers', { facts: { hint } });
   }
 
   async join(

@@ -23,3 +23,12 @@ export function readSettings(path: string, field: string): string {
   if (settings === '') throw fileError(path, field, 'contains no settings');
   return settings;
 }
+
+/** The last value of each setting, without its quotes. Skips other lines. */
+export function settingsIn(text: string): Record<string, string> {
+  const pairs = text.split('\n').flatMap((line) => {
+    const [, name, value = ''] = assignment.exec(line.trim()) ?? [];
+    return name === undefined ? [] : [[name, value.replace(/^(['"])(.*)\1$/, '$2')] as const];
+  });
+  return Object.fromEntries(pairs);
+}

@@ -1,0 +1,45 @@
+// Commands that make this machine a host of a cluster, and undo that.
+
+import { count } from './command-options';
+import type { InitOptions } from './setup/init';
+import type { JoinOptions } from './setup/join';
+import type { LeaveOptions } from './setup/leave';
+import type { SkeinCommand } from './skein-command';
+
+const withHostOptions = (command: SkeinCommand): SkeinCommand =>
+  command
+    .option('--address <address|interface>', 'address at which other hosts reach this one')
+    .option(
+      '--host-id <id>',
+      'id of this host, which cannot be changed later; default: its hostname',
+    )
+    .option('--gossip-port <port>', 'default: 7946, or 7948 on a Docker Swarm node', count)
+    .option('--dry-run', 'only run the checks')
+    .outputOptions();
+
+export function registerSetupCommands(program: SkeinCommand): void {
+  withHostOptions(program.command('init'))
+    .description('create a cluster with this machine as its first manager')
+    .option('--store <url>', 'keep the state in an external etcd: etcd://HOST:2379,HOST:2379')
+    .examples('skein init', 'skein init --address 192.0.2.1')
+    .action(async (options: InitOptions) => (await import('./setup/init')).init(options));
+  withHostOptions(program.command('join [token]'))
+    .description('add this machine to a cluster; the token - is read from standard input')
+    .option('--token-file <file>', 'read the token from this file')
+    .option('--manager', 'join as a manager; needs a token that was created with --manager')
+    .examples('skein join skein1-…', 'skein join --token-file /run/secrets/skein')
+    .action(async (token: string | undefined, options: JoinOptions) =>
+      (await import('./setup/join')).join(token, options),
+    );
+  program
+    .command('leave')
+    .description('remove this machine from its cluster, with its keys and networks')
+    .option(
+      '--force',
+      'also with containers, without an answer of the cluster, or as its only manager',
+    )
+    .yesOption()
+    .outputOptions()
+    .examples('skein leave')
+    .action(async (options: LeaveOptions) => (await import('./setup/leave')).leave(options));
+}

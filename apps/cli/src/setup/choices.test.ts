@@ -1,0 +1,60 @@
+import { describe, expect, it } from '@jest/globals';
+import { candidatesOf, givenAddress, hostIdOf } from './choices';
+import { firewallAdvice } from './machine-checks';
+
+const own = [
+  { device: 'eth0', address: '2001:db8::1' },
+  { device: 'eth0', address: '192.0.2.1' },
+  { device: 'br-lan', address: '198.51.100.1' },
+  ...['docker0', 'docker_gwbridge', 'br-0123456789ab', 'podman0', 'virbr0', 'skup100'].map(
+    (device, at) => ({ device, address: `172.${17 + at}.0.1` }),
+  ),
+];
+
+describe('the address of a new host', () => {
+  it('is not that of a bridge for containers, and IPv6 only without IPv4', () => {
+    expect(candidatesOf(own)).toEqual([own[1], own[2]]);
+    expect(candidatesOf([own[0]!, ...own.slice(3)])).toEqual([own[0]]);
+  });
+
+  it.each([
+    [' 192.0.2.1 ', '192.0.2.1'],
+    ['192.0.2.1/24', '192.0.2.1'],
+    ['eth0', '192.0.2.1'],
+    ['[2001:DB8:0::1]', '2001:db8::1'],
+  ])('can be given as %j', (given, address) => expect(givenAddress(given, own)).toBe(address));
+
+  it.each(['192.0.2.9', '127.0.0.1', 'eth9', ''])('is not %j', (given) => {
+    expect(() => givenAddress(given, own)).toThrow('it has 192.0.2.1 (eth0), 198.51.100.1');
+  });
+});
+
+describe('the id of a new host', () => {
+  it.each([
+    [undefined, 'Web_1.example.org', 'web-1'],
+    [' H2 ', 'other', 'h2'],
+  ])('from %j on %s is %s', (given, machine, id) => expect(hostIdOf(given, machine)).toBe(id));
+
+  it.each(['a b', '-a', 'a.b', 'a"', ''])('is not %j', (given) => {
+    expect(() => hostIdOf(given, 'h1')).toThrow("Field 'host-id'");
+  });
+});
+
+describe('the advice on a firewall', () => {
+  const ports = ['7946/tcp', '4789/udp'];
+  const dropping = 'type filter hook input priority filter; policy drop;';
+
+  it.each([
+    [{ ufw: 'Status: active\n7946 ALLOW', rules: '' }, 'ufw allow 4789/udp'],
+    [{ firewalld: 'ports: 4789/udp', rules: '' }, '--permanent --add-port=7946/tcp;'],
+    [{ rules: `${dropping}\ntcp dport 17946 accept` }, 'block 7946/tcp, 4789/udp'],
+    [{ rules: ':INPUT DROP [0:0]' }, 'block 7946/tcp, 4789/udp'],
+  ])('for %j names the closed ports', (found, advice) => {
+    expect(firewallAdvice(found, ports)).toContain(advice);
+  });
+
+  it.each([
+    { ufw: 'Status: inactive', rules: ':FORWARD DROP [0:0]\n:INPUT ACCEPT [0:0]' },
+    { rules: `${dropping}\nth dport { 4789, 7946 } accept` },
+  ])('is none for %j', (found) => expect(firewallAdvice(found, ports)).toBeUndefined());
+});

@@ -1,0 +1,101 @@
+// The id and the address of a new host, from its options or from the machine.
+
+import { hostname, networkInterfaces } from 'node:os';
+import { plainValue } from '@skein/basics';
+import { nameSchema } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
+import type { HostDescription } from '@skein/install';
+import { formatAddress, parseAddress } from '@skein/ip';
+import { stderr } from '@skein/machine';
+import { invalidField } from '../invalid-field';
+
+export interface HostOptions {
+  readonly json?: boolean;
+  readonly dryRun?: boolean;
+  readonly address?: string;
+  readonly hostId?: string;
+  readonly gossipPort?: number;
+}
+
+export interface OwnAddress {
+  readonly device: string;
+  readonly address: string;
+}
+
+/** Devices of container runtimes, virtual machines and other overlays. Other hosts don't reach their addresses. */
+const localDevices =
+  /^(docker|br-[0-9a-f]{12}$|veth|virbr|lx[cd]br|incusbr|podman|cni|nerdctl|flannel|cali|tunl|vxlan|cilium|weave|kube-|skup|skein)/;
+
+export function ownAddresses(): OwnAddress[] {
+  return Object.entries(networkInterfaces()).flatMap(([device, all = []]) =>
+    all
+      .filter(({ address }) => !/^(127\.|169\.254\.|fe80:|::1$)/.test(address))
+      .map(({ address }) => ({ device, address })),
+  );
+}
+
+export function hostIdOf(given: string | undefined, machine = hostname()): string {
+  const [short = ''] = machine.split('.');
+  const id = plainValue(given ?? short.replaceAll('_', '-')).toLowerCase();
+  if (nameSchema.safeParse(id).success) return id;
+  const cause = given === undefined ? `the hostname '${machine}' cannot be used: ` : '';
+  throw invalidField('host-id', `${cause}expected a–z 0–9 and - between them, at most 63`);
+}
+
+/** IPv6 addresses only if there is no IPv4 address. */
+function preferred(addresses: readonly OwnAddress[]): readonly OwnAddress[] {
+  const ipv4 = addresses.filter(({ address }) => !address.includes(':'));
+  return ipv4.length > 0 ? ipv4 : addresses;
+}
+
+export const candidatesOf = (own: readonly OwnAddress[]): readonly OwnAddress[] =>
+  preferred(own.filter(({ device }) => !localDevices.test(device)));
+
+const listed = (addresses: readonly OwnAddress[]): string =>
+  addresses.map(({ address, device }) => `${address} (${device})`).join(', ') || 'none';
+
+/** `given`: an address of this machine, or the name of its interface. */
+export function givenAddress(given: string, own = ownAddresses()): string {
+  const text = plainValue(given);
+  const parsed = parseAddress(text.replace(/\/\d+$/, '').replace(/^\[(.*)\]$/, '$1'));
+  const wanted = parsed.ok ? formatAddress(parsed.value) : undefined;
+  const [found] = preferred(own.filter((each) => each.address === wanted || each.device === text));
+  if (found !== undefined) return found.address;
+  const problem = `'${text}' is not an address or interface at which other hosts can reach this machine`;
+  throw invalidField('address', `${problem}; it has ${listed(candidatesOf(own))}`);
+}
+
+/** `usual`: the address that this machine already uses in another cluster. */
+export async function chooseAddress(usual: string | undefined, mayAsk: boolean): Promise<string> {
+  const own = ownAddresses();
+  if (usual !== undefined && own.some(({ address }) => address === usual)) return usual;
+  const candidates = candidatesOf(own);
+  if (candidates.length === 1) return candidates[0]?.address ?? '';
+  if (candidates.length === 0 || !mayAsk || !process.stdin.isTTY || !stderr.isTerminal) {
+    const message = `Cannot choose the address at which other hosts reach this machine; it has ${listed(candidates)}`;
+    const facts = { hint: 'Give one with --address.' };
+    throw new SkeinError('invalid_request', message, { field: 'address', facts });
+  }
+  for (const [at, each] of candidates.entries()) stderr.line(`  ${at + 1}  ${listed([each])}`);
+  const answer = await stderr.ask('At which address do other hosts reach this machine? ');
+  const numbered = /^\s*\d+\s*$/.test(answer) ? candidates[Number(answer) - 1] : undefined;
+  return numbered?.address ?? givenAddress(answer, own);
+}
+
+/** For a repeated command: it changes no choice of the first. */
+export function demandSameChoices(
+  host: HostDescription,
+  { address, hostId, gossipPort, store }: HostOptions & { readonly store?: string | undefined },
+): void {
+  const choices = [
+    ['address', address === undefined ? undefined : givenAddress(address), host.address],
+    ['host-id', hostId === undefined ? undefined : hostIdOf(hostId), host.hostId],
+    ['gossip-port', gossipPort, host.ports.gossip],
+    ['store', store, host.store ?? 'its own'],
+  ] as const;
+  for (const [field, given, kept] of choices) {
+    if (given === undefined || given === kept) continue;
+    const message = `This machine is already set up, with another ${field}: ${kept}`;
+    throw new SkeinError('already_set_up', message, { field });
+  }
+}

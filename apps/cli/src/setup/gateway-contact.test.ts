@@ -1,0 +1,98 @@
+// The first contact of `skein join`, with servers on loopback that have real certificates.
+
+import { afterEach, beforeAll, describe, expect, it } from '@jest/globals';
+import { createHash, X509Certificate } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import type { CertificateAndKey } from '@skein/authority';
+import { portProbeText, type ClusterToken } from '@skein/contracts';
+import { createCluster, managerCertificate } from '@skein/install';
+import { contactCluster, demandDatagrams, demandReachable } from './gateway-contact';
+
+const address = '127.0.0.1';
+let ours: CertificateAndKey & { ca: string };
+let theirs: typeof ours;
+let server: Server;
+let paths: string[];
+
+async function certified(): Promise<typeof ours> {
+  const { secrets, access } = await createCluster(Date.now());
+  const made = await managerCertificate(secrets, access.ca, { id: 'h1', address }, Date.now());
+  return { ...made, ca: access.ca };
+}
+
+beforeAll(async () => {
+  [ours, theirs] = [await certified(), await certified()];
+}, 60_000);
+afterEach(() => {
+  server.close();
+  server.closeAllConnections();
+});
+
+/** Returns a token of our cluster that names the server. */
+async function serve({ certificate, key }: CertificateAndKey, aheadMs = 0): Promise<ClusterToken> {
+  paths = [];
+  server = createServer({ cert: certificate, key }, (request, answer) => {
+    paths.push(request.url ?? '');
+    answer.setHeader('date', new Date(Date.now() + aheadMs).toUTCString()).end('{}');
+  });
+  await once(server.listen(0, address), 'listening');
+  const fingerprint = createHash('sha256').update(new X509Certificate(ours.ca).raw).digest('hex');
+  const { port } = server.address() as AddressInfo;
+  return { addresses: [address], port, fingerprint, joinToken: '' };
+}
+
+const enrol = async (token: ClusterToken) =>
+  (await contactCluster(token)).api.post('/v1/enrolments', {});
+
+describe('a joining machine', () => {
+  it('asks the manager that answers', async () => {
+    await enrol({ ...(await serve(ours)), addresses: ['127.0.0.2', address] });
+    expect(paths).toEqual(['/healthz', '/v1/enrolments']);
+  });
+
+  it('sends no secret to another cluster', async () => {
+    await expect(enrol(await serve(theirs))).rejects.toMatchObject({ code: 'wrong_cluster' });
+    expect(paths).toEqual(['/healthz']);
+  });
+
+  it('sends no secret to a server that only shows the right root', async () => {
+    const certificate = theirs.certificate.replace(theirs.ca, ours.ca);
+    await expect(enrol(await serve({ ...theirs, certificate }))).rejects.toThrow();
+    expect(paths).not.toContain('/v1/enrolments');
+  }, 20_000);
+
+  it.each([
+    [3 * 3_600_000, '3 hours behind'],
+    [-600_000, '10 minutes ahead of'],
+  ])('names the clock if that of the manager is %d ms ahead', async (aheadMs, text) => {
+    await expect(enrol(await serve(ours, aheadMs))).rejects.toThrow(text);
+  });
+
+  it('names a port that it cannot reach', async () => {
+    const token = await serve(ours);
+    const closed = { name: 'h2', address: '127.0.0.2', port: token.port };
+    const text = `Cannot reach port ${token.port}/tcp of`;
+    await expect(enrol({ ...token, addresses: [closed.address] })).rejects.toThrow(text);
+    await expect(demandReachable([closed], address)).rejects.toThrow(text);
+    expect(await demandReachable([closed, { ...closed, address }], address)).toEqual([
+      `${text} h2 at 127.0.0.2 (connection refused)`,
+    ]);
+  });
+
+  it('names a port at which no datagram arrives', async () => {
+    const token = await serve(ours);
+    const contact = await contactCluster(token);
+    const sender = createSocket('udp4');
+    try {
+      const send = async () => sender.send(portProbeText, token.port, address);
+      await demandDatagrams(contact, [token.port], send);
+      const lost = demandDatagrams(contact, [token.port], async () => undefined);
+      await expect(lost).rejects.toThrow(`port ${token.port}/udp of this machine`);
+    } finally {
+      sender.close();
+    }
+  }, 20_000);
+});

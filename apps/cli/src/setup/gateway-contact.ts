@@ -1,0 +1,176 @@
+// The first contact of a joining machine with its cluster. The token's secret is sent only to a gateway whose certificate the cluster's
+// root has signed, and the token's fingerprint says which root that is.
+
+import { X509Certificate } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import { request } from 'node:https';
+import { createConnection } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import { portProbeText, type ClusterToken } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
+import { hostAndPort } from '@skein/install';
+import { Api } from '../client/api';
+import { checkFailed } from './machine-checks';
+
+const connectTimeoutMs = 5_000;
+/** Credentials of hosts last an hour, and certificates are valid from an hour before they were made. */
+const maxClockErrorMs = 300_000;
+const probeRounds = 3;
+const probeWaitMs = 500;
+
+export interface Contact {
+  readonly api: Api;
+  readonly manager: string;
+  /** The address of this machine from which the manager is reached. */
+  readonly ownAddress: string;
+}
+
+/** With the first manager that answers. `from`: the address of this machine to use. */
+export async function contactCluster(token: ClusterToken, from?: string): Promise<Contact> {
+  const others = new AbortController();
+  const attempts = token.addresses.map((address) => greet(address, token, from, others.signal));
+  try {
+    return await Promise.any(attempts);
+  } catch (thrown) {
+    const errors = (thrown as AggregateError).errors as Error[];
+    const refusal = errors.find((each) => each instanceof SkeinError);
+    if (refusal !== undefined) throw refusal;
+    const tried = token.addresses.map((address, at) => `${address} (${reasonOf(errors[at])})`);
+    throw blocked(`${token.port}/tcp`, tried.join(', '));
+  } finally {
+    others.abort();
+  }
+}
+
+/** Sends nothing secret, so it can ask a server that it does not trust yet. */
+function greet(
+  manager: string,
+  { port, fingerprint }: ClusterToken,
+  localAddress: string | undefined,
+  signal: AbortSignal,
+): Promise<Contact> {
+  const url = `https://${hostAndPort(manager, port)}`;
+  const options = { rejectUnauthorized: false, agent: false, timeout: connectTimeoutMs, signal };
+  return new Promise((resolve, reject) => {
+    const asked = request(`${url}/healthz`, { ...options, localAddress }, (answer) => {
+      const socket = answer.socket as TLSSocket;
+      const ca = rootIn(socket.getPeerCertificate(true), fingerprint);
+      const ownAddress = socket.localAddress ?? '';
+      asked.destroy();
+      if (ca === undefined) {
+        const message = `The server at ${url} does not have the certificate of the token's cluster`;
+        return reject(new SkeinError('wrong_cluster', message));
+      }
+      const aheadMs = Date.now() - Date.parse(answer.headers.date ?? '');
+      if (Math.abs(aheadMs) > maxClockErrorMs) return reject(wrongClock(aheadMs, manager));
+      const api = new Api({ url, ca, token: undefined, source: 'the token', localAddress });
+      resolve({ api, manager, ownAddress });
+    });
+    asked.on('timeout', () => asked.destroy(new Error('no answer')));
+    asked.on('error', reject).end();
+  });
+}
+
+/** In PEM. Anybody can send this certificate: only a connection that trusts it alone shows that it has signed the server's. */
+function rootIn(first: DetailedPeerCertificate, fingerprint: string): string | undefined {
+  const chain = new Set([first]);
+  for (const each of chain) {
+    if (each.fingerprint256?.replaceAll(':', '').toLowerCase() === fingerprint) {
+      return new X509Certificate(each.raw).toString();
+    }
+    if (each.issuerCertificate) chain.add(each.issuerCertificate);
+  }
+  return undefined;
+}
+
+function wrongClock(aheadMs: number, manager: string): SkeinError {
+  const minutes = Math.round(Math.abs(aheadMs) / 60_000);
+  const amount = minutes < 120 ? `${minutes} minutes` : `${Math.round(minutes / 60)} hours`;
+  return checkFailed(
+    `The clock of this machine is ${amount} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${manager}`,
+    'Correct the wrong one: timedatectl set-ntp true',
+  );
+}
+
+const reasons: Readonly<Record<string, string>> = {
+  ECONNREFUSED: 'connection refused',
+  EHOSTUNREACH: 'host unreachable',
+  ENETUNREACH: 'no route',
+  EPROTO: 'answers without TLS',
+};
+const reasonOf = (error: NodeJS.ErrnoException | undefined): string =>
+  reasons[error?.code ?? ''] ?? error?.message ?? '';
+
+const blocked = (port: string, where: string): SkeinError =>
+  checkFailed(
+    `Cannot reach port ${port} of ${where}`,
+    `Open ${port} in the firewalls between the hosts. 'skein status' on that host shows whether Skein runs there.`,
+  );
+
+export interface Listener {
+  readonly name: string;
+  readonly address: string;
+  readonly port: number;
+}
+
+/** Throws if none of them accepts a connection. Returns a text for each that does not. */
+export async function demandReachable(all: readonly Listener[], from: string): Promise<string[]> {
+  const faults = await Promise.all(all.map((each) => connectionFault(each, from)));
+  const failed = all.flatMap(({ name, address, port }, at) =>
+    faults[at] === undefined
+      ? []
+      : { port: `${port}/tcp`, where: `${name} at ${address} (${faults[at]})` },
+  );
+  const [first] = failed;
+  if (first !== undefined && failed.length === all.length) throw blocked(first.port, first.where);
+  return failed.map(({ port, where }) => blocked(port, where).message);
+}
+
+export function connectionFault(
+  { address: host, port }: Omit<Listener, 'name'>,
+  from?: string,
+): Promise<string | undefined> {
+  const own = from === undefined ? {} : { localAddress: from };
+  const socket = createConnection({ host, port, timeout: connectTimeoutMs, ...own });
+  return new Promise<string | undefined>((resolve) => {
+    socket.on('connect', () => resolve(undefined)).on('timeout', () => resolve('no answer'));
+    socket.on('error', (error) => resolve(reasonOf(error)));
+  }).finally(() => socket.destroy());
+}
+
+/** Throws unless the datagrams arrive that `ask` lets a manager send. Skips ports that are in use, as by another overlay. */
+export async function demandDatagrams(
+  { manager, ownAddress: address }: Contact,
+  ports: readonly number[],
+  ask: (ports: number[]) => Promise<unknown>,
+): Promise<void> {
+  const missing = new Set<number>();
+  const arrived = new AbortController();
+  const sockets = ports.map(async (port) => {
+    const socket = createSocket(address.includes(':') ? 'udp6' : 'udp4');
+    socket.on('message', (message) => {
+      if (message.toString() === portProbeText) missing.delete(port);
+      if (missing.size === 0) arrived.abort();
+    });
+    await new Promise((resolve) =>
+      socket.on('error', resolve).bind({ address, port }, () => resolve(missing.add(port))),
+    );
+    return socket;
+  });
+  const open = await Promise.all(sockets);
+  try {
+    for (let round = 0; round < probeRounds && missing.size > 0; round += 1) {
+      await ask([...missing]);
+      await delay(probeWaitMs, undefined, { signal: arrived.signal }).catch(() => undefined);
+    }
+  } finally {
+    for (const socket of open) socket.close();
+  }
+  if (missing.size === 0) return;
+  const names = [...missing].map((port) => `${port}/udp`).join(' and ');
+  throw checkFailed(
+    `Packets from ${manager} to port ${names} of this machine (${address}) do not arrive`,
+    `Open ${names} in the firewalls between all hosts. There must be no NAT between them.`,
+  );
+}

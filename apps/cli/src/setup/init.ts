@@ -1,0 +1,202 @@
+// skein init: creates a cluster with this machine as its first manager. If it is repeated, it starts what is missing and prints a new token.
+
+import { join } from 'node:path';
+import { parseEtcdAddress, plainValue } from '@skein/basics';
+import { colors, Output } from '@skein/cli-output';
+import { SkeinError } from '@skein/errors';
+import {
+  clusterIdOf,
+  configFolder,
+  createCluster,
+  defaultPorts,
+  managerCertificate,
+  putFile,
+  readSetup,
+  rootKeysName,
+  type HostSetup,
+} from '@skein/install';
+import { cidr, containsCidr } from '@skein/ip';
+import { findProgram } from '@skein/local-cluster';
+import { homeFolder } from '@skein/machine';
+import { managerGateway } from '../client/address';
+import { Api } from '../client/api';
+import { invalidField } from '../invalid-field';
+import { bringUp, orUndo } from './bring-up';
+import {
+  chooseAddress,
+  demandSameChoices,
+  givenAddress,
+  hostIdOf,
+  type HostOptions,
+} from './choices';
+import { connectionFault } from './gateway-contact';
+import {
+  checkClock,
+  checkFailed,
+  checkFirewall,
+  checkKernel,
+  chooseGossipPort,
+  demandFreePorts,
+  demandRootAndSystemd,
+  demandUnused,
+  portsToOpen,
+  routedPrefixes,
+} from './machine-checks';
+import { connectRuntimes, findDocker, type Docker } from './runtimes';
+import { Steps } from './steps';
+
+export interface InitOptions extends HostOptions {
+  readonly store?: string | undefined;
+}
+
+/** Enough for the first day of a cluster. */
+const firstToken = { uses: 100, ttlMs: 86_400_000 };
+const rootKeysPath = join(configFolder, rootKeysName);
+
+export async function init(given: InitOptions): Promise<void> {
+  const options = { ...given, store: given.store === undefined ? undefined : storeOf(given.store) };
+  const steps = new Steps(new Output(options.json === true));
+  demandRootAndSystemd();
+  const docker = await findDocker();
+  const existing = readSetup();
+  if (existing?.host.role === 'worker') {
+    const message = `This machine is already a worker of the cluster ${existing.host.clusterId}`;
+    throw new SkeinError('already_set_up', message);
+  }
+  if (existing !== undefined) demandSameChoices(existing.host, options);
+  const place = existing?.host ?? (await check(steps, options, docker));
+  const { hostId, address, ports } = place;
+  if (options.dryRun === true) {
+    const { warnings } = steps;
+    return steps.out.show(
+      { hostId, address, ports, warnings },
+      () => 'dry run: nothing was changed',
+    );
+  }
+  if (existing === undefined) await create(steps, place, options.store);
+  else await bringUp(steps, existing);
+
+  const api = new Api(managerGateway()!);
+  await untilAnswered(() => setDefaults(api));
+  const runtimes = await connectRuntimes(steps, docker);
+  const { clusterToken: token, id, expiresAt } = await api.post('/v1/join-tokens', firstToken);
+  const isNew = existing === undefined;
+  const result = { isNew, hostId, address, ports, runtimes, token, tokenId: id, expiresAt };
+  steps.out.show({ ...result, warnings: steps.warnings }, () =>
+    [
+      '',
+      `${isNew ? 'Cluster created' : 'The cluster already exists'}. To add a host, run there:`,
+      '',
+      `  ${colors.bold(`skein join ${token}`)}`,
+      '',
+      `The token is valid for 24 hours and ${firstToken.uses} hosts. For another: skein host token create`,
+      'Create a network with: skein network create web',
+      ...((existing?.host.managers.length ?? 1) < 3
+        ? [
+            'With three hosts, make all of them managers, so that one may fail: skein host promote HOST',
+          ]
+        : []),
+      ...(isNew ? [`The cluster's root key is in ${rootKeysPath}: keep a copy elsewhere.`] : []),
+    ].join('\n'),
+  );
+}
+
+function storeOf(text: string): string {
+  const plain = plainValue(text).replace(/^etcds?:/i, (scheme) => scheme.toLowerCase());
+  try {
+    parseEtcdAddress(plain);
+    return plain;
+  } catch (thrown) {
+    throw invalidField('store', (thrown as Error).message);
+  }
+}
+
+type Place = Pick<HostSetup['host'], 'hostId' | 'address' | 'ports'>;
+
+async function check(steps: Steps, options: InitOptions, docker?: Docker): Promise<Place> {
+  demandUnused();
+  const hostId = hostIdOf(options.hostId);
+  const address =
+    options.address === undefined
+      ? await chooseAddress(docker?.swarmAddress, options.json !== true)
+      : givenAddress(options.address);
+  await steps.out.progress('checking the kernel', checkKernel(steps));
+  findProgram('nats-server', homeFolder(), process.env['PATH'] ?? '');
+  const gossip = chooseGossipPort(address, { given: options.gossipPort });
+  const ports = { ...defaultPorts, gossip };
+  demandFreePorts(address, ports, true);
+  if (options.store !== undefined)
+    await steps.out.progress('asking etcd', checkEtcd(options.store));
+  await checkClock(steps);
+  await checkFirewall(steps, portsToOpen(ports, true));
+  const whole = (await routedPrefixes()).find((each) =>
+    containsCidr(cidr(each), cidr('10.0.0.0/8')),
+  );
+  if (whole !== undefined) {
+    steps.warn(
+      `This machine routes ${whole}, so no default subnet is free: give networks a --subnet`,
+    );
+  }
+  steps.done(
+    `Checked kernel, clock, firewall, routes and ports: ${portsToOpen(ports, true).join(' ')}`,
+  );
+  return { hostId, address, ports };
+}
+
+async function checkEtcd(store: string): Promise<void> {
+  const { members } = parseEtcdAddress(store);
+  const faults = await Promise.all(
+    members.map((member) => {
+      const [, address = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(member) ?? [];
+      return connectionFault({ address, port: Number(port) });
+    }),
+  );
+  if (faults.includes(undefined)) return;
+  const tried = members.map((member, at) => `${member} (${faults[at]})`).join(', ');
+  throw checkFailed(
+    `Cannot reach etcd at ${tried}`,
+    'Check --store, and the firewalls on the way.',
+  );
+}
+
+async function create(steps: Steps, place: Place, store: string | undefined): Promise<void> {
+  const { hostId: id, address } = place;
+  const { rootKeys, secrets, access } = await createCluster(Date.now());
+  const certificate = await managerCertificate(secrets, access.ca, { id, address }, Date.now());
+  const setup: HostSetup = {
+    host: {
+      ...{ format: 1, ...place, role: 'manager', clusterId: clusterIdOf(access.ca) },
+      ...{ managers: [{ id, address }], voters: [id], store },
+    },
+    access,
+    manager: { secrets, certificate },
+  };
+  await orUndo(steps, setup, async () => {
+    putFile('/', {
+      path: rootKeysPath,
+      mode: 0o600,
+      text: `${JSON.stringify(rootKeys, null, 2)}\n`,
+    });
+    steps.done(`Created the keys of cluster ${setup.host.clusterId}`);
+    await bringUp(steps, setup);
+  });
+}
+
+/** Keeps defaults that an operator has set. */
+async function setDefaults(api: Api): Promise<void> {
+  const { revision } = await api.get('/v1/cluster/defaults');
+  if (revision === 0) await api.patch('/v1/cluster/defaults', { services: 'vip', outbound: true });
+}
+
+/** The host can be up before the gateway listens. */
+async function untilAnswered(ask: () => Promise<void>): Promise<void> {
+  const endMs = performance.now() + 30_000;
+  for (;;) {
+    try {
+      return await ask();
+    } catch (thrown) {
+      if (!SkeinError.from(thrown).retryable || performance.now() > endMs) throw thrown;
+      await new Promise((resolve) => setTimeout(resolve, 200));
+    }
+  }
+}

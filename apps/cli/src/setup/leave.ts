@@ -1,0 +1,83 @@
+// skein leave: removes this host from its cluster, and from the machine all that `join` or `init` has put there.
+
+import { Output } from '@skein/cli-output';
+import { SkeinError } from '@skein/errors';
+import { readSetup, systemctl, type HostSetup } from '@skein/install';
+import { agentUnit } from '../client/local-agent';
+import { demandConsent } from '../session';
+import { tellCluster } from './departure';
+import { demandRootAndSystemd } from './machine-checks';
+import { Steps } from './steps';
+import { stopHost, wipeHost } from './wipe';
+
+export interface LeaveOptions {
+  readonly json?: boolean;
+  readonly force?: boolean;
+  readonly yes?: boolean;
+}
+
+export async function leave({ json = false, force = false, yes }: LeaveOptions): Promise<void> {
+  const steps = new Steps(new Output(json));
+  demandRootAndSystemd();
+  const setup = readSetup();
+  if (setup === undefined) {
+    throw new SkeinError('agent_not_installed', 'This machine has not joined a cluster', {
+      facts: {
+        hint: "An agent from 'skein agent install' is removed with 'skein agent uninstall'.",
+      },
+    });
+  }
+  const { hostId, role, managers } = setup.host;
+  const isLast = role === 'manager' && managers.length === 1;
+  if (role === 'manager' && !force) throw managerStays(hostId, isLast);
+  const question = isLast
+    ? `Delete the cluster, with its keys and all its networks?`
+    : `Remove manager ${hostId} without a demotion?`;
+  if (role === 'manager' && !(await demandConsent(question, yes))) return;
+
+  const isRemoved = role === 'worker' && (await depart(steps, setup, force));
+  await steps.out.progress('stopping', stopHost());
+  const left = await steps.run(
+    'cleaning up',
+    wipeHost(setup),
+    () => 'Removed keys, data and networks from this machine',
+  );
+  for (const { path, reason } of left) steps.warn(`Left ${path}: ${reason}`);
+  steps.out.show({ hostId, isRemoved, left, warnings: steps.warnings }, () => {
+    if (isLast) return "\nThe cluster is deleted. On its other hosts, run 'skein leave --force'.";
+    if (isRemoved) return `\nHost ${hostId} has left the cluster.`;
+    return `\nThe cluster still lists this host. When its containers have ended, run on a manager: skein host remove ${hostId}`;
+  });
+}
+
+function managerStays(hostId: string, isLast: boolean): SkeinError {
+  const hint = isLast
+    ? 'To delete the cluster with all its networks, add --force.'
+    : `First run: skein host demote ${hostId}`;
+  const message = `Host ${hostId} is ${isLast ? 'the only' : 'a'} manager of its cluster`;
+  return new SkeinError('host_in_use', message, { facts: { hint } });
+}
+
+/** Returns whether the cluster has removed the host. If it refuses without `force`, the agent keeps running. */
+async function depart(steps: Steps, setup: HostSetup, force: boolean): Promise<boolean> {
+  const tell = async (): Promise<void> => {
+    await tellCluster(setup, true);
+    await systemctl('stop', agentUnit);
+    await tellCluster(setup, false).catch(async (thrown: unknown) => {
+      if (!force) await systemctl('start', agentUnit);
+      throw thrown;
+    });
+  };
+  try {
+    await steps.run('telling the cluster', tell(), () => 'Removed the host from the cluster');
+    return true;
+  } catch (thrown) {
+    const { code, message } = SkeinError.from(thrown);
+    if (force) {
+      steps.warn(message);
+      return false;
+    }
+    const first = code === 'host_in_use' ? 'Stop its containers' : 'Try again later';
+    throw new SkeinError(code, message, { facts: { hint: `${first}, or add --force.` } });
+  }
+}

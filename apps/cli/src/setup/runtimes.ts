@@ -1,0 +1,86 @@
+// Connects the container runtimes of this machine to its agent. None is restarted, and none of their settings change.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { SkeinError } from '@skein/errors';
+import { dockerSocket, putFile, systemctl } from '@skein/install';
+import { homeFolder, readOwnFile } from '@skein/machine';
+import * as z from 'zod';
+import { askEngine } from '../client/engine';
+import { ensureSwarmPlugin } from '../commands/docker-swarm';
+import { hasProgram, outputOf } from './programs';
+import type { Steps } from './steps';
+
+const infoSchema = z.object({
+  ServerVersion: z.string(),
+  Swarm: z.object({ LocalNodeState: z.string(), NodeAddr: z.string() }).partial().nullish(),
+});
+
+export interface Docker {
+  readonly version: string;
+  /** Present on a node of a swarm. */
+  readonly swarmAddress: string | undefined;
+}
+
+/** Undefined if no engine runs. */
+export async function findDocker(): Promise<Docker | undefined> {
+  const isActive = async (unit: string): Promise<boolean> =>
+    (await outputOf('systemctl', 'is-active', unit)) !== undefined;
+  // A request would start a Docker that the operator has stopped.
+  if ((await isActive('docker.socket')) && !(await isActive('docker.service'))) return undefined;
+  const answer = await askEngine(dockerSocket, 'GET', '/info').catch(() => undefined);
+  const { data } = infoSchema.safeParse(answer?.body);
+  if (data === undefined) return undefined;
+  const { LocalNodeState: state, NodeAddr: address = '' } = data.Swarm ?? {};
+  return { version: data.ServerVersion, swarmAddress: state === 'active' ? address : undefined };
+}
+
+/** Returns their names. A runtime that can't be connected is a warning, since the host works without it. */
+export async function connectRuntimes(steps: Steps, docker: Docker | undefined): Promise<string[]> {
+  const found: string[] = [];
+  const connect = async (name: string, work: () => Promise<string> | string): Promise<void> => {
+    try {
+      steps.done(`${name}: ${await steps.out.progress(name, Promise.resolve().then(work))}`);
+      found.push(name);
+    } catch (thrown) {
+      steps.warn(`${name} cannot use the networks yet: ${SkeinError.from(thrown).message}`);
+    }
+  };
+  const hasDocker = docker !== undefined || (await hasProgram('dockerd'));
+  // It finds the agent's socket by itself.
+  if (hasDocker) await connect('Docker', () => 'docker run --network NAME …');
+  if (docker?.swarmAddress !== undefined) {
+    await connect('Docker Swarm', async () => {
+      await ensureSwarmPlugin(dockerSocket);
+      return 'docker service create --network NAME_swarm …';
+    });
+  }
+  if (await hasProgram('podman')) await connect('Podman', connectPodman);
+  // Docker installs containerd for its own use.
+  if ((await hasProgram('nerdctl')) || (!hasDocker && (await hasProgram('containerd')))) {
+    await connect('containerd', () => installPlugin(cniFolders(), forEachNetwork));
+  }
+  if (found.length === 0 && !hasDocker) {
+    steps.done('No container runtime found. Docker works as soon as it is installed.');
+  }
+  return found;
+}
+
+const forEachNetwork = 'for each network, skein cni install --network NAME';
+/** Debian's runtimes look in the second. */
+const cniFolders = (): string[] => ['/opt/cni/bin', ...['/usr/lib/cni'].filter(existsSync)];
+
+async function connectPodman(): Promise<string> {
+  // The agent reads the health of containers there.
+  await systemctl('enable', '--now', 'podman.socket').catch(() => undefined);
+  const backend = await outputOf('podman', 'info', '--format', '{{.Host.NetworkBackend}}');
+  if (backend?.trim() !== 'netavark') return installPlugin(cniFolders(), forEachNetwork);
+  const usage = 'for each network, podman network create -d skein NAME';
+  return installPlugin(['/usr/local/libexec/netavark'], usage);
+}
+
+function installPlugin(folders: readonly string[], usage: string): string {
+  const text = readOwnFile(join(homeFolder(), 'deploy/cni/skein'));
+  for (const folder of folders) putFile('/', { path: join(folder, 'skein'), mode: 0o755, text });
+  return usage;
+}

@@ -1,0 +1,26 @@
+// The progress of `init`, `join` and `leave` on standard error: a line for each step, with a spinner while it runs.
+
+import { colors, type Output } from '@skein/cli-output';
+
+export class Steps {
+  /** For `--json`, which prints no progress. */
+  readonly warnings: string[] = [];
+
+  constructor(readonly out: Output) {}
+
+  /** `done` gives the line for the finished step. */
+  async run<T>(what: string, work: Promise<T>, done: (result: T) => string): Promise<T> {
+    const result = await this.out.progress(what, work);
+    this.done(done(result));
+    return result;
+  }
+
+  done(text: string): void {
+    this.out.note(`${colors.green('✔')} ${text}`);
+  }
+
+  warn(text: string): void {
+    this.warnings.push(text);
+    this.out.note(`${colors.yellow('!')} ${text}`);
+  }
+}

@@ -1,0 +1,24 @@
+// Removes from this machine all that `init` or `join` has put there.
+
+import { rmSync } from 'node:fs';
+import { removeHost, stateDir, systemctl, type HostSetup } from '@skein/install';
+import { homeFolder } from '@skein/machine';
+import { cleanUp } from '../commands/agent';
+
+export async function stopHost(): Promise<void> {
+  // Fails if the units have not been installed yet.
+  await systemctl('stop', 'skein.target', 'skein@*.service', 'skein-agent.service').catch(() => '');
+  await systemctl('reset-failed', 'skein*');
+}
+
+/** After `stopHost`. Returns what stays for running containers. */
+export async function wipeHost(setup: HostSetup): Promise<{ path: string; reason: string }[]> {
+  const left = cleanUp(homeFolder());
+  const ofServices = ['nats', 'consensus', 'ipam', 'registry', 'gateway'].flatMap((name) => [
+    `/var/lib/skein-${name}`,
+    `/var/lib/private/skein-${name}`,
+  ]);
+  for (const folder of [stateDir, ...ofServices]) rmSync(folder, { recursive: true, force: true });
+  removeHost(setup);
+  return left;
+}

@@ -1,0 +1,32 @@
+// Tells a machine before it joins whether its registration would be refused, and what it should know of the cluster. Changes nothing.
+
+import type { checkJoinContract, ParsedRequestOf, ReplyOf } from '@skein/contracts';
+import { cidr, overlaps } from '@skein/ip';
+import type { RequestContext } from '@skein/messaging';
+import type { Domain } from '../domain';
+
+/** Enough to see whether a firewall blocks gossip. */
+const maxPeers = 3;
+const maxOverlaps = 20;
+
+export async function checkNewHost(
+  { registry, view }: Pick<Domain, 'registry' | 'view'>,
+  { host, vtep, bootId = '', routes = [] }: ParsedRequestOf<typeof checkJoinContract>,
+  context: RequestContext,
+): Promise<ReplyOf<typeof checkJoinContract>> {
+  await registry.demandWelcome({ id: host, name: host, vtep, bootId }, context);
+  const up = view.state.hosts().filter(({ id, state }) => state === 'up' && id !== host);
+  const routed = routes.map((route) => ({ route, prefix: cidr(route) }));
+  const clashes = view.state.networks().flatMap(({ name: network, subnets }) =>
+    subnets.flatMap((subnet) => {
+      const own = cidr(subnet.cidr);
+      return routed.flatMap(({ route, prefix }) =>
+        overlaps(own, prefix) ? { network, route } : [],
+      );
+    }),
+  );
+  return {
+    peers: up.slice(0, maxPeers).map(({ id, gossip }) => ({ host: id, gossip })),
+    overlaps: clashes.slice(0, maxOverlaps),
+  };
+}
