@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
 import { examineAll } from '../../apps/cli/src/commands/doctor';
 import { apiOf } from '../support/cli-api';
+import { eventually } from '../support/eventually';
 import { Stack } from '../support/stack';
 
 let stack: Stack;
@@ -81,6 +82,55 @@ it('reports a registry whose disk is full', async () => {
   await onData('umount $data');
   expect(await ofRegistry()).toEqual([]);
 }, 60_000);
+
+it('uses the last backend of a host whose agent was killed, and refuses its clients once the host is silent', async () => {
+  const { control } = stack.cluster;
+  await stack.call('POST', '/v1/networks', {
+    name: 'shop',
+    subnets: [{ cidr: '10.81.0.0/24' }],
+    services: 'vip',
+  });
+  for (const spec of [
+    { name: 'client', host: 'h1' },
+    { name: 'last', host: 'h3', service: 'api' },
+  ]) {
+    const { netns } = await control.call('addContainer', { name: spec.name });
+    await stack.call('POST', '/v1/networks/shop/endpoints?wait=20000', {
+      ...spec,
+      sandbox: { netns },
+    });
+  }
+  const node = (code: string) => [process.execPath, '-e', code];
+  const argv = node(`net.createServer((socket) => socket.end('served')).listen(80)`);
+  const server = control.call('run', { container: 'last', argv, tag: 'last', timeoutMs: 120_000 });
+  const client = node(
+    `net.connect(80, '10.81.0.254').on('error', ({ code }) => console.log(code)).pipe(process.stdout)`,
+  );
+  const ask = async () =>
+    (
+      await control.call('run', { container: 'client', argv: client, timeoutMs: 5_000 })
+    ).stdout.trim();
+  const host = async (id: string) => (await stack.call('GET', `/v1/hosts/${id}`)).body;
+  const silence =
+    'table inet fault { chain in { type filter hook input priority 0; policy drop; }; }';
+  await eventually(async () => (await ask()) === 'served', 30_000);
+  await control.call('kill', { process: 'agent-h3' });
+  await eventually(async () => (await host('h3')).state === 'down', 30_000);
+  const { revision } = await host('h3');
+  await eventually(async () => (await host('h1')).programmed >= revision, 30_000);
+  expect(await ask()).toBe('served');
+
+  // This agent has never heard of h3 by gossip.
+  await Promise.all(['agent-h1', 'agent-h2'].map((process) => control.call('kill', { process })));
+  await on('h3', ['nft', silence]);
+  await Promise.all(['agent-h1', 'agent-h2'].map((process) => control.call('start', { process })));
+  await eventually(async () => (await ask()) === 'ECONNREFUSED', 30_000);
+  await on('h3', ['nft', 'delete table inet fault']);
+  await eventually(async () => (await ask()) === 'served', 30_000);
+  await control.call('start', { process: 'agent-h3' });
+  await control.call('interrupt', { tag: 'last' });
+  await server;
+}, 120_000);
 
 it('reports a container whose kernel refuses its address', async () => {
   const made = await stack.call('POST', '/v1/networks', {
