@@ -40,6 +40,10 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     './skein token create': 'test/docs/documents.test.ts',
     './skein down': 'test/docs/journeys.test.ts',
   },
+  'docs/access.md': {
+    'ssh ': 'lab/application/src/member-steps.ts',
+    'skein context use': 'apps/cli/src/commands/context.test.ts',
+  },
   'docs/cni.md': {
     'skein network create': 'test/docs/documents.test.ts',
     'skein cni install': 'test/docker/runtimes.test.ts',

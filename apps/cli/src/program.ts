@@ -6,6 +6,7 @@ import { count, label, milliseconds, repeat, seconds } from './command-options';
 import { registerAgentCommands } from './agent-commands';
 import { helpTopics } from './help/topics';
 import { registerCniCommands } from './cni-commands';
+import { registerContextCommands } from './context-commands';
 import { registerDockerCommands } from './docker-commands';
 import { registerBenchCommands } from './bench-commands';
 import { registerJoinCommands } from './join-commands';
@@ -41,6 +42,7 @@ export async function makeProgram(wanted?: string): Promise<SkeinCommand> {
     registerServiceCommands,
     hosts,
     registerTokenCommands,
+    registerContextCommands,
     registerAgentCommands,
     registerCniCommands,
     registerDockerCommands,

@@ -1,6 +1,6 @@
-// Finds the gateway's address and token for a command: SKEIN_URL and SKEIN_TOKEN, else the first `.skein/client.json` in this folder or a
-// parent folder, else the `client.json` that `up` and `demo` of this copy of Skein write, else a manager's
-// /etc/skein/client.env.
+// Finds the gateway's address and token for a command: SKEIN_URL and SKEIN_TOKEN, else the context in SKEIN_CONTEXT, else the first
+// `.skein/client.json` in this folder or a parent folder, else the `client.json` that `up` and `demo` of this copy of Skein write, else
+// the current context, else a manager's /etc/skein/client.env.
 
 import { accessSync, constants } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -15,9 +15,12 @@ import {
   stateFolder,
 } from '@skein/machine';
 import { plainValue } from '@skein/basics';
+import { findContext, readContexts, type Context } from './contexts';
 
 export interface GatewayAddress {
   readonly url: string;
+  /** All gateways of the cluster, `url` first. */
+  readonly urls?: Context['urls'];
   readonly token: string | undefined;
   /** The file or variable with the address, for messages. */
   readonly source: string;
@@ -44,38 +47,56 @@ export function findGateway(
   const givenToken = given(environment['SKEIN_TOKEN']);
   const givenCa = given(environment['SKEIN_CA']);
   const isGiven = givenUrl !== undefined && givenToken !== undefined;
-  const own = isGiven ? undefined : findClientFile(folder, environment['SKEIN_HOME']);
-  const file = own ?? readManagerFile(ofManager);
-  const fileUrl = gatewayUrl(file?.url ?? defaultUrl, file?.path ?? 'default');
-  const url = givenUrl === undefined ? fileUrl : gatewayUrl(givenUrl, 'SKEIN_URL');
-  const source = givenUrl === undefined ? (file?.path ?? 'default') : 'SKEIN_URL';
-  const isSame = new URL(url).origin === new URL(fileUrl).origin;
-  const caPath = givenCa ?? (isSame ? file?.ca : undefined);
-  const place = {
-    url,
-    source,
-    ...(caPath === undefined ? {} : { ca: readCertificates(caPath, 'SKEIN_CA') }),
-  };
-  if (givenToken !== undefined || file?.token === undefined) return { ...place, token: givenToken };
-  if (isSame) return { ...place, token: file.token };
-  return { ...place, token: undefined, tokenElsewhere: file.path };
+  const own = isGiven ? undefined : findOwn(environment, folder);
+  const found = own ??
+    readManagerFile(ofManager) ?? { url: defaultUrl, token: undefined, source: 'default' };
+  const ca = givenCa === undefined ? {} : { ca: readCertificates(givenCa, 'SKEIN_CA') };
+  if (givenUrl === undefined) return { ...found, ...ca, token: givenToken ?? found.token };
+  const url = gatewayUrl(givenUrl, 'SKEIN_URL');
+  const place = { url, token: givenToken, source: 'SKEIN_URL', ...ca };
+  const { urls = [found.url] } = found;
+  if (urls.some((each) => new URL(each).origin === new URL(url).origin))
+    return { ca: found.ca, ...place, token: givenToken ?? found.token };
+  const isWithheld = givenToken === undefined && found.token !== undefined;
+  return isWithheld ? { ...place, tokenElsewhere: found.source } : place;
+}
+
+function findOwn(environment: Environment, folder: string): GatewayAddress | undefined {
+  const chosen = given(environment['SKEIN_CONTEXT']);
+  const file = chosen === undefined ? findClientFile(folder, environment['SKEIN_HOME']) : undefined;
+  if (file !== undefined) return file;
+  const contexts = readContexts(environment);
+  const name = chosen ?? contexts.current;
+  return name === undefined ? undefined : addressOfContext(findContext(contexts, name));
+}
+
+export function addressOfContext({ name, urls, token, ca }: Context): GatewayAddress {
+  return { url: urls[0], urls, token, ca, source: `context ${name}` };
 }
 
 /** The gateway of this manager, whatever the environment says. */
 export function managerGateway(): GatewayAddress {
-  const { url = defaultUrl, token, ca } = readManagerFile(managerFile) ?? {};
-  return { url, token, ca: ca && readCertificates(ca, 'SKEIN_CA'), source: managerFile };
+  return readManagerFile(managerFile) ?? { url: defaultUrl, token: undefined, source: managerFile };
 }
 
 /** Undefined also for users other than root, who can't read it. */
-function readManagerFile(path: string): ClientFile | undefined {
+function readManagerFile(path: string): GatewayAddress | undefined {
   try {
     accessSync(path, constants.R_OK);
   } catch {
     return undefined;
   }
-  const { SKEIN_URL: url, SKEIN_TOKEN: token, SKEIN_CA: ca } = settingsIn(readText(path));
-  return { path, url, token, ca };
+  const {
+    SKEIN_URL: url = defaultUrl,
+    SKEIN_TOKEN: token,
+    SKEIN_CA: ca,
+  } = settingsIn(readText(path));
+  return {
+    url: gatewayUrl(url, path),
+    token,
+    ca: ca && readCertificates(ca, 'SKEIN_CA'),
+    source: path,
+  };
 }
 
 /** An empty variable counts as unset. */
@@ -84,7 +105,7 @@ function given(text: string | undefined): string | undefined {
 }
 
 /** Also accepts addresses such as `localhost:8480`. */
-function gatewayUrl(text: string, source: string): string {
+export function gatewayUrl(text: string, source: string): string {
   const full = text.includes('://') ? text : `http://${text}`;
   if (!URL.canParse(full) || !/^https?:/i.test(full)) {
     const message = `${source}: invalid URL '${text}'; expected for example ${defaultUrl}`;
@@ -94,15 +115,7 @@ function gatewayUrl(text: string, source: string): string {
   return origin + pathname.replace(/\/+$/, '');
 }
 
-interface ClientFile {
-  readonly path: string;
-  readonly url: string | undefined;
-  readonly token: string | undefined;
-  /** Path of a PEM file. */
-  readonly ca?: string | undefined;
-}
-
-function findClientFile(folder: string, home: string | undefined): ClientFile | undefined {
+function findClientFile(folder: string, home: string | undefined): GatewayAddress | undefined {
   const places: string[] = [];
   for (let at = folder; ; at = dirname(at)) {
     places.push(join(at, '.skein'));
@@ -117,10 +130,11 @@ function findClientFile(folder: string, home: string | undefined): ClientFile | 
 }
 
 /** Undefined only if the file does not exist. If an unreadable file were ignored, the command might use another cluster. */
-function readClientFile(path: string): ClientFile | undefined {
+function readClientFile(path: string): GatewayAddress | undefined {
   try {
     const content = readJson(path) as Record<string, unknown> | null;
-    return { path, url: textOf(path, content, 'url'), token: textOf(path, content, 'token') };
+    const url = gatewayUrl(textOf(path, content, 'url') ?? defaultUrl, path);
+    return { url, token: textOf(path, content, 'token'), source: path };
   } catch (cause) {
     if (isMissingFile(cause)) return undefined;
     throw new SkeinError('invalid_request', (cause as Error).message, {

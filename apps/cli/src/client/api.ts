@@ -3,6 +3,7 @@
 import { SkeinError } from '@skein/errors';
 import { GatewayClient } from '@skein/gateway-client';
 import type { GatewayAddress } from './address';
+import { sendToReady } from './ready-gateway';
 import { sendWithNode } from './send-http';
 
 export class Api extends GatewayClient {
@@ -15,7 +16,9 @@ export class Api extends GatewayClient {
       token: address.token,
       name: 'cli',
       attempts,
-      send: (url, request) => sendWithNode(url, request, address),
+      send: sendToReady(address.urls ?? [address.url], (url, request) =>
+        sendWithNode(url, request, address),
+      ),
     });
     this.address = address;
   }

@@ -1,0 +1,41 @@
+// Chooses among the gateways of a cluster, so that a command works while a manager is down.
+
+import type { SendHttp } from '@skein/gateway-client';
+
+/** A gateway that has not answered by then is far slower than any network. */
+const probeMs = 3_000;
+
+/** Sends what is addressed to the first gateway to the one that is ready first. Chooses again after a request without an answer. */
+export function sendToReady(urls: readonly [string, ...string[]], send: SendHttp): SendHttp {
+  const [first] = urls;
+  if (urls.length === 1) return send;
+  let chosen: Promise<string> | undefined;
+  return async (url, request) => {
+    const gateway = await (chosen ??= choose(urls, send).then((found) => found ?? first));
+    try {
+      return await send(gateway + url.slice(first.length), request);
+    } catch (thrown) {
+      chosen = undefined;
+      throw thrown;
+    }
+  };
+}
+
+/** If none is ready, one that answers: it can tell what is wrong. */
+async function choose(urls: readonly string[], send: SendHttp): Promise<string | undefined> {
+  const stop = new AbortController();
+  const timer = setTimeout(() => stop.abort(), probeMs);
+  let answering: string | undefined;
+  const probe = async (url: string): Promise<string> => {
+    const request = { method: 'GET', headers: {}, body: undefined, signal: stop.signal };
+    const reply = await send(`${url}/readyz`, request);
+    await reply.text();
+    answering ??= url;
+    if (reply.status !== 200) throw new Error('not ready');
+    return url;
+  };
+  const found = await Promise.any(urls.map(probe)).catch(() => answering);
+  clearTimeout(timer);
+  stop.abort();
+  return found;
+}
