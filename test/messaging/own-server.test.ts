@@ -1,5 +1,5 @@
 // Which of several servers a process uses. They form no cluster, so a request finds the process only on the server that it is connected to.
-// No interface has the address 127.0.0.2, so that server counts as one of another host.
+// The kernel sends to 127.0.0.2 from 127.0.0.1, so that server counts as one of another host.
 
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals';
 import { Messenger } from '@skein/messaging';

@@ -27,6 +27,7 @@ export async function openConnection(
   const timeoutMs = settings.connectTimeoutMs ?? defaultConnectTimeoutMs;
   const deadline = Deadline.after(timeoutMs);
   let isLogged = false;
+  await ownServer.learn(settings.servers);
   const attempt = async (): Promise<NatsConnection> => {
     const connection = await connect({
       ...connectOptions(settings, deadline),

@@ -1,6 +1,8 @@
 // Keeps a process on the NATS server of its own host, if there is one. The loss of another host then does not interrupt it.
 
-import { networkInterfaces } from 'node:os';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection, Server } from '@nats-io/transport-node';
 
@@ -10,10 +12,19 @@ const answersBeforeReturn = 3;
 
 export class OwnServer {
   #isNext = true;
-  #known: { readonly pool: string; readonly listen: string | undefined } | undefined;
+  /** By the host of a server. */
+  readonly #isOwn = new Map<string, boolean>();
 
   /** `accepts`: whether the server at this address lets this process sign in. Never rejects. */
   constructor(private readonly accepts: (server: string) => Promise<boolean>) {}
+
+  /** To be called before the first attempt to connect. */
+  async learn(servers: readonly string[]): Promise<void> {
+    for (const server of servers.length > 1 ? servers : []) {
+      const host = server.replace(/^.*(\/\/|@)|:\d+$/g, '').replace(/^\[|\]$/g, '');
+      if (!this.#isOwn.has(host)) this.#isOwn.set(host, await isOwnAddress(host));
+    }
+  }
 
   /** For each attempt to connect. Null: the next in the pool. */
   choose(pool: readonly Server[]): Server | null {
@@ -29,6 +40,7 @@ export class OwnServer {
       !connection.isClosed();
       await sleep(tryEveryMs, undefined, { ref: false })
     ) {
+      await this.learn(connection.getServers().map(({ listen }) => listen));
       const own = this.#in(connection.getServers());
       const isAway = own !== undefined && ![own.listen, ''].includes(connection.getServer());
       answers = isAway && (await this.accepts(own.listen)) ? answers + 1 : 0;
@@ -39,25 +51,24 @@ export class OwnServer {
     }
   }
 
-  /** None if all are on this host. Only addresses are recognized, not names. */
+  /** None if all are on this host. */
   #in(pool: readonly Server[]): Server | undefined {
-    if (pool.length < 2) return undefined;
-    const text = String(pool.map(({ listen }) => listen).sort());
-    if (this.#known?.pool !== text) {
-      const addresses = ownAddresses();
-      const own = pool.filter(({ hostname }) => addresses.includes(hostname));
-      this.#known = { pool: text, listen: own.length < pool.length ? own[0]?.listen : undefined };
-    }
-    return pool.find(({ listen }) => listen === this.#known?.listen);
+    const own = pool.filter(({ hostname }) => this.#isOwn.get(hostname));
+    return own.length < pool.length ? own[0] : undefined;
   }
 }
 
-function ownAddresses(): string[] {
+/** Whether the kernel would send from the same address. Nothing is sent. The units of services forbid netlink, which lists addresses. */
+async function isOwnAddress(host: string): Promise<boolean> {
+  if (isIP(host) === 0) return false;
+  const socket = createSocket(isIP(host) === 6 ? 'udp6' : 'udp4');
   try {
-    return Object.values(networkInterfaces()).flatMap((all = []) =>
-      all.map(({ address }) => address),
-    );
+    socket.connect(9, host);
+    await once(socket, 'connect');
+    return socket.address().address === socket.remoteAddress().address;
   } catch {
-    return [];
+    return false;
+  } finally {
+    socket.close();
   }
 }
