@@ -39,10 +39,11 @@ const entrySchema = z.object({
   remedy: z.string().optional(),
 });
 
-/** The latest error that the agent has logged since this time, in milliseconds since 1970. */
-export function loggedError(sinceMs: number): LoggedError | undefined {
+/** The latest error that the agent, or another unit of Skein, has logged since this time, in milliseconds since 1970. */
+export function loggedError(sinceMs: number, unit = agentUnit): LoggedError | undefined {
   // By identifier: a process that exits at once may be gone before the journal finds its unit.
-  const which = ['--identifier=skein-agent', `--since=@${(sinceMs / 1_000).toFixed(3)}`];
+  const identifier = unit.replace('@', '-').replace('.service', '');
+  const which = [`--identifier=${identifier}`, `--since=@${(sinceMs / 1_000).toFixed(3)}`];
   const format = [`--lines=${logLines}`, '--output=cat', '--quiet'];
   try {
     return lastError(

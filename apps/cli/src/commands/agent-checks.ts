@@ -4,7 +4,8 @@ import { existsSync } from 'node:fs';
 import type { LocalStatus } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent, loggedError } from '../client/local-agent';
-import { settingsPath, stateDir } from '@skein/install';
+import { readDescription, settingsPath, stateDir } from '@skein/install';
+import { connectionFault } from '../setup/gateway-contact';
 import { stateOfFault, type Finding } from './finding';
 import { hostFaultText } from './host';
 
@@ -29,6 +30,23 @@ const logAgeMs = 3_600_000;
 /** Whether this machine has an agent and no gateway. */
 export function isWorker(places: AgentPlaces): boolean {
   return existsSync(places.settings) && !existsSync(places.gateway);
+}
+
+/** Whether this worker reaches its managers. Undefined on a host that was set up by hand. */
+export async function checkManagers(): Promise<Finding[] | undefined> {
+  const host = readDescription();
+  if (host === undefined) return undefined;
+  const { managers, ports } = host;
+  const faults = await Promise.all(
+    managers.map(({ address }) => connectionFault({ address, port: ports.nats }, host.address)),
+  );
+  const state = faults.includes(undefined) ? 'warning' : 'broken';
+  return managers.map(({ id, address }, at) => {
+    const [check, fault] = [`manager ${id}`, faults[at]];
+    return fault === undefined
+      ? { check, state: 'ok', detail: 'answers; run doctor there to check the whole cluster' }
+      : { check, state, detail: `cannot reach port ${ports.nats}/tcp of ${address}: ${fault}` };
+  });
 }
 
 export async function checkAgent(places: AgentPlaces): Promise<Finding[]> {

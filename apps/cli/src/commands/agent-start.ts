@@ -91,14 +91,14 @@ export function agentPid(): number {
 /** Throws with the cause if the host does not come up. The agent keeps trying. */
 export async function waitUntilUp(
   stateDir: string,
-  logged: () => LoggedError | undefined,
+  logged: () => Promise<LoggedError | undefined> | LoggedError | undefined,
   timeoutMs = upTimeoutMs,
 ): Promise<void> {
   const endMs = performance.now() + timeoutMs;
   for (;;) {
     const status = await askAgent(stateDir);
     if (status !== null && status.trouble === undefined) return;
-    const error = logged();
+    const error = await logged();
     if (error?.isFinal === true) throw notUp(error.text);
     if (performance.now() > endMs) {
       throw notUp(status?.trouble ?? error?.text ?? 'the agent does not answer');

@@ -1,11 +1,13 @@
 // skein doctor: checks everything from the gateway to the overlay, and the agent and container engines of this machine. Exit code 5 if there is a problem.
 
+import { existsSync } from 'node:fs';
 import type { Alarm } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { all, colors } from '@skein/cli-output';
 import { Api } from '../client/api';
 import type { Session } from '../session';
-import { checkAgent, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
+import { demandRootAndSystemd } from '../setup/machine-checks';
+import { checkAgent, checkManagers, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
 import { checkEngines } from './engine-checks';
 import { stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
@@ -16,6 +18,9 @@ import { bigTcpFindings, mtuFindings } from './underlay-checks';
 const marks = { ok: colors.green('✔'), warning: colors.yellow('!'), broken: colors.red('✘') };
 
 export async function doctor(session: Session) {
+  // Only root can read the files and sockets of a host.
+  if (session.api.address.source === 'default' && existsSync('/etc/skein/host.json'))
+    demandRootAndSystemd();
   // One attempt only, so that problems are reported instead of retried.
   const api = new Api(session.api.address, 1);
   const findings = await session.out.progress('checking', examineAll(api, usualPlaces));
@@ -36,7 +41,9 @@ export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding
     if (api.address.source !== 'default' || !isWorker(places)) return [...findings, ...ofAgent];
     const detail =
       'none is configured, so only this host is checked: to check the cluster, set SKEIN_URL and SKEIN_TOKEN';
-    return [finding('gateway', 'warning', detail), ...ofAgent];
+    const ofManagers = async () =>
+      (await checkManagers()) ?? [finding('gateway', 'warning', detail)];
+    return [...(await examined('managers', ofManagers)), ...ofAgent];
   }
   for (const examine of [readiness, cluster, ipam, registry, hosts, networks, overlay]) {
     findings.push(...(await examine(api)));

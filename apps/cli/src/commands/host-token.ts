@@ -1,6 +1,6 @@
 // skein host token …: join tokens.
 
-import { parseDuration, time } from '@skein/cli-output';
+import { counted, parseDuration, time } from '@skein/cli-output';
 import type { Session } from '../session';
 
 interface CreateOptions {
@@ -20,7 +20,7 @@ export async function create({ api, out }: Session, options: CreateOptions) {
     ...(declaresNetworks === undefined ? {} : { declares: declaresNetworks }),
     ...(manager ? { manager } : {}),
   });
-  const whom = made.host === undefined ? `${made.uses} host(s)` : `host ${made.host}`;
+  const whom = made.host === undefined ? counted(made.uses, 'host') : `host ${made.host}`;
   const facts = `join token for ${whom}, valid until ${time(made.expiresAt)}; it is not shown again`;
   const lines =
     made.clusterToken === undefined

@@ -1,17 +1,19 @@
 // Prints the error of a command to standard error: the message, its code, the field and a hint. The exit code depends on the error code.
 
+import { existsSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { errorCodes, parseErrorHelp, SkeinError } from '@skein/errors';
 import { builtFile, readOwnFile, stderr } from '@skein/machine';
 import { withSources } from '@skein/telemetry';
 import { colors, time } from '@skein/cli-output';
+import { defaultUrl, managerFile } from '../client/address';
 
 /** Prints the error and returns the exit code. */
 export function reportFailure(thrown: unknown, json: boolean): number {
   const error = SkeinError.from(thrown);
   const text = json
     ? JSON.stringify({ error: error.toBody() }, null, 2)
-    : failureText(error, remedyOf(error.code));
+    : failureText(error, hostRemedyOf(error) ?? remedyOf(error.code));
   stderr.line(text);
   if (!(thrown instanceof SkeinError) && process.env['SKEIN_DEBUG'] !== undefined) {
     stderr.line(inspect(withSources(thrown)));
@@ -49,6 +51,14 @@ function firstCause(error: Error): string {
 function factText(name: string, value: unknown): string {
   const isTime = typeof value === 'number' && ['since', 'until', 'at'].includes(name);
   return isTime ? (time(value) ?? '') : String(value);
+}
+
+/** On a host of a cluster, only root on a manager finds a gateway by itself. */
+function hostRemedyOf({ message }: SkeinError): string | undefined {
+  if (!message.endsWith(` at ${defaultUrl}`) || !existsSync('/etc/skein/host.json'))
+    return undefined;
+  if (existsSync(managerFile)) return 'Run it again with sudo.';
+  return "This host is a worker. Run it on a manager ('skein status' lists them), or use 'skein context'.";
 }
 
 /** Without the page there is no hint. */

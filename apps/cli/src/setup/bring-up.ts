@@ -1,23 +1,68 @@
 // The part that `init` and `join` share after their checks: writes the files, starts the units, and waits until the host is up.
 
 import { SkeinError } from '@skein/errors';
-import { ensureHost, ensureUnits, stateDir, unitsOf, type HostSetup } from '@skein/install';
+import {
+  ensureHost,
+  ensureUnits,
+  stateDir,
+  systemctl,
+  unitsOf,
+  type HostSetup,
+} from '@skein/install';
 import { homeFolder } from '@skein/machine';
-import { loggedError } from '../client/local-agent';
+import { loggedError, type LoggedError } from '../client/local-agent';
 import { waitUntilUp } from '../commands/agent-start';
 import { tellCluster } from './departure';
 import { outputOf } from './programs';
 import type { Steps } from './steps';
 import { stopHost, wipeHost } from './wipe';
 
+/** A service may fail once or twice while those that it uses start. */
+const maxRestarts = 3;
+
 export async function bringUp(steps: Steps, setup: HostSetup): Promise<void> {
   const { hostId, address, role } = setup.host;
+  const units = unitsOf(setup.host);
   const sinceMs = Date.now();
-  const started = ensureUnits(homeFolder()).then(() => ensureHost(setup));
+  const start = async (): Promise<void> => {
+    await ensureUnits(homeFolder());
+    // Also resets the counts of restarts.
+    await systemctl('reset-failed', 'skein*');
+    await ensureHost(setup);
+  };
   const what = role === 'manager' ? 'NATS, the manager, the services and the agent' : 'the agent';
-  await steps.run(`starting ${what}`, started, () => `Started ${what}`);
-  const isUp = waitUntilUp(stateDir, () => loggedError(sinceMs));
-  await steps.run('waiting for the host', isUp, () => `Host ${hostId} is up at ${address}`);
+  try {
+    await steps.run(`starting ${what}`, start(), () => `Started ${what}`);
+    const isUp = waitUntilUp(
+      stateDir,
+      async () => (await crashOf(units, sinceMs)) ?? loggedError(sinceMs),
+    );
+    await steps.run('waiting for the host', isUp, () => `Host ${hostId} is up at ${address}`);
+  } catch (thrown) {
+    const { message } = SkeinError.from(thrown);
+    const cause = message.replace(/^The agent is installed.*?: |\nSee "systemctl.*/g, '');
+    // The first unit with an error is likely the cause, since each uses those before it.
+    const [logged] = units.flatMap((unit) => {
+      const text = unit.includes('nats') ? undefined : loggedError(sinceMs, unit)?.text;
+      return text === undefined ? [] : { unit, text };
+    });
+    const isNew = logged !== undefined && !cause.includes(logged.text);
+    const more = isNew ? `\n  ${logged.unit}: ${logged.text}` : '';
+    throw new SkeinError('unavailable', `Host ${hostId} is not up: ${cause}${more}`, {
+      facts: { hint: logHint },
+    });
+  }
+}
+
+const logHint = "The log: journalctl -u 'skein*'";
+
+async function crashOf(units: string[], sinceMs: number): Promise<LoggedError | undefined> {
+  const counts = await outputOf('systemctl', 'show', '--property=NRestarts', '--value', ...units);
+  const unit =
+    units[(counts?.match(/\d+/g) ?? []).findIndex((each) => Number(each) >= maxRestarts)];
+  if (unit === undefined) return undefined;
+  const text = loggedError(sinceMs, unit)?.text ?? 'it has logged no error';
+  return { text: `${unit} does not keep running: ${text}`, isFinal: true };
 }
 
 /** Removes a new host again if `work` fails, so that the next attempt starts afresh. */
@@ -26,12 +71,9 @@ export async function orUndo(steps: Steps, setup: HostSetup, work: () => Promise
     await work();
   } catch (thrown) {
     const { code, message } = SkeinError.from(thrown);
-    const failing = await failingUnits(setup);
     await steps.out.progress('undoing the changes', undo(setup));
-    const cause = message.replace(/^The agent is installed, but its host/, 'The host');
-    const hint = `All changes to this machine were undone. The log: journalctl -u '${failing[0] ?? 'skein*'}'`;
-    const ofUnits = failing.length === 0 ? '' : `; ${failing.join(', ')} did not keep running`;
-    throw new SkeinError(code, cause + ofUnits, { facts: { hint } });
+    const hint = `All changes to this machine were undone. ${logHint}`;
+    throw new SkeinError(code, message, { facts: { hint } });
   }
 }
 
@@ -40,13 +82,4 @@ async function undo(setup: HostSetup): Promise<void> {
   // If the agent has got as far as joining, its id would stay taken.
   if (setup.host.role === 'worker') await tellCluster(setup, false).catch(() => undefined);
   await wipeHost(setup);
-}
-
-async function failingUnits({ host }: HostSetup): Promise<string[]> {
-  const failing: string[] = [];
-  for (const unit of unitsOf(host)) {
-    const restarts = await outputOf('systemctl', 'show', '--property=NRestarts', '--value', unit);
-    if (Number(restarts) > 0) failing.push(unit);
-  }
-  return failing;
 }

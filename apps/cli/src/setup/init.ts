@@ -1,5 +1,6 @@
 // skein init: creates a cluster with this machine as its first manager. If it is repeated, it starts what is missing and prints a new token.
 
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEtcdAddress, plainValue } from '@skein/basics';
 import { colors, Output } from '@skein/cli-output';
@@ -115,6 +116,10 @@ type Place = Pick<HostSetup['host'], 'hostId' | 'address' | 'ports'>;
 
 async function check(steps: Steps, options: InitOptions, docker?: Docker): Promise<Place> {
   demandUnused();
+  // While that file exists, systemd starts no consensus.
+  if (options.store === undefined && existsSync(join(configFolder, 'store.env'))) {
+    throw invalidField('store', `required while ${configFolder}/store.env exists`);
+  }
   const hostId = hostIdOf(options.hostId);
   const address =
     options.address === undefined

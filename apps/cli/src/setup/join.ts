@@ -1,9 +1,18 @@
 // skein join: adds this machine to the cluster of a token. Nothing changes before all checks have passed, and a failure undoes the rest.
 
+import { rmSync } from 'node:fs';
 import { Output } from '@skein/cli-output';
 import { parseClusterToken, SkeinError, type ClusterToken } from '@skein/contracts';
-import { joinTokenPath, putFile, readSetup, type HostSetup } from '@skein/install';
+import {
+  joinTokenPath,
+  putFile,
+  readSetup,
+  stateDir,
+  systemctl,
+  type HostSetup,
+} from '@skein/install';
 import { readOwnFile, readText } from '@skein/machine';
+import { agentUnit, askAgent } from '../client/local-agent';
 import { invalidField } from '../invalid-field';
 import { bringUp, orUndo } from './bring-up';
 import { demandSameChoices, givenAddress, hostIdOf, type HostOptions } from './choices';
@@ -32,7 +41,14 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   demandRootAndSystemd();
   const existing = readSetup();
   if (existing !== undefined) demandSameCluster(existing, token, options);
-  const setup = existing ?? (await check(steps, token, options));
+  const status = existing === undefined ? null : await askAgent(stateDir);
+  const isUp = status !== null && status.trouble === undefined;
+  const setup =
+    existing === undefined
+      ? await check(steps, token, options)
+      : isUp
+        ? existing
+        : await refreshed(existing, token);
   const { hostId, address, ports, clusterId } = setup.host;
   const result = { isNew: existing === undefined, hostId, address, ports, clusterId };
   const { warnings } = steps;
@@ -41,7 +57,14 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   }
   const start = async (): Promise<void> => {
     putFile('/', { path: joinTokenPath, mode: 0o600, text: `${token.joinToken}\n` });
-    await bringUp(steps, setup);
+    try {
+      // Only a starting agent asks for a credential at once.
+      if (existing !== undefined && !isUp) await systemctl('stop', agentUnit);
+      await bringUp(steps, setup);
+    } finally {
+      // With a token that has uses left, a removed host would join again by itself.
+      rmSync(joinTokenPath, { force: true });
+    }
   };
   await (existing === undefined ? orUndo(steps, setup, start) : start());
   const runtimes = await connectRuntimes(steps, await findDocker());
@@ -58,8 +81,9 @@ function tokenText(given: string | undefined, file: string | undefined): string 
     throw invalidField('token-file', 'give the token or its file, not both');
   }
   if (file !== undefined) return readText(file, 'token-file');
-  if (given === '-' || (given === undefined && !process.stdin.isTTY)) return readText('-', 'token');
-  if (given !== undefined) return given;
+  const isPiped = given === '-' || (given === undefined && !process.stdin.isTTY);
+  const text = isPiped ? readText('-', 'token') : (given ?? '');
+  if (text.trim() !== '') return text;
   throw invalidField('token', "missing; 'skein host token create' on a manager prints one");
 }
 
@@ -67,6 +91,27 @@ function demandSameCluster({ host }: HostSetup, token: ClusterToken, options: Jo
   if (token.fingerprint.startsWith(host.clusterId)) return demandSameChoices(host, options);
   const message = `This machine is already a ${host.role} of another cluster, ${host.clusterId}`;
   throw new SkeinError('already_set_up', message);
+}
+
+const bootId = (): string => readOwnFile('/proc/sys/kernel/random/boot_id').trim();
+
+/** For a host that is not up: it may have been removed, or have missed that other hosts became the managers. */
+async function refreshed(setup: HostSetup, token: ClusterToken): Promise<HostSetup> {
+  const { host } = setup;
+  if (host.role === 'manager') return setup;
+  const { api } = await contactCluster(token, host.address);
+  const request = { token: token.joinToken, host: host.hostId, vtep: host.address };
+  try {
+    const { managers, ca, joinCredentials, gossipKeys } = await api.post('/v1/enrolments', {
+      ...request,
+      bootId: bootId(),
+    });
+    return { host: { ...host, managers }, access: { ca, joinCredentials, gossipKeys } };
+  } catch (thrown) {
+    // Its agent may still have a valid key, and need no token.
+    if (SkeinError.from(thrown).code === 'host_removed') throw thrown;
+    return setup;
+  }
 }
 
 async function check(steps: Steps, token: ClusterToken, options: JoinOptions): Promise<HostSetup> {
@@ -80,7 +125,7 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   const { api, ownAddress: address } = contact;
   const request = {
     ...{ token: token.joinToken, host: hostId, vtep: address, manager: isManager },
-    bootId: readOwnFile('/proc/sys/kernel/random/boot_id').trim(),
+    bootId: bootId(),
     routes: await routedPrefixes(),
   };
   const enrolment = await out.progress('checking the token', api.post('/v1/enrolments', request));

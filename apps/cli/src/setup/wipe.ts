@@ -6,8 +6,11 @@ import { homeFolder } from '@skein/machine';
 import { cleanUp } from '../commands/agent';
 
 export async function stopHost(): Promise<void> {
-  // Fails if the units have not been installed yet.
-  await systemctl('stop', 'skein.target', 'skein@*.service', 'skein-agent.service').catch(() => '');
+  // The agent first: without the services, it would wait to announce its stop.
+  for (const units of [['skein-agent.service'], ['skein.target', 'skein@*.service']]) {
+    // Fails if the units have not been installed yet.
+    await systemctl('stop', ...units).catch(() => '');
+  }
   await systemctl('reset-failed', 'skein*');
 }
 
