@@ -12,6 +12,7 @@ const answersBeforeReturn = 3;
 
 export class OwnServer {
   #isNext = true;
+  #last: string | undefined;
   /** By the host of a server. */
   readonly #isOwn = new Map<string, boolean>();
 
@@ -26,11 +27,13 @@ export class OwnServer {
     }
   }
 
-  /** For each attempt to connect. Null: the next in the pool. */
+  /** For each attempt to connect. The pool begins with the server whose turn it is, which may be the one that has just been silent. */
   choose(pool: readonly Server[]): Server | null {
     const own = this.#isNext ? this.#in(pool) : undefined;
+    const chosen = own ?? pool.find(({ listen }) => listen !== this.#last) ?? null;
     this.#isNext = false;
-    return own ?? null;
+    this.#last = chosen?.listen;
+    return chosen;
   }
 
   /** Returns to the server whenever it is back, until the connection is closed. */
