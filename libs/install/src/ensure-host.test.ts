@@ -53,6 +53,7 @@ describe('the files of a host', () => {
   it('are for root only, and contain no root key', () => {
     writeHost(manager, root);
     expect(names().filter((name) => statSync(pathOf(name)).mode & 0o077)).toEqual(['ca.pem']);
+    expect(statSync(pathOf('')).mode & 0o777).toBe(0o755);
     expect(allText()).not.toContain(cluster.rootKeys.operator);
     expect(allText()).not.toContain(cluster.rootKeys.certificates.key.split('\n')[2]);
   });

@@ -1,6 +1,6 @@
 // Reads the set-up of a host from /etc/skein, and makes the files and the units match one. `root` is another root folder, for tests.
 
-import { existsSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileError, readJson, readOwnFile, readText } from '@skein/machine';
 import { rootKeysName, type ManagerSecrets } from './cluster-keys';
@@ -57,6 +57,8 @@ export function writeHost(setup: HostSetup, root = '/'): string[] {
     putFile(root, { path, text, mode: name === 'ca.pem' ? 0o644 : 0o600 });
     if (typeof content === 'string' || matters(before ?? '', text)) changed.push(name);
   }
+  // Services read ca.pem, and do not run as root.
+  if (setup.host.role === 'manager') chmodSync(join(root, configFolder), 0o755);
   for (const name of managerOnlyNames) {
     if (!Object.hasOwn(files, name)) rmSync(join(root, configFolder, name), { force: true });
   }

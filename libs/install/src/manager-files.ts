@@ -82,7 +82,7 @@ export function managerFiles(
   } satisfies Files;
 }
 
-/** Listens only on the machine's address, because Debian's nats-server already listens on 127.0.0.1 after its installation. */
+/** Listens only on the machine's address, because a distribution's nats-server may listen on 127.0.0.1. */
 function natsConfiguration({ hostId, address, managers, ports }: ManagerPlace): string {
   const routes = managers
     .filter((each) => each.id !== hostId)

@@ -1,13 +1,13 @@
 // The systemd units of a host: which run, which files each reads, and their installation where no Debian package has brought them.
 
 import { execFile } from 'node:child_process';
-import { existsSync, readdirSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/machine';
 import { packagedUnitPath, unitText, type InstalledFile } from './agent-files';
-import type { HostDescription } from './host-description';
+import { configFolder, type HostDescription } from './host-description';
 import { putFile } from './put-file';
 
 interface Unit {
@@ -98,4 +98,19 @@ export async function ensureUnits(home: string, natsServer?: string): Promise<vo
   for (const file of files) putFile('/', file);
   // It also makes systemd read the new files.
   await systemctl('enable', ...(files.length > 0 ? [] : ['--no-reload']), 'skein.target');
+}
+
+/** Undoes `ensureUnits`, unless the units are the Debian package's. Keeps what an operator has added. */
+export async function removeUnits(home: string): Promise<void> {
+  const paths = ownUnitFiles(home).map(({ path }) => path);
+  if (paths.length === 0) return;
+  for (const path of [...paths, join(unitFolder, 'multi-user.target.wants/skein.target')])
+    rmSync(path, { force: true });
+  for (const folder of [
+    ...paths.map(dirname).filter((each) => each !== unitFolder),
+    configFolder,
+  ]) {
+    if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
+  }
+  await systemctl('daemon-reload');
 }

@@ -13,6 +13,7 @@ import { homeFolder } from '@skein/machine';
 import { loggedError, type LoggedError } from '../client/local-agent';
 import { waitUntilUp } from '../commands/agent-start';
 import { tellCluster } from './departure';
+import { findNatsServer } from './manager-programs';
 import { outputOf } from './programs';
 import type { Steps } from './steps';
 import { stopHost, wipeHost } from './wipe';
@@ -25,7 +26,7 @@ export async function bringUp(steps: Steps, setup: HostSetup): Promise<void> {
   const units = unitsOf(setup.host);
   const sinceMs = Date.now();
   const start = async (): Promise<void> => {
-    await ensureUnits(homeFolder());
+    await ensureUnits(homeFolder(), findNatsServer());
     // Also resets the counts of restarts.
     await systemctl('reset-failed', 'skein*');
     await ensureHost(setup);

@@ -17,8 +17,6 @@ import {
   type HostSetup,
 } from '@skein/install';
 import { cidr, containsCidr } from '@skein/ip';
-import { findProgram } from '@skein/local-cluster';
-import { homeFolder } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { invalidField } from '../invalid-field';
@@ -43,6 +41,7 @@ import {
   portsToOpen,
   routedPrefixes,
 } from './machine-checks';
+import { checkManagerPrograms } from './manager-programs';
 import { connectRuntimes, findDocker, type Docker } from './runtimes';
 import { Steps } from './steps';
 
@@ -126,7 +125,7 @@ async function check(steps: Steps, options: InitOptions, docker?: Docker): Promi
       ? await chooseAddress(docker?.swarmAddress, options.json !== true)
       : givenAddress(options.address);
   await steps.out.progress('checking the kernel', checkKernel(steps));
-  findProgram('nats-server', homeFolder(), process.env['PATH'] ?? '');
+  checkManagerPrograms(steps, true);
   const gossip = chooseGossipPort(address, { given: options.gossipPort });
   const ports = { ...defaultPorts, gossip };
   demandFreePorts(address, ports, true);

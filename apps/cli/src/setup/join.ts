@@ -27,6 +27,7 @@ import {
   portsToOpen,
   routedPrefixes,
 } from './machine-checks';
+import { checkManagerPrograms } from './manager-programs';
 import { connectRuntimes, findDocker } from './runtimes';
 import { Steps } from './steps';
 
@@ -121,6 +122,7 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   const hostId = hostIdOf(options.hostId);
   const from = options.address === undefined ? undefined : givenAddress(options.address);
   await out.progress('checking the kernel', checkKernel(steps));
+  checkManagerPrograms(steps, isManager);
   const contact = await out.progress('looking for the cluster', contactCluster(token, from));
   const { api, ownAddress: address } = contact;
   const request = {

@@ -1,7 +1,7 @@
 // Removes from this machine all that `init` or `join` has put there.
 
 import { rmSync } from 'node:fs';
-import { removeHost, stateDir, systemctl, type HostSetup } from '@skein/install';
+import { removeHost, removeUnits, stateDir, systemctl, type HostSetup } from '@skein/install';
 import { homeFolder } from '@skein/machine';
 import { cleanUp } from '../commands/agent';
 
@@ -23,5 +23,6 @@ export async function wipeHost(setup: HostSetup): Promise<{ path: string; reason
   ]);
   for (const folder of [stateDir, ...ofServices]) rmSync(folder, { recursive: true, force: true });
   removeHost(setup);
+  await removeUnits(homeFolder());
   return left;
 }
