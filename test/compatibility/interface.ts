@@ -26,7 +26,7 @@ export async function commandLines(
   const flags = [...stdout.matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)].map(
     ([, flag]) => `${name} ${flag}`,
   );
-  const [, listed = ''] = stdout.split(/^Commands:$/m);
+  const [, listed = ''] = stdout.split(/^(?:Commands|Everyday commands):$/m);
   const names = [...listed.matchAll(/^ {2}([a-z][\w|-]*)/gm)].map(([, names = '']) => names);
   const lines = [name, ...flags];
   const below = names.map((one) => one.split('|')).filter(([each]) => each !== 'help');

@@ -4,6 +4,7 @@ import { stdout } from '@skein/machine';
 import { Argument } from 'commander';
 import { count, label, milliseconds, repeat, seconds } from './command-options';
 import { registerAgentCommands } from './agent-commands';
+import { groupCommands } from './help/command-groups';
 import { helpTopics } from './help/topics';
 import { registerCniCommands } from './cni-commands';
 import { registerContextCommands } from './context-commands';
@@ -56,6 +57,7 @@ export async function makeProgram(wanted?: string): Promise<SkeinCommand> {
     register(program);
     if (program.commands.some((command) => command.name() === wanted)) break;
   }
+  groupCommands(program);
   return program;
 }
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { makeProgram } from '../program';
 import { completionScript } from '../commands/completion';
 import { refuseByThrowing } from '../output/usage';
+import { commandGroups } from './command-groups';
 import { commandOf, helpText } from './print-help';
 import { helpTopics } from './topics';
 
@@ -11,6 +12,17 @@ refuseByThrowing(program, true);
 describe('skein help', () => {
   it('lists commands and topics', () => {
     expect(helpText(program, [])).toMatch(/^Usage: skein[^]*network[^]*^Topics:\n {2}networks /m);
+  });
+
+  it('lists each command in a group, everyday commands first and those for developers last', () => {
+    const text = program.helpInformation();
+    expect(text.match(/^\S.*:$/gm)).toEqual(['Options:', ...Object.keys(commandGroups)]);
+    expect(text).toMatch(/^Everyday commands:\n {2}network +manage networks/m);
+    expect(text).toMatch(/^For developers of Skein:\n {2}test /m);
+  });
+
+  it('lists subcommands with their arguments', () => {
+    expect(helpText(program, ['network'])).toMatch(/^Commands:\n {2}create \[options\] <name>/m);
   });
 
   it.each(['help', 'completion', 'names-for', '--help', 'netwrok'])(
