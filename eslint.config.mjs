@@ -156,6 +156,7 @@ export default tseslint.config(
       '**/*.test.ts',
       '**/backup-*.ts',
       '**/restore-directory.ts',
+      '**/setup/*.ts',
       '**/commands/{agent,docker-swarm,engine-checks}.ts',
     ],
     rules: {

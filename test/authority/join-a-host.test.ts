@@ -9,10 +9,13 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { parseClusterToken } from '@skein/contracts';
+import { createCluster, defaultPorts, managerCertificate } from '@skein/install';
 import { Api } from '../../apps/cli/src/client/api';
 import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
 import { waitUntilUp } from '../../apps/cli/src/commands/agent-start';
 import { examineAll } from '../../apps/cli/src/commands/doctor';
+import { contactCluster, demandDatagrams } from '../../apps/cli/src/setup/gateway-contact';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { refusingPort } from '../support/refusing-port';
 import { home } from '../support/skein-command';
@@ -170,6 +173,52 @@ describe('a host can join', () => {
     const { left } = JSON.parse(gone) as { left: { path: string }[] };
     expect(left.map(({ path }) => path)).toContain('/var/lib/skein-agent/host.nk');
     expect(existsSync(join(root, 'etc/systemd/system/skein-agent.service'))).toBe(false);
+  });
+});
+
+describe('a machine with the token of `skein join`', () => {
+  const host = { host: 'h7', vtep: '127.0.0.7' };
+
+  it('is refused by the gateway of a cluster that was set up by hand', async () => {
+    const api = new Api({ url: `http://127.0.0.1:${gatewayPort}`, token: undefined, source: '' });
+    const asked = api.post('/v1/enrolments', { ...host, token: await tokenFor('h7') });
+    await expect(asked).rejects.toMatchObject({ code: 'joining_disabled' });
+  });
+
+  it('finds the gateway, gets what hosts need, and gets nothing once it is revoked', async () => {
+    const { secrets, access } = await createCluster(Date.now());
+    const manager = { id: 'h1', address: '127.0.0.3' };
+    const { certificate, key } = await managerCertificate(secrets, access.ca, manager, Date.now());
+    const ports = { ...defaultPorts, gateway: await freePort() };
+    const enrolment = { clusterId: 'c1', managers: [manager], ports, ...access };
+    const written = (name: string, text: string): string => {
+      writeFileSync(join(folder, name), text);
+      return join(folder, name);
+    };
+    const digest = createHash('sha256').update(adminToken).digest('hex');
+    await service('gateway', {
+      SKEIN_TOKENS: JSON.stringify([{ name: 'admin', role: 'admin', token: digest }]),
+      SKEIN_HTTP_ADDRESS: `${manager.address},127.0.0.1`,
+      SKEIN_HTTP_PORT: String(ports.gateway),
+      SKEIN_TLS_CERT: written('gateway.pem', certificate),
+      SKEIN_TLS_KEY: written('gateway.key', key),
+      SKEIN_ENROLMENT_FILE: written('enrolment.json', JSON.stringify(enrolment)),
+    });
+    const url = `https://127.0.0.1:${ports.gateway}`;
+    const admin = new Api({ url, token: adminToken, ca: access.ca, source: '' });
+    const made = await admin.post('/v1/join-tokens', {});
+    expect(made.declares).toBe(true);
+
+    const token = parseClusterToken(made.clusterToken ?? '');
+    const contact = await contactCluster(token, host.vtep);
+    const enrol = (more = {}) =>
+      contact.api.post('/v1/enrolments', { ...host, token: token.joinToken, ...more });
+    expect(await enrol()).toEqual({ ...enrolment, peers: expect.any(Array), overlaps: [] });
+    await demandDatagrams(contact, [await freePort()], (probePorts) => enrol({ probePorts }));
+    await expect(enrol({ manager: true })).rejects.toMatchObject({ code: 'forbidden' });
+    await expect(enrol({ vtep: '127.0.0.2' })).rejects.toMatchObject({ code: 'host_conflict' });
+    await admin.delete('/v1/join-tokens/{token}', { token: made.id });
+    await expect(enrol()).rejects.toMatchObject({ code: 'join_token_revoked' });
   });
 });
 

@@ -99,3 +99,6 @@ export function demandSameChoices(
     throw new SkeinError('already_set_up', message, { field });
   }
 }
+
+export const dryRunText = ({ hostId, address }: Pick<HostDescription, 'hostId' | 'address'>) =>
+  `dry run for host ${hostId} at ${address}: nothing was changed`;

@@ -114,6 +114,12 @@ export interface Listener {
   readonly port: number;
 }
 
+/** `place`: `192.0.2.1:7946` or `[2001:db8::1]:7946`. */
+export function listenerAt(place: string): Omit<Listener, 'name'> {
+  const [, address = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(place) ?? [];
+  return { address, port: Number(port) };
+}
+
 /** Throws if none of them accepts a connection. Returns a text for each that does not. */
 export async function demandReachable(all: readonly Listener[], from: string): Promise<string[]> {
   const faults = await Promise.all(all.map((each) => connectionFault(each, from)));

@@ -24,14 +24,13 @@ import { bringUp, orUndo } from './bring-up';
 import {
   chooseAddress,
   demandSameChoices,
+  dryRunText,
   givenAddress,
   hostIdOf,
   type HostOptions,
 } from './choices';
-import { connectionFault } from './gateway-contact';
 import {
   checkClock,
-  checkFailed,
   checkFirewall,
   checkKernel,
   chooseGossipPort,
@@ -68,10 +67,7 @@ export async function init(given: InitOptions): Promise<void> {
   const { hostId, address, ports } = place;
   if (options.dryRun === true) {
     const { warnings } = steps;
-    return steps.out.show(
-      { hostId, address, ports, warnings },
-      () => 'dry run: nothing was changed',
-    );
+    return steps.out.show({ hostId, address, ports, warnings }, () => dryRunText(place));
   }
   if (existing === undefined) await create(steps, place, options.store);
   else await bringUp(steps, existing);
@@ -129,8 +125,10 @@ async function check(steps: Steps, options: InitOptions, docker?: Docker): Promi
   const gossip = chooseGossipPort(address, { given: options.gossipPort });
   const ports = { ...defaultPorts, gossip };
   demandFreePorts(address, ports, true);
-  if (options.store !== undefined)
+  if (options.store !== undefined) {
+    const { checkEtcd } = await import('./etcd-check');
     await steps.out.progress('asking etcd', checkEtcd(options.store));
+  }
   await checkClock(steps);
   await checkFirewall(steps, portsToOpen(ports, true));
   const whole = (await routedPrefixes()).find((each) =>
@@ -145,22 +143,6 @@ async function check(steps: Steps, options: InitOptions, docker?: Docker): Promi
     `Checked kernel, clock, firewall, routes and ports: ${portsToOpen(ports, true).join(' ')}`,
   );
   return { hostId, address, ports };
-}
-
-async function checkEtcd(store: string): Promise<void> {
-  const { members } = parseEtcdAddress(store);
-  const faults = await Promise.all(
-    members.map((member) => {
-      const [, address = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(member) ?? [];
-      return connectionFault({ address, port: Number(port) });
-    }),
-  );
-  if (faults.includes(undefined)) return;
-  const tried = members.map((member, at) => `${member} (${faults[at]})`).join(', ');
-  throw checkFailed(
-    `Cannot reach etcd at ${tried}`,
-    'Check --store, and the firewalls on the way.',
-  );
 }
 
 async function create(steps: Steps, place: Place, store: string | undefined): Promise<void> {

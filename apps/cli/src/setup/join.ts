@@ -15,8 +15,8 @@ import { readOwnFile, readText } from '@skein/machine';
 import { agentUnit, askAgent } from '../client/local-agent';
 import { invalidField } from '../invalid-field';
 import { bringUp, orUndo } from './bring-up';
-import { demandSameChoices, givenAddress, hostIdOf, type HostOptions } from './choices';
-import { contactCluster, demandDatagrams, demandReachable } from './gateway-contact';
+import { demandSameChoices, dryRunText, givenAddress, hostIdOf, type HostOptions } from './choices';
+import { contactCluster, demandDatagrams, demandReachable, listenerAt } from './gateway-contact';
 import {
   checkFirewall,
   checkKernel,
@@ -54,7 +54,7 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   const result = { isNew: existing === undefined, hostId, address, ports, clusterId };
   const { warnings } = steps;
   if (options.dryRun === true) {
-    return steps.out.show({ ...result, warnings }, () => 'dry run: nothing was changed');
+    return steps.out.show({ ...result, warnings }, () => dryRunText(result));
   }
   const start = async (): Promise<void> => {
     putFile('/', { path: joinTokenPath, mode: 0o600, text: `${token.joinToken}\n` });
@@ -142,10 +142,7 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   demandFreePorts(address, ports, isManager);
   await checkFirewall(steps, portsToOpen(ports, isManager));
   const ofManagers = (port: number) => managers.map((each) => ({ ...each, name: each.id, port }));
-  const ofPeers = peers.map(({ host: name, gossip: place }) => {
-    const [, peer = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(place) ?? [];
-    return { name, address: peer, port: Number(port) };
-  });
+  const ofPeers = peers.map((peer) => ({ name: peer.host, ...listenerAt(peer.gossip) }));
   const groups = [ofManagers(ports.nats), ofPeers, isManager ? ofManagers(ports.routes) : []];
   const reached = Promise.all(groups.map((group) => demandReachable(group, address)));
   for (const fault of (await out.progress('checking ports', reached)).flat()) steps.warn(fault);

@@ -44,6 +44,8 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
   );
   for (const { path, reason } of left) steps.warn(`Left ${path}: ${reason}`);
   steps.out.show({ hostId, isRemoved, left, warnings: steps.warnings }, () => {
+    if (isLast && setup.host.store !== undefined)
+      return `\nThe cluster has no manager now. Its state stays in ${setup.host.store}.`;
     if (isLast) return "\nThe cluster is deleted. On its other hosts, run 'skein leave --force'.";
     if (isRemoved) return `\nHost ${hostId} has left the cluster.`;
     return `\nThe cluster still lists this host. When its containers have ended, run on a manager: skein host remove ${hostId}`;

@@ -6,8 +6,9 @@ import { homeFolder } from '@skein/machine';
 import { cleanUp } from '../commands/agent';
 
 export async function stopHost(): Promise<void> {
-  // The agent first: without the services, it would wait to announce its stop.
-  for (const units of [['skein-agent.service'], ['skein.target', 'skein@*.service']]) {
+  // Each before those that it uses: without them, it would wait for an answer to its last request.
+  const users = ['gateway', 'registry', 'ipam'].map((name) => `skein@${name}.service`);
+  for (const units of [['skein-agent.service'], users, ['skein.target', 'skein@*.service']]) {
     // Fails if the units have not been installed yet.
     await systemctl('stop', ...units).catch(() => '');
   }
