@@ -79,6 +79,16 @@ const faults = keep(web);
 const before = await passing(300);
 obey(faults);
 observed['nftables'] = { faults, before, after: await passing(), left: keep(web) };
+inside(
+  'h1',
+  `nft 'add chain inet own ports; insert rule inet own routed oifname "skup*" ct state new jump ports
+    add rule inet own ports udp dport 9 drop; add rule inet own ports oifname "eth0" tcp dport 9 drop
+    add rule inet own ports tcp dport { 5-10, 443 } counter log prefix "drop " reject with tcp reset comment "not yet"'`,
+);
+const closing = keep(web);
+const closed = (await passing(300)).slice(2);
+obey(closing);
+observed['nftables port'] = { closing, closed, after: await passing(), left: keep(web) };
 inside('h1', 'nft delete table inet own; nft delete table inet test');
 
 const chains = (): string[] =>

@@ -55,6 +55,20 @@ describeWherePossible(lacking, "uplinks beside the host's firewall", () => {
     expect(seen['nftables']).toEqual({ faults, before: none, after: all, left: [] });
   });
 
+  it('name the rule of nftables that closes one port, with a command that opens it', () => {
+    const closing = [
+      expect.stringMatching(
+        /^firewall_closes_port: `nft inet own ports: tcp dport \{ 5-10, 443 .*` blocks the port 80/,
+      ),
+    ];
+    expect(seen['nftables port']).toEqual({
+      closing,
+      closed: [false, false],
+      after: all,
+      left: [],
+    });
+  });
+
   it('leave no chain when no network needs them', () => {
     expect(seen['chains when off']).toBe(0);
   });

@@ -123,6 +123,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     );
     this.#hostServices = new HostServices({
       hostId,
+      netnsPrefix,
       mayChangeIptables: config.iptables,
       services: () => this.#programmer.share.services,
       time: systemTime,

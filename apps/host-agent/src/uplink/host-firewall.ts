@@ -10,7 +10,9 @@ import {
   dropsByPolicy,
   iptablesChanges,
   iptablesFindings,
+  isOfIptables,
   nftablesFindings,
+  nftablesPortFindings,
   type FirewallFinding,
   type UplinkUse,
 } from './iptables-plan';
@@ -23,12 +25,14 @@ export interface FirewallNeeds {
   readonly mayChange: boolean;
   /** Another agent may need the chains, so they are not removed. */
   readonly isShared: boolean;
+  /** The names of this agent's tables begin with it. */
+  readonly netnsPrefix: string;
 }
 
 const isUsed = (use: UplinkUse): boolean => use.hasOutbound || use.hasPorts;
 
 export async function keepFirewall(
-  { ipv4, ipv6, mayChange, isShared }: FirewallNeeds,
+  { ipv4, ipv6, mayChange, isShared, netnsPrefix }: FirewallNeeds,
   logger: Logger,
 ): Promise<FirewallFinding[]> {
   const findings: FirewallFinding[] = [];
@@ -63,7 +67,30 @@ export async function keepFirewall(
     hasPorts: ipv4.hasPorts || ipv6.hasPorts,
   };
   if (!isUsed(either)) return findings;
-  return [...findings, ...nftablesFindings(await forwardChains(hostLinkPrefix), either)];
+  const chains = await forwardChains(hostLinkPrefix);
+  findings.push(...nftablesFindings(chains, either));
+  const nft = findProgram('nft');
+  for (const chain of chains) {
+    const [family = '', name = ''] = chain.table.split(' ');
+    const ports = [
+      ...(family === 'ip6' ? [] : (ipv4.ports ?? [])),
+      ...(family === 'ip' ? [] : (ipv6.ports ?? [])),
+    ];
+    // firewalld accepts translated connections first.
+    const isKnown = isOfIptables(chain) || name === 'firewalld' || name.startsWith(netnsPrefix);
+    if (nft === undefined || isKnown || ports.length === 0) continue;
+    // The table may be gone by now.
+    const listing = await runProgram(nft, [
+      '--handle',
+      '--terse',
+      'list',
+      'table',
+      family,
+      name,
+    ]).catch(() => []);
+    findings.push(...nftablesPortFindings(chain, listing, { ...either, ports }));
+  }
+  return findings;
 }
 
 /** The rules of the nft and the legacy variant both apply. Each variant once, under its usual name if it has that. */

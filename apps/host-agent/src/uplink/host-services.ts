@@ -13,6 +13,7 @@ import type { UplinkUse } from './iptables-plan';
 
 export interface HostServicesOptions {
   readonly hostId: string;
+  readonly netnsPrefix: string;
   readonly mayChangeIptables: boolean;
   readonly services: () => Share['services'];
   readonly time: Pick<Time, 'after'>;
@@ -80,14 +81,20 @@ export class HostServices {
   }
 
   async #keep(): Promise<void> {
-    const { mayChangeIptables: mayChange, logger } = this.#options;
+    const { mayChangeIptables: mayChange, netnsPrefix, logger } = this.#options;
     const networks = this.#networks;
     const own = new Set(networks.map(({ vni }) => hostLinkName(vni)));
     // The chain also serves the uplinks of another cluster on this host.
     const isShared = Object.keys(networkInterfaces()).some(
       (name) => name.startsWith(hostLinkPrefix) && !own.has(name),
     );
-    const needs = { ipv4: this.#useOf(false), ipv6: this.#useOf(true), mayChange, isShared };
+    const needs = {
+      ipv4: this.#useOf(false),
+      ipv6: this.#useOf(true),
+      mayChange,
+      isShared,
+      netnsPrefix,
+    };
     const hidden = hiddenNetworks(networks);
     const findings = [
       ...(await keepFirewall(needs, logger)),

@@ -5,7 +5,8 @@
 
 import { hostLinkPrefix } from '@skein/kernel';
 import { formatPort, type SharedPort } from '@skein/share';
-import { portVerdicts } from './port-rules';
+import { asIptables } from './nftables-rules';
+import { portVerdicts, type NamedRule } from './port-rules';
 
 const chain = 'SKEIN-FORWARD';
 const jump = `-A FORWARD -j ${chain}`;
@@ -84,22 +85,26 @@ export interface UplinkUse {
 }
 
 /** Also tells whether the operator's rules accept each port, so that neither the policy nor a later rule matters. */
-function portFindings(program: string, listing: Listing, { ports = [] }: UplinkUse) {
+function portFindings(
+  listing: Listing,
+  { ports = [] }: UplinkUse,
+  named: (rule: string) => NamedRule,
+) {
   if (ports.length === 0) return { findings: [], areAccepted: false };
   const verdictOf = portVerdicts(listing, chain);
   const verdicts = ports.map((each) => ({ ...each, ...verdictOf(each.port) }));
   const findings = verdicts.flatMap(
     ({ serviceId, service, port, rule, isPartly }): FirewallFinding[] => {
       if (rule === undefined) return [];
-      // ufw would write the rule again.
-      const remedy = rule.startsWith('-A ufw')
-        ? 'find it with `ufw status numbered`, and delete it'
-        : `run \`${program} ${rule.replace('-A', '-D')}\``;
-      const message = `\`${program} ${rule}\` blocks ${isPartly ? 'some connections to ' : ''}the port ${formatPort(port)} of ${service}: to open it, ${remedy}`;
+      const { text, remedy } = named(rule);
+      const message = `\`${text}\` blocks ${isPartly ? 'some connections to ' : ''}the port ${formatPort(port)} of ${service}: to open it, ${remedy}`;
       return [{ code: 'firewall_closes_port', message, ...(!isPartly && { serviceId }) }];
     },
   );
-  return { findings, areAccepted: verdicts.every(({ isAccepted }) => isAccepted) };
+  return {
+    findings: findings.slice(0, maxNamedPorts),
+    areAccepted: verdicts.every(({ isAccepted }) => isAccepted),
+  };
 }
 
 /** `hasChain`: Skein's chain is in place. */
@@ -113,7 +118,13 @@ export function iptablesFindings(
   // Docker sets the policy to protect its own networks, not because the operator wants the host closed.
   const isOfDocker =
     !isUfw && listing.includes('-N DOCKER-USER') && !listing.includes('-P INPUT DROP');
-  const { findings: ofPorts, areAccepted } = portFindings(program, listing, use);
+  const { findings: ofPorts, areAccepted } = portFindings(listing, use, (rule) => ({
+    text: `${program} ${rule}`,
+    // ufw would write the rule again.
+    remedy: rule.startsWith('-A ufw')
+      ? 'find it with `ufw status numbered`, and delete it'
+      : `run \`${program} ${rule.replace('-A', '-D')}\``,
+  }));
   const sides = [
     { side: '-i', way: 'in', traffic: 'outbound traffic', isUsed: use.hasOutbound },
     { side: '-o', way: 'out', traffic: 'published ports', isUsed: use.hasPorts && !areAccepted },
@@ -139,7 +150,7 @@ export function iptablesFindings(
     const message = `Skein lets ${traffic} pass the DROP policy of ${isUfw ? 'ufw' : program}: run \`${allow}\` to confirm it, or set SKEIN_IPTABLES=false`;
     return [{ code: 'firewall_opened', message }];
   });
-  return [...ofAll, ...ofPorts.slice(0, maxNamedPorts)];
+  return [...ofAll, ...ofPorts];
 }
 
 /** A base chain of nftables at the forward hook. */
@@ -152,33 +163,44 @@ export interface ForwardChain {
   readonly hasWord: boolean;
 }
 
+export const isOfIptables = ({ table, name }: ForwardChain): boolean =>
+  /^ip6? filter$/.test(table) && name === 'FORWARD';
+
+/** `listing`: the chain's table, with handles. */
+export function nftablesPortFindings(
+  { table, name }: ForwardChain,
+  listing: Listing,
+  use: UplinkUse,
+): FirewallFinding[] {
+  const rules = asIptables(table, name, listing);
+  return portFindings([...rules.keys()], use, (rule) => rules.get(rule) as NamedRule).findings;
+}
+
 /** Skein changes no table of another program in nftables: that program would undo it. */
 export function nftablesFindings(
   chains: readonly ForwardChain[],
   use: UplinkUse,
 ): FirewallFinding[] {
-  const findings = chains.flatMap(
-    ({ table, name, dropsByPolicy, hasWord: knowsUplinks }): FirewallFinding[] => {
-      const isOfIptables = /^ip6? filter$/.test(table) && name === 'FORWARD';
-      if (knowsUplinks || isOfIptables || !(use.hasOutbound || use.hasPorts)) return [];
-      if (table === 'inet firewalld') {
-        const allow = `run \`firewall-cmd --permanent --zone=trusted --add-interface=${uplinks}; firewall-cmd --reload\``;
-        return use.hasOutbound
-          ? [{ code: 'firewall_blocks', message: `firewalld rejects outbound traffic: ${allow}` }]
-          : [
-              {
-                code: 'firewall_opened',
-                message: `published ports pass firewalld, whatever its zones allow: ${allow} to confirm it`,
-              },
-            ];
-      }
-      if (!dropsByPolicy) return [];
-      const allow = ['iifname', 'oifname'].map(
-        (side) => `insert rule ${table} ${name} ${side} "${hostLinkPrefix}*" accept`,
-      );
-      const message = `the policy of the nftables chain ${table} ${name} drops forwarded packets: run \`nft '${allow.join('; ')}'\`, and add that to its file`;
-      return [{ code: 'firewall_may_block', message }];
-    },
-  );
+  const findings = chains.flatMap((chain): FirewallFinding[] => {
+    const { table, name, dropsByPolicy, hasWord: knowsUplinks } = chain;
+    if (knowsUplinks || isOfIptables(chain) || !(use.hasOutbound || use.hasPorts)) return [];
+    if (table === 'inet firewalld') {
+      const allow = `run \`firewall-cmd --permanent --zone=trusted --add-interface=${uplinks}; firewall-cmd --reload\``;
+      return use.hasOutbound
+        ? [{ code: 'firewall_blocks', message: `firewalld rejects outbound traffic: ${allow}` }]
+        : [
+            {
+              code: 'firewall_opened',
+              message: `published ports pass firewalld, whatever its zones allow: ${allow} to confirm it`,
+            },
+          ];
+    }
+    if (!dropsByPolicy) return [];
+    const allow = ['iifname', 'oifname'].map(
+      (side) => `insert rule ${table} ${name} ${side} "${hostLinkPrefix}*" accept`,
+    );
+    const message = `the policy of the nftables chain ${table} ${name} drops forwarded packets: run \`nft '${allow.join('; ')}'\`, and add that to its file`;
+    return [{ code: 'firewall_may_block', message }];
+  });
   return [...new Map(findings.map((each) => [each.message, each])).values()];
 }

@@ -15,6 +15,12 @@ interface Rule {
   readonly namesPort: boolean;
 }
 
+/** A rule as the operator knows it, and how to remove it. */
+export interface NamedRule {
+  readonly text: string;
+  readonly remedy: string;
+}
+
 export interface PortVerdict {
   /** A rule accepts all connections, or all that `rule` leaves. */
   readonly isAccepted: boolean;
@@ -98,7 +104,8 @@ function conditionOf(option: string, value: string): (port: SharedPort) => Match
       return () => 'none';
     case '-p':
     case '--ctproto':
-      return ({ protocol }) => when([protocol, protocol === 'tcp' ? '6' : '17'].includes(value));
+      return ({ protocol }) =>
+        when(values.includes(protocol) || values.includes(protocol === 'tcp' ? '6' : '17'));
     case '--dport':
     case '--dports':
       return ({ targetPort, count }) => inRanges(ranges, targetPort, count);
