@@ -187,7 +187,14 @@ export const controlPlane: Step = {
         demand(code !== 0, `a service of Skein runs on ${host}`);
       }
     } finally {
-      await hosts.onAll(`rm -r ${noRestart}; systemctl daemon-reload; systemctl start ${units}`);
+      await hosts.onAll(`rm -r ${noRestart}; systemctl daemon-reload`);
+      // The hosts share this machine's processors. Eighteen programs that start at once would leave the application none.
+      for (const unit of units.split(' ').reverse()) {
+        for (const host of hostIds) {
+          await hosts.on(host, `systemctl start ${unit}`);
+          await client.untilServed(1).catch(() => undefined);
+        }
+      }
     }
     return [];
   },
