@@ -18,6 +18,8 @@ export const gatewayConfigSchema = z.object({
   tlsKey: z.string().min(1).optional(),
   /** JSON file with what machines get that run `skein join`. Without it, they are refused. */
   enrolmentFile: z.string().min(1).optional(),
+  /** JSON file with what promoted hosts get. Without it, or without TLS, they are refused. */
+  managerSecretsFile: z.string().min(1).optional(),
   /** For each token that has no limit of its own, counted by this gateway alone. */
   requestsPerSecond: wholeNumber({ min: 1, max: maxTokenRequestsPerSecond }).default(10_000),
   /** JSON: `[{"token": "<SHA-256>", "role": "admin", "name": "local"}]`. */

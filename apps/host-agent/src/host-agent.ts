@@ -41,6 +41,8 @@ import { isNamespace } from '@skein/netlink';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
 import { endpointEntries, LedgerFile, serviceEntries } from './ledger-file';
+import { ManagerFolder } from './managers/manager-folder';
+import { ManagerFollower } from './managers/manager-follower';
 import { Gossip } from './membership/gossip';
 import { NameFeed } from './names/name-feed';
 import { NetlinkWatch } from './netlink-watch';
@@ -71,6 +73,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #prober: Prober;
   readonly #underlay: Underlay;
   readonly #hostServices: HostServices;
+  readonly #managers: ManagerFollower | undefined;
   #closeStatus: (() => void) | undefined;
   readonly #runtimes: Runtimes;
 
@@ -180,6 +183,8 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       time: systemTime,
       logger,
     });
+    const folder = identityDir === undefined ? undefined : new ManagerFolder(identityDir);
+    this.#managers = folder && new ManagerFollower({ hostId, folder, messenger, unsaved, time: systemTime, logger });
     this.#heartbeats = this.#makeHeartbeatLoop();
     messenger.onStatus((status) => status === 'connected' && this.#heartbeats.reconnected());
   }
@@ -371,8 +376,10 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       }),
       onAnswer: () => this.#runtimes.answered(),
       onEnrolment: () => this.#runtimes.followEnrolment(),
+      onManagers: (areNew) => void this.#managers?.answered(areNew),
       onRegistered: ({ peers, minRevision }) => {
         this.#programmer.registered(minRevision);
+        this.#managers?.registered();
         this.#gossip.join(peers.map(({ gossip }) => gossip));
         this.#connectRuntimes();
       },

@@ -2,13 +2,14 @@
 
 import { Inject, Injectable, type CanActivate } from '@nestjs/common';
 import { SkeinError } from '@skein/contracts';
-import type { Domain, JoinService } from '@skein/registry';
+import type { Domain, JoinService, Managers } from '@skein/registry';
 
 /** Set before the role `active` begins, and unchanged until its last request is answered. */
 @Injectable()
 export class CurrentDomain {
   domain!: Domain;
   joinService!: JoinService;
+  managers!: Managers;
   /** True while the store is full and no replica can become active. */
   isReadOnly = false;
 }

@@ -17,6 +17,7 @@ import {
   domainOf,
   fenced,
   JoinService,
+  Managers,
   networkCommands,
   startDomain,
   type DomainParts,
@@ -87,6 +88,8 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
     this.createDomain(fence, activation);
     this.current.isReadOnly = false;
     const stopDomain = startDomain(this.current.domain);
+    const { managers } = this.current;
+    managers.start();
     const endRole = this.transport.begin('active');
     this.state.publisher.start();
     this.isServing = true;
@@ -94,6 +97,7 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
       close: () => {
         this.isServing = false;
         this.state.publisher.stop();
+        managers.stop();
         stopDomain();
         return endRole();
       },
@@ -104,15 +108,18 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
     const { config, store, logger, messenger, signer } = this;
     const standing = config.joinTokens;
     const joinService = new JoinService({ store, fence, time, ids, signer, standing });
+    const { view } = this.state;
+    const consensus = config.store === undefined ? messenger : undefined;
+    const managers = new Managers({ store, view, consensus, fence, time, logger });
     const parts: DomainParts = {
-      ...{ config, store, logger, messenger, time, ids, ...activation },
-      view: this.state.view,
+      ...{ config, store, logger, messenger, time, ids, view, managers, ...activation },
       send: networkCommands(messenger, time),
       program: fenced(agentPrograms(messenger, time), fence),
       admit: (host, context) => joinService.admit(host, context),
       demandDeclares: (host, context) => joinService.demandDeclares(host, context),
     };
     this.current.joinService = joinService;
+    this.current.managers = managers;
     this.current.domain = domainOf(parts, fence);
   }
 }

@@ -22,6 +22,8 @@ export const registryConfigSchema = z.object({
   /** Name of this replica, shown by NATS and written into the activation's key. */
   replicaId: idSchema,
 
+  /** Address of an external etcd, as for every service. */
+  store: z.string().optional(),
   /** Folder of `registry.db`, which contains the history. */
   dataDir: z.string().default('.skein/registry'),
   /** Older history is removed. Default: a year. */

@@ -9,6 +9,7 @@ import type { Meter } from '@skein/telemetry';
 import { DiagnosticsController } from './controllers/diagnostics.controller';
 import { RegistryEndpointsController } from './controllers/endpoints.controller';
 import { RegistryHostsController } from './controllers/hosts.controller';
+import { RegistryManagersController } from './controllers/managers.controller';
 import { QueriesController } from './controllers/queries.controller';
 import { CurrentDomain } from './current-domain';
 import { RegistryService } from './registry-service';
@@ -21,6 +22,7 @@ import { measureView } from './view-metrics';
     QueriesController,
     RegistryEndpointsController,
     RegistryHostsController,
+    RegistryManagersController,
     DiagnosticsController,
   ],
   providers: [

@@ -36,6 +36,8 @@ export interface ManagerSecrets {
   readonly issuer: CertificateAndKey;
   /** By file name: `nats-authority.conf`, and the credentials of each NATS user. */
   readonly signed: Readonly<Record<string, string>>;
+  /** Increases with each rotation. A manager takes the secrets with the highest one. */
+  readonly generation?: number;
 }
 
 export type ClusterAccess = Pick<Enrolment, 'ca' | 'joinCredentials' | 'gossipKeys'>;

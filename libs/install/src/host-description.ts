@@ -21,6 +21,8 @@ export const hostDescriptionSchema = z.object({
   store: z.string().optional(),
   /** The managers that have started the cluster, if this is one of them. Any other manager waits until the leader adds it. */
   voters: z.array(idSchema).optional(),
+  /** Replaces `voters` when the cluster has several managers. If this one loses its data, it asks the others before it votes again. */
+  isVoter: z.literal(true).optional(),
 });
 export type HostDescription = z.output<typeof hostDescriptionSchema>;
 export type Ports = HostDescription['ports'];

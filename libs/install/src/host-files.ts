@@ -71,6 +71,7 @@ function serviceFiles(
       SKEIN_TLS_CERT: 'gateway.pem',
       SKEIN_TLS_KEY: 'gateway.key',
       SKEIN_ENROLMENT_FILE: enrolmentName,
+      SKEIN_MANAGER_SECRETS_FILE: secretsName,
     },
     'gateway.pem': certificate.certificate,
     'gateway.key': certificate.key,

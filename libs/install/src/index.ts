@@ -7,5 +7,7 @@ export * from './ensure-host';
 export * from './host-description';
 export * from './host-files';
 export * from './put-file';
+export * from './renewal';
+export * from './role-change';
 export * from './settings';
 export * from './units';

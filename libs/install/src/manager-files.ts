@@ -12,7 +12,7 @@ export type Files = Readonly<Record<string, string | Settings>>;
 
 export type ManagerPlace = Pick<
   HostDescription,
-  'hostId' | 'address' | 'managers' | 'ports' | 'voters'
+  'hostId' | 'address' | 'managers' | 'ports' | 'voters' | 'isVoter'
 >;
 type ServiceKeys = ManagerSecrets['keys'];
 
@@ -60,15 +60,16 @@ export function managerFiles(
   { keys, signed }: ManagerSecrets,
   { certificate, key }: CertificateAndKey,
 ) {
-  const { hostId, voters } = place;
+  const { hostId, voters, isVoter, managers } = place;
+  const asked = voters ?? (isVoter && managers.map(({ id }) => id));
   return {
     ...Object.fromEntries(signedNames.map((name) => [name, signed[name] ?? ''])),
     'hosts.nk': `${keys.hosts}\n`,
     'common.env': { SKEIN_NATS_URL: natsUrlsOf(place), SKEIN_NATS_CA: authorityPath },
     'consensus.env': {
       SKEIN_REPLICA_ID: hostId,
-      SKEIN_VOTERS: voters?.join(','),
-      SKEIN_JOIN: voters === undefined ? 'true' : undefined,
+      SKEIN_VOTERS: asked?.join(','),
+      SKEIN_JOIN: asked === undefined ? 'true' : undefined,
     },
     'ipam.env': { SKEIN_REPLICA_ID: `ipam-${hostId}` },
     'registry.env': {

@@ -20,7 +20,7 @@ import { DownSightings } from './hosts/down-sightings';
 import { FenceReclaim } from './hosts/fence-reclaim';
 import { defaultHostLeaseMs } from './hosts/host-lease';
 import { HostRegistry, type Admit } from './hosts/host-registry';
-import { HostRemoval } from './hosts/host-removal';
+import { HostRemoval, type HostRemovalOptions } from './hosts/host-removal';
 import { HostRelease } from './hosts/host-release';
 import { LivenessLoop } from './hosts/liveness-loop';
 import { defaultLivenessLimits } from './hosts/liveness-rule';
@@ -56,6 +56,7 @@ export interface DomainParts {
   readonly program: Program;
   readonly time: Time;
   readonly ids: IdGenerator;
+  readonly managers?: HostRemovalOptions['managers'];
   readonly admit?: Admit | undefined;
   readonly demandDeclares?: EnrolmentsOptions['demandDeclares'];
   /** Whether this process is certainly the active registry now. Default: always. */
@@ -141,7 +142,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     feeds,
     registry,
     fencing,
-    removal: new HostRemoval({ store, view, registry, roster, release, fencing, time, fence }),
+    removal: new HostRemoval({ managers: parts.managers, store, view, registry, roster, release, fencing, time, fence }),
     attachments,
     allowances,
     detachments: new Detachments({

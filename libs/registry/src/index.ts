@@ -4,6 +4,7 @@ export { domainOf, startDomain, type Domain, type DomainParts } from './domain';
 export { agentPrograms, fenced, type Program } from './feeds/agent-programs';
 export { defaultHostLeaseMs } from './hosts/host-lease';
 export { JoinService, type HostSigner, type StandingToken } from './joining/join-service';
+export { Managers } from './managers/managers';
 export { ActiveReplica } from './active-replica';
 export { referToActive, networkCommands } from './network-commands';
 export type { Fence, IdGenerator } from './ports';

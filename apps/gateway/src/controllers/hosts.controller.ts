@@ -1,6 +1,6 @@
 // Routes for hosts: state, networks, draining and removal.
 
-import { Controller } from '@nestjs/common';
+import { Controller, Inject } from '@nestjs/common';
 import {
   drainHostContract,
   getHostContract,
@@ -10,21 +10,25 @@ import {
   idSchema,
   keys,
   listHostsContract,
+  managersRecordSchema,
   readmitHostContract,
   referenceSchema,
   removeHostContract,
   type RemovedHostRecord,
 } from '@skein/contracts';
+import { STORE } from '@skein/service-boot';
+import type { Store } from '@skein/store-client';
 import * as z from 'zod';
 import { undoneSince, type Resumption } from '../http/resume';
 import type { Params, Query, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
 import { emptyBody, pageQuery, queryFlag, type Paged } from '../http/shapes';
+import { authorize } from '../http/tokens';
 
-const hostParams = z.strictObject({
+export const hostParams = z.strictObject({
   host: referenceSchema.meta({ description: 'Name or id of a host.', example: 'h1' }),
 });
-type OfHost = Params<typeof hostParams>;
+export type OfHost = Params<typeof hostParams>;
 const hostSchema = hostViewSchema.meta({ id: 'Host' });
 
 const hostExample = {
@@ -97,6 +101,8 @@ const idParams = z.strictObject({
 @Controller()
 @Tag('hosts')
 export class HostsController {
+  constructor(@Inject(STORE) private readonly store: Store) {}
+
   @Route('GET', '/v1/hosts', {
     summary: 'Lists hosts.',
     role: 'viewer',
@@ -125,6 +131,7 @@ export class HostsController {
 
   @Route('DELETE', '/v1/hosts/{host}', {
     summary: 'Removes a host that is down, with its endpoints.',
+    description: 'Removes a host that is down, with its endpoints. Only an admin can remove a manager.',
     role: 'operator',
     params: hostParams,
     query: removeQuery,
@@ -134,15 +141,22 @@ export class HostsController {
     errors: [
       'host_not_found',
       'host_in_use',
+      'invalid_configuration',
       'unavailable',
       'precondition_failed',
       'unknown_outcome',
     ],
   })
-  removeHost(
+  async removeHost(
     { params, query, precondition }: OfHost & Query<typeof removeQuery>,
-    { ask }: RouteContext,
+    { ask, caller }: RouteContext,
   ) {
+    const list = caller.role === 'admin' || query.dryRun ? undefined : await this.store.get(keys.managers);
+    if (list !== undefined) {
+      const { id } = await ask(getHostContract, params);
+      const { managers } = managersRecordSchema.parse(JSON.parse(list.value));
+      if (managers.some((each) => each.id === id)) authorize(caller, 'admin');
+    }
     return ask(removeHostContract, { ...params, dryRun: false, ...query, ...precondition });
   }
 

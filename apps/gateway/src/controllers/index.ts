@@ -11,6 +11,7 @@ import { HostsController } from './hosts.controller';
 import { JoinTokensController } from './join-tokens.controller';
 import { KvController } from './kv.controller';
 import { LeasesController } from './leases.controller';
+import { ManagersController } from './managers.controller';
 import { NetworkDefaultsController } from './network-defaults.controller';
 import { NetworksController } from './networks.controller';
 import { ReachabilityController } from './reachability.controller';
@@ -27,6 +28,7 @@ export const apiControllers = [
   ServicesController,
   PortsController,
   HostsController,
+  ManagersController,
   ReachabilityController,
   JoinTokensController,
   EnrolmentsController,

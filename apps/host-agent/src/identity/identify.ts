@@ -2,10 +2,11 @@
 // like any other service.
 
 import { hostInboxPrefix } from '@skein/authority';
-import type { Logger } from '@skein/messaging';
+import type { Logger, Messenger } from '@skein/messaging';
 import { credentialsOf, type CommonConfiguration, type Identity } from '@skein/service-boot';
 import { systemTime } from '@skein/machine';
 import type { HostAgentConfig } from '../host-agent.config';
+import { knownServers, ManagerFolder } from '../managers/manager-folder';
 import type { UnsavedFiles } from '../unsaved-files';
 import { HostIdentity } from './host-identity';
 import { IdentityFolder } from './identity-folder';
@@ -22,8 +23,11 @@ export async function identify(
   if (identityDir === undefined || credentials === undefined) return undefined;
   const saved = IdentityFolder.open(identityDir, unsaved);
   const { publicKey, seed } = saved;
-  const { natsUrl: servers, natsCa: caFile } = common;
-  const client = joinClient({ servers, caFile, credentials, host: hostId, publicKey });
+  const managers = new ManagerFolder(identityDir);
+  const first = knownServers(managers, common.natsUrl);
+  let connected: Messenger | undefined;
+  const servers = (): string[] => connected?.servers.all ?? first;
+  const client = joinClient({ servers, caFile: common.natsCa, credentials, host: hostId, publicKey });
   const identity = new HostIdentity({ client, saved, joinToken, time: systemTime, logger });
   // Between two attempts, nothing else keeps the process running.
   const awake = setInterval(() => undefined, 60_000);
@@ -31,6 +35,10 @@ export async function identify(
   return {
     credentials: { jwt: identity.jwt, seed },
     inboxPrefix: hostInboxPrefix(hostId),
-    attend: (messenger) => identity.keepRenewing(() => void messenger.reconnect()),
+    servers: first,
+    attend: (messenger) => {
+      connected = messenger;
+      return identity.keepRenewing(() => void messenger.reconnect());
+    },
   };
 }

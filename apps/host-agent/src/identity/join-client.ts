@@ -14,7 +14,7 @@ import { Messenger, type NatsCredentials } from '@skein/messaging';
 import type { JoinClient } from './host-identity';
 
 export interface JoinClientOptions {
-  readonly servers: readonly string[];
+  readonly servers: () => readonly string[];
   readonly caFile: string | undefined;
   readonly credentials: NatsCredentials;
   readonly host: string;
@@ -23,9 +23,9 @@ export interface JoinClientOptions {
 
 const timeoutMs = 2_000;
 
-export function joinClient({ host, publicKey, ...server }: JoinClientOptions): JoinClient {
+export function joinClient({ host, publicKey, servers, ...server }: JoinClientOptions): JoinClient {
   const ask = async <C extends Contract>(contract: C, body: RequestOf<C>): Promise<ReplyOf<C>> => {
-    const settings = { ...server, name: `join-${host}`, connectTimeoutMs: timeoutMs };
+    const settings = { ...server, servers: servers(), name: `join-${host}`, connectTimeoutMs: timeoutMs };
     const messenger = await Messenger.connect({ ...settings, inboxPrefix: inboxPrefixOf('join') });
     try {
       return await messenger.request(contract, body, { timeoutMs, retryUnavailable: true });

@@ -73,8 +73,11 @@ export class RegistryHostsController {
   @Serve(heartbeatContract, { role: 'active' })
   heartbeat(request: ParsedRequestOf<typeof heartbeatContract>) {
     const { registry, enrolments } = this.current.domain;
-    const reply = registry.heartbeat(request);
-    return enrolments.isNew(request) ? { ...reply, isEnrolmentNew: true as const } : reply;
+    return {
+      ...registry.heartbeat(request),
+      ...(enrolments.isNew(request) && { isEnrolmentNew: true as const }),
+      ...(this.current.managers.isNewFor(request.host) && { areManagersNew: true as const }),
+    };
   }
 
   @Serve(enrolmentContract, { role: 'active' })

@@ -28,6 +28,8 @@ export interface HeartbeatLoopOptions {
   readonly onAnswer?: (() => void) | undefined;
   /** The networks that this host may use have changed. */
   readonly onEnrolment?: (() => void) | undefined;
+  /** After each heartbeat. `areNew`: this host has not confirmed the current list of managers. */
+  readonly onManagers?: ((areNew: boolean) => void) | undefined;
   /** The registry refuses this boot of the host, so its endpoints must be withdrawn. Called at each such refusal. */
   readonly onDismissed?: ((refusal: SkeinError) => void) | undefined;
 }
@@ -171,6 +173,7 @@ export class HeartbeatLoop {
       messenger.request(heartbeatContract, request, { timeoutMs: heartbeatTimeoutMs }),
     );
     if (reply.isEnrolmentNew === true && !this.#isStopped) onEnrolment?.();
+    if (!this.#isStopped) this.#options.onManagers?.(reply.areManagersNew === true);
     if (reply.registerAgain) this.#isRegistered = false;
     else if (reply.leaseMs !== undefined && !this.#isStopped) onLease?.(sentAt, reply.leaseMs);
   }

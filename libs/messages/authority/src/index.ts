@@ -11,7 +11,9 @@ export {
   createAuthorityKeys,
   createHostKey,
   isSeed,
+  isSignedBy,
   publicKeyOf,
+  signText,
   type AuthorityKeys,
 } from './keys';
 export {

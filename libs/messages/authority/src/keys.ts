@@ -48,6 +48,19 @@ export function publicKeyOf(seed: Uint8Array): string {
   return new NativeKeyPair(seed).getPublicKey();
 }
 
+/** In base64. */
+export const signText = (seed: string, message: string): string =>
+  Buffer.from(pairOf(seed).sign(bytes.encode(message))).toString('base64');
+
+/** False also for a malformed key or signature. */
+export function isSignedBy(publicKey: string, message: string, signature: string): boolean {
+  try {
+    return fromPublic(publicKey).verify(bytes.encode(message), Buffer.from(signature, 'base64'));
+  } catch {
+    return false;
+  }
+}
+
 const seedPrefixes = { operator: 'SO', account: 'SA', user: 'SU' } as const;
 
 /** Whether the value is a private key of this kind, with the right checksum. */

@@ -115,7 +115,11 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
   },
   registry: {
     publish: {
-      allow: [...storeClient.publish, of('ipam'), of('host-agent'), of('event'), anyInbox],
+      allow: [
+        ...[...storeClient.publish, of('ipam'), of('host-agent'), of('event'), anyInbox],
+        // To promote and demote managers.
+        ...['cluster-status', 'change-members', 'transfer-leadership'].map((verb) => `${subjectPrefix}.consensus.${verb}`),
+      ],
     },
     subscribe: {
       allow: [

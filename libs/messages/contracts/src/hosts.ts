@@ -149,6 +149,8 @@ export const heartbeatContract = defineContract({
     leaseMs: z.int().min(1).optional(),
     /** The enrolment has changed since the one that the host has. */
     isEnrolmentNew: z.literal(true).optional(),
+    /** The host has not confirmed the current list of managers. */
+    areManagersNew: z.literal(true).optional(),
   }),
   idempotent: true,
 });

@@ -38,6 +38,7 @@ export * from './own-endpoints';
 export * from './docker-swarm';
 export * from './access';
 export * from './joining';
+export * from './managers';
 export * from './enrolment';
 export * from './cluster-token';
 export * from './events';

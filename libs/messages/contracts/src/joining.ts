@@ -40,6 +40,8 @@ export const hostIdentityRecordSchema = z.object({
   joinToken: idSchema,
   /** Copied from its token. */
   declares: z.literal(true).optional(),
+  /** Its token allows it to promote itself, and it has not done so yet. */
+  manager: z.literal(true).optional(),
   joined: causeSchema,
 });
 export type HostIdentityRecord = z.output<typeof hostIdentityRecordSchema>;

@@ -76,6 +76,7 @@ export const keys = {
   accessUses: `${stateRoot}token-use/`,
   /** Exists from a restore or a recovery until the store has the endpoints of all hosts. Its value is not read. */
   restored: `${stateRoot}restored`,
+  managers: `${stateRoot}managers`,
   hostIdentity: (hostId: string) => `${stateRoot}host-identity/${hostId}`,
   removedHost: (hostId: string) => `${stateRoot}removed-host/${hostId}`,
 } as const;

@@ -7,6 +7,7 @@ import type {
   alarmsContract,
   auditContract,
   changeMembersContract,
+  changeRoleContract,
   clearAlarmContract,
   ClusterStatus,
   compactContract,
@@ -33,6 +34,7 @@ import type {
   listExclusionsContract,
   listHostsContract,
   listJoinTokensContract,
+  listManagersContract,
   listNetworksContract,
   listServicesContract,
   networkDefaultsContract,
@@ -96,6 +98,7 @@ export interface GetReplies {
   '/v1/kv/history': ReplyOf<typeof historyContract>;
   '/v1/leases': Paged<ReplyOf<typeof leasesContract>>;
   '/v1/leases/{lease}': ReplyOf<typeof leaseTimeToLiveContract>;
+  '/v1/managers': ReplyOf<typeof listManagersContract>;
   '/v1/networks': ReplyOf<typeof listNetworksContract>;
   '/v1/networks/{network}': NetworkView;
   '/v1/networks/{network}/addresses': NetworkUsage;
@@ -121,7 +124,9 @@ export interface PostReplies {
   '/v1/cluster/settings': ReplyOf<typeof settingsContract>;
   '/v1/enrolments': EnrolmentReply;
   '/v1/exclusions': ReplyOf<typeof excludeContract>;
+  '/v1/hosts/{host}:demote': ReplyOf<typeof changeRoleContract>;
   '/v1/hosts/{host}:drain': ReplyOf<typeof drainHostContract>;
+  '/v1/hosts/{host}:promote': ReplyOf<typeof changeRoleContract>;
   '/v1/hosts/{host}:readmit': ReplyOf<typeof readmitHostContract>;
   '/v1/hosts/{host}:undrain': ReplyOf<typeof drainHostContract>;
   '/v1/join-tokens': ReplyOf<typeof createJoinTokenContract> & { readonly clusterToken?: string };
@@ -129,6 +134,8 @@ export interface PostReplies {
   '/v1/kv:compact': ReplyOf<typeof compactContract>;
   '/v1/leases': ReplyOf<typeof grantLeaseContract>;
   '/v1/leases/{lease}:keepalive': ReplyOf<typeof keepAliveContract>;
+  '/v1/managers': ReplyOf<typeof listManagersContract>;
+  '/v1/managers:secrets': { readonly secrets: unknown };
   '/v1/networks': NetworkView;
   '/v1/networks/{network}/endpoints': AttachedEndpoint;
   '/v1/networks/{network}/services': ServiceView;

@@ -84,6 +84,22 @@ export class Messenger extends Conversations {
     });
   }
 
+  /** As `nats://host:port`. */
+  get servers(): { readonly all: string[]; readonly current: string | undefined } {
+    const current = this.#connection.getServer();
+    return {
+      all: this.#connection.getServers().map(({ listen }) => `nats://${listen}`),
+      current: current === '' ? undefined : `nats://${current}`,
+    };
+  }
+
+  /** Replaces the servers to choose from, and leaves the current one if it is not among them. */
+  async useServers(servers: readonly string[]): Promise<void> {
+    const { current } = this.servers;
+    this.#connection.setServers([...servers]);
+    if (current !== undefined && !servers.includes(current)) await this.reconnect();
+  }
+
   /** Resolves when the server has received everything sent so far. */
   async flush(): Promise<void> {
     await this.#connection.flush();

@@ -13,6 +13,7 @@ import {
 import type { RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
+import type { Managers } from '../managers/managers';
 import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -27,6 +28,7 @@ export interface HostRemovalOptions {
   readonly store: Store;
   readonly view: FreshView;
   readonly registry: Pick<HostRegistry, 'takeDown'>;
+  readonly managers?: Pick<Managers, 'forget' | 'demandWorker'> | undefined;
   readonly roster: Roster;
   readonly release: HostRelease;
   readonly fencing: FenceReclaim;
@@ -58,6 +60,7 @@ export class HostRemoval {
     const host = await view.findHost(reference, context.deadline);
     demandRevision(host.revision, ifRevisions);
     if (host.state !== 'down') throw hostInUse(host);
+    await this.#options.managers?.forget(host.id);
     const isFenced = release
       .endpointsOf(host.id)
       .some(({ networkId }) => fencing.isFenced(networkId));
@@ -85,6 +88,7 @@ export class HostRemoval {
   /** For a host that asks itself. Invariant (P1): it has no endpoints, so no container keeps an address that becomes free. */
   async leave(hostId: string, dryRun: boolean, context: RequestContext): Promise<void> {
     const { view, store, registry, release, fence } = this.#options;
+    await this.#options.managers?.demandWorker(hostId);
     const count = release.endpointsOf(hostId).length;
     if (count > 0) {
       const message = `Host ${hostId} still has ${count} endpoint${count === 1 ? '' : 's'}`;

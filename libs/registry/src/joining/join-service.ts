@@ -183,7 +183,8 @@ export class JoinService {
       const verdict = judgeJoin(request, found?.record, identity?.record, now);
       if (verdict === 'repeat' || found === undefined) return credential;
       const joined = { request: context.requestId, at: now };
-      const rights = found.record.declares === true ? ({ declares: true } as const) : {};
+      const { declares, manager } = found.record;
+      const rights = { ...(declares && { declares }), ...(manager && { manager }) };
       const made: HostIdentityRecord = { host, publicKey, joinToken: id, ...rights, joined };
       if (await this.#spend(found, { record: made, revision: identity?.revision ?? 0 }, context)) {
         return credential;

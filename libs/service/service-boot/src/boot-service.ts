@@ -42,6 +42,8 @@ export interface ServiceParts {
 export interface Identity {
   readonly credentials: NatsCredentials;
   readonly inboxPrefix: string;
+  /** Replaces the servers from the environment. */
+  readonly servers?: readonly string[];
   /** Called once connected, to renew the credentials in time. Returns a function that stops this. */
   attend(messenger: Messenger): () => void;
 }
@@ -197,7 +199,7 @@ function connect(
 ): Promise<Messenger> {
   return Messenger.connect(
     {
-      servers: common.natsUrl,
+      servers: identity?.servers ?? common.natsUrl,
       name,
       listing,
       user: common.natsUser,

@@ -1,0 +1,41 @@
+// skein upkeep: makes this host match the list of managers that its agent has saved, and does what is due. systemd runs it as root, when
+// the agent asks and every hour. The agent reports the result to the cluster.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { managerListSchema, SkeinError, upkeepFiles, type ManagerList, type UpkeepResult } from '@skein/contracts';
+import { putFile, readSetup, stateDir, type HostSetup } from '@skein/install';
+import { readJson, stderr } from '@skein/machine';
+import { matchRole } from './match-role';
+
+/** They run after the host has got its role. Each decides itself whether it is due. */
+const tasks: readonly ((setup: HostSetup) => Promise<void>)[] = [];
+
+const maxFaultLength = 1_000;
+
+export function savedList(): ManagerList {
+  const path = join(stateDir, upkeepFiles.list);
+  return existsSync(path) ? managerListSchema.parse(readJson(path)) : { managers: [], revision: 0 };
+}
+
+export async function upkeep(): Promise<void> {
+  const { managers, revision } = savedList();
+  const faults: string[] = [];
+  const attempt = (work: Promise<void>) =>
+    work.catch((thrown: unknown) => void faults.push(SkeinError.from(thrown).message));
+  await attempt(matchRole(managers));
+  const isDone = faults.length === 0;
+  const report = (): void => {
+    const fault = faults.join('; ').slice(0, maxFaultLength) || undefined;
+    const text = `${JSON.stringify({ revision, isDone, fault } satisfies UpkeepResult)}\n`;
+    if (revision > 0) putFile('/', { path: join(stateDir, upkeepFiles.result), mode: 0o600, text });
+  };
+  // A promotion must not wait for the tasks.
+  report();
+  const setup = readSetup();
+  if (setup !== undefined) for (const task of tasks) await attempt(task(setup));
+  if (faults.length === 0) return;
+  report();
+  for (const fault of faults) stderr.line(fault);
+  process.exitCode = 1;
+}

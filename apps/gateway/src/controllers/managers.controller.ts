@@ -1,0 +1,121 @@
+// Routes for the hosts that are managers, in a cluster that looks after them itself.
+
+import { Controller, Inject } from '@nestjs/common';
+import {
+  changeRoleContract,
+  hostIdentityRecordSchema,
+  keys,
+  listManagersContract,
+  managersRecordSchema,
+  recordManagersContract,
+  secretsRequestSchema,
+  SkeinError,
+} from '@skein/contracts';
+import { readJson } from '@skein/machine';
+import { CONFIG, STORE } from '@skein/service-boot';
+import type { Store } from '@skein/store-client';
+import * as z from 'zod';
+import type { GatewayConfig } from '../gateway.config';
+import type { Body, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { demandManager } from '../http/secrets-rule';
+import { emptyBody } from '../http/shapes';
+import { hostParams, type OfHost } from './hosts.controller';
+
+const h1 = { id: 'h1', address: '192.0.2.1' };
+const example = { managers: [{ ...h1, state: 'active', isUp: true, isCurrent: true }], revision: 9 };
+const secretsReply = z.object({ secrets: z.unknown() });
+
+const changeOptions = {
+  role: 'admin',
+  params: hostParams,
+  ...emptyBody,
+  returns: 'The managers. `GET /v1/managers` shows the progress.',
+  reply: changeRoleContract.reply,
+  example: { ...example, host: 'h1' },
+  isUnkeyed: true,
+} as const;
+
+@Controller()
+@Tag('hosts')
+export class ManagersController {
+  constructor(
+    @Inject(CONFIG) private readonly config: GatewayConfig,
+    @Inject(STORE) private readonly store: Store,
+  ) {}
+
+  @Route('GET', '/v1/managers', {
+    summary: 'Lists the hosts that are managers. Empty in a cluster that was set up by hand.',
+    role: 'viewer',
+    returns: 'The managers.',
+    reply: listManagersContract.reply,
+    example,
+  })
+  listManagers(_input: unknown, { ask }: RouteContext) {
+    return ask(listManagersContract, {});
+  }
+
+  @Route('POST', '/v1/managers', {
+    summary: 'Records the first managers of a cluster. Changes nothing if it has some.',
+    role: 'admin',
+    body: recordManagersContract.request,
+    bodyExample: { managers: [h1] },
+    returns: 'The managers.',
+    reply: recordManagersContract.reply,
+    example,
+    isUnkeyed: true,
+  })
+  recordManagers({ body }: Body<typeof recordManagersContract.request>, { ask }: RouteContext) {
+    return ask(recordManagersContract, body);
+  }
+
+  @Route('POST', '/v1/hosts/{host}:promote', {
+    summary: 'Starts to make a host a manager.',
+    ...changeOptions,
+    errors: [
+      ...(['host_not_found', 'host_not_up', 'host_not_joined', 'joining_disabled'] as const),
+      ...(['change_in_progress', 'limit_reached'] as const),
+    ],
+  })
+  promoteHost({ params }: OfHost, { ask }: RouteContext) {
+    return ask(changeRoleContract, { ...params, role: 'manager' });
+  }
+
+  @Route('POST', '/v1/hosts/{host}:demote', {
+    summary: 'Starts to make a manager a worker.',
+    ...changeOptions,
+    errors: ['host_not_found', 'joining_disabled', 'invalid_configuration'],
+  })
+  demoteHost({ params }: OfHost, { ask }: RouteContext) {
+    return ask(changeRoleContract, { ...params, role: 'worker' });
+  }
+
+  @Route('POST', '/v1/managers:secrets', {
+    summary: "Gives the managers' secrets to a promoted host, which signs the request with its key.",
+    role: 'none',
+    body: secretsRequestSchema,
+    bodyExample: { host: 'h2', at: 1_795_000_000_000, signature: 'q0FZ…' },
+    returns: 'The content of `manager-secrets.json`.',
+    reply: secretsReply,
+    example: { secrets: {} },
+    errors: ['forbidden', 'joining_disabled'],
+    isUnkeyed: true,
+  })
+  async managerSecrets({ body }: Body<typeof secretsRequestSchema>) {
+    const { managerSecretsFile: path, tlsCert } = this.config;
+    if (path === undefined || tlsCert === undefined) {
+      throw new SkeinError('joining_disabled', 'This gateway has no secrets to give');
+    }
+    const [list, identity] = await Promise.all([
+      this.#read(keys.managers, managersRecordSchema),
+      this.#read(keys.hostIdentity(body.host), hostIdentityRecordSchema),
+    ]);
+    demandManager(body, list?.managers ?? [], identity, Date.now());
+    return { secrets: readJson(path, 'SKEIN_MANAGER_SECRETS_FILE') };
+  }
+
+  async #read<Schema extends z.ZodType>(key: string, schema: Schema) {
+    const kv = await this.store.get(key);
+    return kv && schema.parse(JSON.parse(kv.value));
+  }
+}

@@ -1,0 +1,33 @@
+// Decides who gets the managers' secrets: only a host that the store names as a manager, with the key that it had at its promotion.
+
+import { isSignedBy } from '@skein/authority';
+import {
+  secretsRequestText,
+  SkeinError,
+  type HostIdentityRecord,
+  type ManagerEntry,
+  type SecretsRequest,
+} from '@skein/contracts';
+
+/** As much as `skein join` lets clocks differ. */
+const maxAgeMs = 300_000;
+
+/** Throws `forbidden`. Without the right key, the error reveals nothing about the host. */
+export function demandManager(
+  request: SecretsRequest,
+  managers: readonly ManagerEntry[],
+  identity: Pick<HostIdentityRecord, 'publicKey'> | undefined,
+  nowMs: number,
+): void {
+  const { host, at, signature } = request;
+  const entry = managers.find(({ id }) => id === host);
+  const isManager = entry?.state === 'joining' || entry?.state === 'active';
+  // A worker's token for this id would replace the identity, but not the key in the list.
+  const hasKey = identity !== undefined && identity.publicKey === entry?.publicKey;
+  if (!isManager || !hasKey || !isSignedBy(identity.publicKey, secretsRequestText(request), signature)) {
+    throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`);
+  }
+  if (Math.abs(nowMs - at) > maxAgeMs) {
+    throw new SkeinError('forbidden', `The clock of ${host} is wrong by more than five minutes`);
+  }
+}

@@ -1,0 +1,64 @@
+// The files through which the agent and `skein upkeep` talk. The agent itself never writes to /etc, and never sees a manager's secrets.
+
+import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
+import { join } from 'node:path';
+import {
+  managerListSchema,
+  upkeepFiles,
+  upkeepResultSchema,
+  type ManagerList,
+  type UpkeepResult,
+} from '@skein/contracts';
+import { readJson } from '@skein/machine';
+import type * as z from 'zod';
+
+export class ManagerFolder {
+  constructor(private readonly folder: string) {}
+
+  get list(): ManagerList | undefined {
+    return this.#read(upkeepFiles.list, managerListSchema);
+  }
+
+  get result(): UpkeepResult | undefined {
+    return this.#read(upkeepFiles.result, upkeepResultSchema);
+  }
+
+  get wantsPromotion(): boolean {
+    return existsSync(join(this.folder, upkeepFiles.wish));
+  }
+
+  forgetWish(): void {
+    rmSync(join(this.folder, upkeepFiles.wish), { force: true });
+  }
+
+  /** Saves the list, and lets systemd start `skein upkeep`. */
+  handOver(list: ManagerList): void {
+    const path = join(this.folder, upkeepFiles.list);
+    writeFileSync(`${path}.new`, `${JSON.stringify(list)}\n`, { flush: true });
+    renameSync(`${path}.new`, path);
+    writeFileSync(join(this.folder, upkeepFiles.trigger), '');
+  }
+
+  /** A damaged file counts as missing: the registry and `skein upkeep` give both again. */
+  #read<Schema extends z.ZodType>(name: string, schema: Schema): z.output<Schema> | undefined {
+    try {
+      const path = join(this.folder, name);
+      return existsSync(path) ? schema.parse(readJson(path)) : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+/** All NATS servers of a cluster have the same port as the `configured` ones. */
+export function natsServerAt(address: string, configured: readonly string[]): string {
+  const port = /:(\d+)$/.exec(configured[0] ?? '')?.[1] ?? '4222';
+  return `nats://${isIPv6(address) ? `[${address}]` : address}:${port}`;
+}
+
+/** For the first connection: the settings may be older than the saved list, or an operator's correction of it. */
+export function knownServers(folder: ManagerFolder, configured: readonly string[]): string[] {
+  const saved = (folder.list?.managers ?? []).filter(({ state }) => state === 'active');
+  return [...new Set([...configured, ...saved.map((each) => natsServerAt(each.address, configured))])];
+}

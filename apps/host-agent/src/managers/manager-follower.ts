@@ -1,0 +1,88 @@
+// Follows the list of managers: uses their NATS servers, hands the list to `skein upkeep`, and reports its result to the registry.
+
+import type { Time } from '@skein/basics';
+import { followManagersContract, type ManagerList } from '@skein/contracts';
+import type { Logger, Messenger } from '@skein/messaging';
+import type { UnsavedFiles } from '../unsaved-files';
+import { natsServerAt, type ManagerFolder } from './manager-folder';
+
+export interface ManagerFollowerOptions {
+  readonly hostId: string;
+  readonly folder: Pick<ManagerFolder, keyof ManagerFolder>;
+  readonly messenger: Pick<Messenger, 'request' | 'servers' | 'useServers'>;
+  readonly unsaved: Pick<UnsavedFiles, 'save'>;
+  readonly time: Pick<Time, 'monotonicMs'>;
+  readonly logger: Logger;
+}
+
+/** For starting an upkeep again that has failed, and for reading the results of those that the timer has started. */
+const againMs = 10_000;
+
+export class ManagerFollower {
+  readonly #options: ManagerFollowerOptions;
+  #list: ManagerList | undefined;
+  #reported = '';
+  #nextLookMs = 0;
+  #isWaiting = false;
+  #isAsking = false;
+
+  constructor(options: ManagerFollowerOptions) {
+    this.#options = options;
+  }
+
+  /** After each heartbeat. `isNew`: the registry wants to be asked. Never rejects. */
+  async answered(isNew: boolean): Promise<void> {
+    if (this.#isAsking || (!isNew && this.#list === undefined)) return;
+    this.#isAsking = true;
+    await this.#follow(isNew).catch((thrown: unknown) => {
+      this.#options.logger.warn({ error: String(thrown) }, 'failed to follow the managers');
+    });
+    this.#isAsking = false;
+  }
+
+  /** An agent that has restarted has no list, although the registry has told it one. */
+  registered(): void {
+    if (this.#list === undefined && this.#options.folder.list !== undefined) void this.answered(true);
+  }
+
+  async #follow(isNew: boolean): Promise<void> {
+    const { hostId: host, folder, messenger, time } = this.#options;
+    const isDue = time.monotonicMs() >= this.#nextLookMs;
+    const { wantsPromotion } = folder;
+    if (!isNew && !isDue && !this.#isWaiting && !wantsPromotion) return;
+    const upkeep = folder.result;
+    const report = { host, known: this.#list?.revision ?? 0, upkeep };
+    let list = this.#list;
+    if (list === undefined || isNew || wantsPromotion || JSON.stringify(report) !== this.#reported) {
+      const wish = wantsPromotion ? { wantsPromotion } : {};
+      list = await messenger.request(followManagersContract, { ...report, ...wish });
+      this.#reported = JSON.stringify(report);
+      if (wantsPromotion) folder.forgetWish();
+    }
+    if (list.revision === 0) return void (this.#list = undefined);
+    const isChanged = list.revision !== this.#list?.revision;
+    const isDone = upkeep?.revision === list.revision && upkeep.isDone;
+    this.#isWaiting = !isDone && list.managers.some(({ id }) => id === host);
+    if (!isChanged && !isDue) return;
+    this.#nextLookMs = time.monotonicMs() + againMs;
+    const given = list;
+    if (!isDone) this.#options.unsaved.save('the list of managers', () => folder.handOver(given));
+    if (isChanged) await this.#useServers(list);
+    this.#list = list;
+  }
+
+  /** Keeps the server that it is connected to unless that is leaving: after a restore, the list may be outdated. */
+  #useServers({ managers }: ManagerList): Promise<void> {
+    const { messenger, logger } = this.#options;
+    const { all, current } = messenger.servers;
+    const inState = (...states: string[]): string[] =>
+      managers
+        .filter(({ state }) => states.includes(state))
+        .map(({ address }) => natsServerAt(address, all));
+    const leaving = inState('leaving', 'left');
+    const servers = [...new Set([...inState('active'), ...(current === undefined ? [] : [current])])];
+    const staying = servers.filter((server) => !leaving.includes(server));
+    logger.info({ servers: staying }, 'NATS servers of the cluster');
+    return messenger.useServers(staying);
+  }
+}

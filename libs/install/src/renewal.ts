@@ -1,0 +1,46 @@
+// Renews what a manager can sign without the root keys: its certificate, and the credentials of its services.
+
+import { X509Certificate } from 'node:crypto';
+import { userCredentials, userNames } from '@skein/authority';
+import { managerCertificate, type ManagerSecrets } from './cluster-keys';
+import type { HostSetup } from './host-files';
+
+/** Long enough to notice and correct a renewal that fails. */
+export const renewBeforeMs = 90 * 86_400_000;
+
+export const expiryOf = (certificate: string): number =>
+  Date.parse(new X509Certificate(certificate).validTo);
+
+/** Keeps what is still right, so that no service restarts without a reason. */
+export async function renewed(setup: HostSetup, nowMs: number): Promise<HostSetup> {
+  const { host, access, manager } = setup;
+  if (manager === undefined) return setup;
+  const secrets = await signedAgain(manager.secrets);
+  const own = new X509Certificate(manager.certificate.certificate);
+  const isRight =
+    expiryOf(manager.certificate.certificate) - nowMs > renewBeforeMs &&
+    Date.parse(own.validFrom) <= nowMs &&
+    own.verify(new X509Certificate(secrets.issuer.certificate).publicKey);
+  const place = { id: host.hostId, address: host.address };
+  const certificate = isRight
+    ? manager.certificate
+    : await managerCertificate(secrets, access.ca, place, nowMs);
+  return { ...setup, manager: { secrets, certificate } };
+}
+
+/** A new release may give a service other permissions. */
+async function signedAgain(secrets: ManagerSecrets): Promise<ManagerSecrets> {
+  const signed = { ...secrets.signed };
+  for (const user of userNames) {
+    const fresh = await userCredentials(secrets.keys, user);
+    if (permissionsIn(fresh) !== permissionsIn(signed[`${user}.creds`] ?? '')) signed[`${user}.creds`] = fresh;
+  }
+  return { ...secrets, signed };
+}
+
+function permissionsIn(credentials: string): string | undefined {
+  const [, claims] = /^[\w-]+\.([\w-]+)\.[\w-]+$/m.exec(credentials) ?? [];
+  if (claims === undefined) return undefined;
+  const { nats } = JSON.parse(Buffer.from(claims, 'base64url').toString()) as { nats: unknown };
+  return JSON.stringify(nats);
+}

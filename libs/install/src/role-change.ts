@@ -1,0 +1,26 @@
+// What a host must be according to the cluster's list of managers. Pure.
+
+import type { ManagerEntry } from '@skein/contracts';
+import type { HostDescription } from './host-description';
+
+export function describedBy(host: HostDescription, list: readonly ManagerEntry[]): HostDescription {
+  const own = list.find(({ id }) => id === host.hostId);
+  // Only an entry demotes a manager: a restored list may be older than its promotion.
+  if (own === undefined && host.role === 'manager') return host;
+  const role =
+    own === undefined || own.state === 'left'
+      ? 'worker'
+      : own.state === 'leaving'
+        ? host.role
+        : 'manager';
+  // NATS keeps its route to a manager that leaves until the services there have stopped.
+  const managers = list
+    .filter((each) => (each === own ? role === 'manager' : each.state !== 'joining'))
+    .map(({ id, address }) => ({ id, address }));
+  const { voters, isVoter: _, ...rest } = host;
+  const described: HostDescription = { ...rest, role, managers };
+  if (own?.state !== 'active' && own?.state !== 'leaving') return described;
+  // With an empty folder, the only voter in its settings would start a second cluster.
+  if (managers.length > 1) return role === 'manager' ? { ...described, isVoter: true } : described;
+  return voters === undefined ? described : { ...described, voters };
+}

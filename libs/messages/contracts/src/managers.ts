@@ -1,0 +1,108 @@
+// The hosts that run NATS, consensus and the services, in a cluster that looks after them itself. The registry keeps their list, agents
+// copy it to their hosts, and `skein upkeep` makes each host match.
+
+import * as z from 'zod';
+import { defineContract } from './contract';
+import { managerAddressSchema } from './enrolment';
+import { idSchema, referenceSchema, revisionSchema, timeSchema } from './names';
+
+const service = 'registry';
+
+/** Each write waits for a majority, so more managers only make it slower. */
+export const maxManagers = 9;
+
+export const managerEntrySchema = managerAddressSchema.extend({
+  /** `leaving`: agents and consensus move away from it. `left`: they have, and it has yet to delete its secrets. */
+  state: z.enum(['joining', 'active', 'leaving', 'left']),
+  /** The host's key at its promotion. Only this key gets the managers' secrets. */
+  publicKey: z.string().optional(),
+});
+export type ManagerEntry = z.output<typeof managerEntrySchema>;
+
+export const managersRecordSchema = z.object({ managers: z.array(managerEntrySchema) });
+/** With the revision of the record. 0: the cluster has none. */
+export const managerListSchema = managersRecordSchema.extend({ revision: revisionSchema });
+export type ManagerList = z.output<typeof managerListSchema>;
+
+/** The outcome of the last `skein upkeep` on a host. */
+export const upkeepResultSchema = z.object({
+  /** Of the list that it has read. */
+  revision: revisionSchema,
+  /** The host matches that list. */
+  isDone: z.boolean(),
+  fault: z.string().max(1_000).optional(),
+});
+export type UpkeepResult = z.output<typeof upkeepResultSchema>;
+
+/** Files in the agent's folder. */
+export const upkeepFiles = {
+  list: 'managers.json',
+  result: 'upkeep.json',
+  /** While it exists, systemd starts `skein upkeep`. */
+  trigger: 'upkeep-wanted',
+  /** From `skein join --manager`. */
+  wish: 'promotion-wanted',
+} as const;
+
+export const managerViewSchema = managerEntrySchema.omit({ publicKey: true }).extend({
+  isUp: z.boolean(),
+  /** Its files and services match the list. */
+  isCurrent: z.boolean(),
+  /** What its state waits for. */
+  waitsFor: z.string().optional(),
+  /** Why its last upkeep has failed. */
+  fault: z.string().optional(),
+});
+export type ManagerView = z.output<typeof managerViewSchema>;
+const managersReply = z.object({ managers: z.array(managerViewSchema), revision: revisionSchema });
+
+export const listManagersContract = defineContract({
+  service,
+  verb: 'list-managers',
+  description: 'Lists the managers. Empty in a cluster that was set up by hand.',
+  request: z.strictObject({}),
+  reply: managersReply,
+  idempotent: true,
+});
+export const recordManagersContract = defineContract({
+  service,
+  verb: 'record-managers',
+  description: 'Records the first managers of a cluster. Changes nothing if it has some.',
+  request: z.strictObject({ managers: z.array(managerAddressSchema).min(1).max(maxManagers) }),
+  reply: managersReply,
+  idempotent: true,
+});
+export const changeRoleContract = defineContract({
+  service,
+  verb: 'change-role',
+  description: 'Starts to make a host a manager or a worker.',
+  request: z.strictObject({ host: referenceSchema, role: z.enum(['manager', 'worker']) }),
+  reply: managersReply.extend({ host: idSchema }),
+  idempotent: true,
+});
+export const followManagersContract = defineContract({
+  service,
+  verb: 'follow-managers',
+  description: 'Tells which list of managers a host has and matches, and returns the current one.',
+  request: z.strictObject({
+    host: idSchema,
+    known: revisionSchema,
+    upkeep: upkeepResultSchema.optional(),
+    /** Granted once, to a host that has just joined with a token for managers. */
+    wantsPromotion: z.literal(true).optional(),
+  }),
+  speaker: 'host',
+  reply: managerListSchema,
+  idempotent: true,
+});
+
+export const secretsRequestSchema = z.strictObject({
+  host: idSchema,
+  at: timeSchema,
+  /** Of `secretsRequestText` with the host's key, in base64. */
+  signature: z.string().max(128),
+});
+export type SecretsRequest = z.output<typeof secretsRequestSchema>;
+
+export const secretsRequestText = ({ host, at }: Omit<SecretsRequest, 'signature'>): string =>
+  `skein manager secrets for ${host} at ${at}`;

@@ -1,0 +1,310 @@
+// Keeps the list of managers, tells it to the agents, and changes the members of consensus to match. Only the active registry writes the
+// list, so it reads it once. The states are in the store, and another registry continues from them.
+
+import { every, type Time } from '@skein/basics';
+import {
+  changeMembersContract,
+  clusterStatusContract,
+  hostIdentityRecordSchema,
+  keys,
+  managersRecordSchema,
+  maxManagers,
+  SkeinError,
+  transferLeadershipContract,
+  type changeRoleContract,
+  type followManagersContract,
+  type ManagerEntry,
+  type ManagerList,
+  type ManagerView,
+  type Operation,
+  type ParsedRequestOf,
+} from '@skein/contracts';
+import type { Logger, Messenger, RequestContext } from '@skein/messaging';
+import type { Store } from '@skein/store-client';
+import type { Fence } from '../ports';
+import type { HostEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+import { Mutex } from '../state/mutex';
+import { hasQuorumWithout, nextStep, votersOf, type Consensus, type Step } from './next-step';
+
+export interface ManagersOptions {
+  readonly store: Store;
+  readonly view: FreshView;
+  /** Undefined with an external etcd. */
+  readonly consensus: Pick<Messenger, 'request'> | undefined;
+  readonly fence: Fence;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+type Report = ParsedRequestOf<typeof followManagersContract>;
+
+const stepEveryMs = 250;
+/** A demotion waits no longer for agents that are up but do not answer. */
+const moveWithinMs = 10_000;
+/** After its join, for a host whose token allows managers. */
+const promotionWithinMs = 3_600_000;
+
+const isStaying = ({ state }: ManagerEntry): boolean => state === 'joining' || state === 'active';
+
+export class Managers {
+  readonly #options: ManagersOptions;
+  readonly #mutex = new Mutex();
+  readonly #reports = new Map<string, Report>();
+  readonly #waitsFor = new Map<string, string>();
+  /** Undefined until it is read, and after a write with an unknown outcome. */
+  #list: ManagerList | undefined;
+  #changedAtMs: number;
+  /** False until the list has been compared with consensus once. */
+  #isChecked = false;
+  #isSettled = false;
+  #isStepping = false;
+  #cancel: (() => void) | undefined;
+
+  constructor(options: ManagersOptions) {
+    this.#options = options;
+    this.#changedAtMs = options.time.monotonicMs();
+  }
+
+  start(): void {
+    this.#cancel = every(this.#options.time, stepEveryMs, () => void this.step());
+  }
+
+  stop(): void {
+    this.#cancel?.();
+  }
+
+  /** Whether the host must ask for the list. Each heartbeat needs it. */
+  isNewFor(host: string): boolean {
+    const revision = this.#list?.revision ?? 0;
+    return revision > 0 && this.#reports.get(host)?.known !== revision;
+  }
+
+  async follow(report: Report): Promise<ManagerList> {
+    const host = this.#options.view.state.host(report.host);
+    if (report.wantsPromotion === true && host !== undefined) {
+      await this.#mutex.pass(() => this.#promote(host, 'token'));
+    }
+    const list = this.#list ?? (await this.#mutex.pass(() => this.#read()));
+    // A host that has left deletes its copy of the store, so a restored list must be checked first.
+    if (!this.#isChecked && list.managers.some(({ state }) => state === 'left')) {
+      throw new SkeinError('unavailable', 'The list of managers is being checked');
+    }
+    this.#reports.set(report.host, report);
+    return list;
+  }
+
+  async list(): Promise<{ managers: ManagerView[]; revision: number }> {
+    const { managers, revision } = this.#list ?? (await this.#mutex.pass(() => this.#read()));
+    const viewOf = ({ id, address, state }: ManagerEntry): ManagerView => ({
+      ...{ id, address, state, isCurrent: this.#isCurrent(id) },
+      isUp: this.#options.view.state.host(id)?.state === 'up',
+      waitsFor: this.#waitsFor.get(id),
+      fault: this.#reports.get(id)?.upkeep?.fault,
+    });
+    return { managers: managers.map(viewOf), revision };
+  }
+
+  async record(first: readonly Pick<ManagerEntry, 'id' | 'address'>[]) {
+    await this.#mutex.pass(async () => {
+      if ((await this.#read()).revision > 0) return;
+      await this.#write(first.map(({ id, address }) => ({ id, address, state: 'active' })));
+    });
+    return this.list();
+  }
+
+  async changeRole(request: ParsedRequestOf<typeof changeRoleContract>, context: RequestContext) {
+    const host = await this.#options.view.findHost(request.host, context.deadline);
+    await this.#mutex.pass(() =>
+      request.role === 'manager' ? this.#promote(host, 'admin') : this.#demote(host.id),
+    );
+    return { ...(await this.list()), host: host.id };
+  }
+
+  /** For a host that wants to leave the cluster. */
+  async demandWorker(id: string): Promise<void> {
+    if (!(await this.list()).managers.some((each) => each.id === id)) return;
+    throw new SkeinError('host_in_use', `Host ${id} is a manager`, {
+      facts: { hint: `First run: skein host demote ${id}` },
+    });
+  }
+
+  /** Takes a host that is lost for good out of consensus and the list. Does nothing for a worker. */
+  forget(id: string): Promise<void> {
+    return this.#mutex.pass(async () => {
+      if (!(await this.#read()).managers.some((each) => each.id === id)) return;
+      const consensus = await this.#demandSpare(id);
+      if (consensus?.leaderId === id) await this.#take(id, { kind: 'transfer' });
+      await this.#take(id, { kind: 'member', action: 'remove' });
+      await this.#take(id, { kind: 'state', state: 'gone' });
+      this.#reports.delete(id);
+    });
+  }
+
+  /** Takes one step for each manager. Never rejects. */
+  async step(): Promise<void> {
+    if (this.#isSettled || this.#isStepping) return;
+    this.#isStepping = true;
+    await this.#mutex
+      .pass(() => this.#stepAll())
+      .catch((thrown: unknown) => {
+        this.#options.logger.warn({ error: String(thrown) }, 'failed to check the managers');
+      });
+    this.#isStepping = false;
+  }
+
+  async #stepAll(): Promise<void> {
+    const { view, logger } = this.#options;
+    const { managers, revision } = await this.#read();
+    const consensus = revision === 0 ? undefined : await this.#consensus();
+    // After a restore, or `skein cluster add`.
+    const unlisted = votersOf(consensus)
+      .filter(({ id }) => !managers.some((each) => each.id === id))
+      .flatMap(({ id }) => view.state.host(id) ?? [])
+      .map(({ id, vtep: address }): ManagerEntry => ({ id, address, state: 'active' }));
+    if (unlisted.length > 0) return this.#write([...managers, ...unlisted]);
+    const haveAgentsMoved = this.#haveAgentsMoved();
+    const steps = managers.flatMap((entry) => {
+      const isCurrent = this.#isCurrent(entry.id);
+      const step = nextStep(entry, consensus, { isCurrent, haveAgentsMoved });
+      return step === undefined ? [] : { id: entry.id, step };
+    });
+    this.#waitsFor.clear();
+    for (const { id, step } of steps)
+      if (step.kind === 'wait') this.#waitsFor.set(id, step.reason);
+    this.#isSettled = steps.length === 0;
+    // Each step changes what the others were decided from.
+    for (const { id, step } of steps.filter((each) => each.step.kind !== 'wait')) {
+      try {
+        await this.#take(id, step);
+        return logger.info({ manager: id, ...step }, 'managers changed');
+      } catch (thrown) {
+        const { code, message } = SkeinError.from(thrown);
+        this.#waitsFor.set(id, code === 'learner_behind' ? 'its copy of the store' : message);
+        if (code !== 'learner_behind') throw thrown;
+      }
+    }
+    this.#isChecked = true;
+  }
+
+  async #take(id: string, step: Step): Promise<void> {
+    const { consensus } = this.#options;
+    if (step.kind === 'transfer') await consensus?.request(transferLeadershipContract, {});
+    else if (step.kind === 'member') {
+      await consensus?.request(changeMembersContract, { id, action: step.action });
+    } else if (step.kind === 'state') {
+      const { state } = step;
+      const { managers } = await this.#read();
+      await this.#write(
+        managers.flatMap((each) =>
+          each.id !== id ? each : state === 'gone' ? [] : { ...each, state },
+        ),
+      );
+    }
+  }
+
+  /** Promoting a manager again makes it fetch the secrets again. */
+  async #promote({ id, vtep, state }: HostEntry, by: 'admin' | 'token'): Promise<void> {
+    const { store, time } = this.#options;
+    const key = keys.hostIdentity(id);
+    const kv = await store.get(key);
+    const identity = kv && hostIdentityRecordSchema.parse(JSON.parse(kv.value));
+    const isAllowed =
+      identity?.manager === true && time.wallMs() < identity.joined.at + promotionWithinMs;
+    if (by === 'token' && !isAllowed) return;
+    const managers = await this.#readManaged();
+    const entry = managers.find((each) => each.id === id);
+    const facts = { host: id };
+    if (identity === undefined) {
+      throw new SkeinError('host_not_joined', `Host ${id} has not joined with a key`, { facts });
+    }
+    if (state !== 'up') throw new SkeinError('host_not_up', `Host ${id} is down`, { facts });
+    if (entry !== undefined && !isStaying(entry)) {
+      throw new SkeinError('change_in_progress', `Host ${id} is still being demoted`, { facts });
+    }
+    if (entry === undefined && managers.length >= maxManagers) {
+      throw new SkeinError('limit_reached', `A cluster can have ${maxManagers} managers at most`);
+    }
+    // The right of its token is spent, so that a demoted host can't promote itself.
+    const { manager: _, ...spent } = identity;
+    const promoted: ManagerEntry = {
+      ...(entry ?? { id, address: vtep, state: 'joining' }),
+      publicKey: identity.publicKey,
+    };
+    await this.#write(
+      entry === undefined
+        ? [...managers, promoted]
+        : managers.map((each) => (each === entry ? promoted : each)),
+      identity.manager === true ? [{ type: 'put', key, value: JSON.stringify(spent) }] : [],
+    );
+  }
+
+  async #demote(id: string): Promise<void> {
+    const entry = (await this.#readManaged()).find((each) => each.id === id);
+    if (entry === undefined || !isStaying(entry)) return;
+    await this.#demandSpare(id);
+    await this.#take(id, { kind: 'state', state: 'leaving' });
+  }
+
+  /** Throws unless the cluster works without this manager. */
+  async #demandSpare(id: string): Promise<Consensus> {
+    const { managers } = await this.#read();
+    const others = managers.filter((each) => each.id !== id && each.state === 'active');
+    if (!others.some((each) => this.#options.view.state.host(each.id)?.state === 'up')) {
+      const only = others.length === 0 ? 'the only manager' : 'the only manager that is up';
+      throw new SkeinError('invalid_configuration', `Host ${id} is ${only}`, {
+        facts: { hint: 'First promote another host: skein host promote HOST' },
+      });
+    }
+    const consensus = await this.#consensus();
+    if (hasQuorumWithout(consensus, id)) return consensus;
+    throw new SkeinError('invalid_configuration', `Without ${id}, the managers have no quorum`, {
+      facts: { hint: 'First start or remove those that are down: skein cluster status' },
+    });
+  }
+
+  #isCurrent(id: string): boolean {
+    const upkeep = this.#reports.get(id)?.upkeep;
+    return upkeep?.isDone === true && upkeep.revision === this.#list?.revision;
+  }
+
+  #haveAgentsMoved(): boolean {
+    const { view, time } = this.#options;
+    if (time.monotonicMs() - this.#changedAtMs >= moveWithinMs) return true;
+    return view.state.hosts().every(({ id, state }) => state !== 'up' || !this.isNewFor(id));
+  }
+
+  async #consensus(): Promise<Consensus> {
+    return this.#options.consensus?.request(clusterStatusContract, {});
+  }
+
+  async #readManaged(): Promise<ManagerEntry[]> {
+    const { managers, revision } = await this.#read();
+    if (revision > 0) return managers;
+    throw new SkeinError('joining_disabled', 'The managers of this cluster were set up by hand', {
+      facts: { hint: "Run 'skein cluster adopt' on one of them first." },
+    });
+  }
+
+  async #read(): Promise<ManagerList> {
+    if (this.#list !== undefined) return this.#list;
+    const kv = await this.#options.store.get(keys.managers);
+    const record = kv ? managersRecordSchema.parse(JSON.parse(kv.value)) : { managers: [] };
+    return (this.#list = { ...record, revision: kv?.modRevision ?? 0 });
+  }
+
+  async #write(managers: ManagerEntry[], further: Operation[] = []): Promise<void> {
+    const { store, fence, time } = this.#options;
+    const key = keys.managers;
+    const value = (await this.#read()).revision;
+    this.#list = undefined;
+    this.#isSettled = false;
+    const { succeeded, revision } = await store.txn({
+      compare: [fence(), { key, target: 'modRevision', operator: '=', value }],
+      success: [{ type: 'put', key, value: JSON.stringify({ managers }) }, ...further],
+    });
+    if (!succeeded) throw new SkeinError('unavailable', 'The list of managers has just changed');
+    this.#list = { managers, revision };
+    this.#changedAtMs = time.monotonicMs();
+  }
+}
