@@ -30,6 +30,16 @@ function cluster(program: SkeinCommand): void {
       'skein cluster status --local m1,m2,m3',
     )
     .runs(load, 'status');
+  group
+    .command('adopt <folder>')
+    .description(
+      "let a cluster of 'skein authority create --manager' look after itself; run it on a manager, with that folder",
+    )
+    .outputOptions()
+    .examples('skein cluster adopt /root/authority')
+    .action(async (folder: string, options: { json?: boolean }) =>
+      (await import('./setup/adopt')).adopt(folder, options),
+    );
   withNetworkOptions(group.command('defaults'))
     .description('show or set the options that new networks get')
     .examples('skein cluster defaults', 'skein cluster defaults --services vip --outbound')

@@ -42,4 +42,9 @@ export function registerSetupCommands(program: SkeinCommand): void {
     .outputOptions()
     .examples('skein leave')
     .action(async (options: LeaveOptions) => (await import('./setup/leave')).leave(options));
+  program
+    .command('upkeep', { hidden: true })
+    .description('make this host match its role and renew its certificate; systemd runs it')
+    .examples('skein upkeep')
+    .action(async () => (await import('./upkeep/upkeep')).upkeep());
 }

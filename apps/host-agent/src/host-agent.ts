@@ -184,7 +184,9 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       logger,
     });
     const folder = identityDir === undefined ? undefined : new ManagerFolder(identityDir);
-    this.#managers = folder && new ManagerFollower({ hostId, folder, messenger, unsaved, time: systemTime, logger });
+    this.#managers =
+      folder &&
+      new ManagerFollower({ hostId, folder, messenger, unsaved, time: systemTime, logger });
     this.#heartbeats = this.#makeHeartbeatLoop();
     messenger.onStatus((status) => status === 'connected' && this.#heartbeats.reconnected());
   }

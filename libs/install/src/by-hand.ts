@@ -26,7 +26,9 @@ export function managersByHand(root = '/'): Manager[] {
   return ids.map((id, at) => {
     const [, address] = /^nats:\/\/\[?([\d.]+|[\da-f:]+)\]?:4222$/i.exec(urls[at] ?? '') ?? [];
     if (address !== undefined && urls.length === ids.length) return { id, address };
-    throw unfit('SKEIN_NATS_URL in common.env must have the address of each of SKEIN_VOTERS, with port 4222');
+    throw unfit(
+      'SKEIN_NATS_URL in common.env must have the address of each of SKEIN_VOTERS, with port 4222',
+    );
   });
 }
 
@@ -34,9 +36,16 @@ export function managersByHand(root = '/'): Manager[] {
 export function setupByHand(list: readonly Manager[], root = '/'): HostSetup | undefined {
   const agent = settingsOf(root, 'agent.env');
   const { SKEIN_HOST_ID: hostId, SKEIN_VTEP: address, SKEIN_HOST_NAME: name } = agent;
-  if (hostId === undefined || address === undefined || !existsSync(pathOf(root, 'ca.pem'))) return undefined;
+  if (hostId === undefined || address === undefined || !existsSync(pathOf(root, 'ca.pem')))
+    return undefined;
   if (name !== hostId) throw unfit('SKEIN_HOST_NAME differs from SKEIN_HOST_ID');
-  const isManager = ['nats.conf', 'consensus.creds', 'ipam.creds', 'registry.creds', 'gateway.creds'].some((each) => existsSync(pathOf(root, each)));
+  const isManager = [
+    'nats.conf',
+    'consensus.creds',
+    'ipam.creds',
+    'registry.creds',
+    'gateway.creds',
+  ].some((each) => existsSync(pathOf(root, each)));
   if (isManager) demandUsualManager(root, { id: hostId, address }, list);
   const ca = readText(pathOf(root, 'ca.pem'));
   const host: HostDescription = {
@@ -52,7 +61,10 @@ export function setupByHand(list: readonly Manager[], root = '/'): HostSetup | u
     ...(isManager ? { voters: list.map(({ id }) => id) } : {}),
   };
   const gossipKeys = agent['SKEIN_GOSSIP_KEYS']?.split(',') ?? [];
-  return { host, access: { ca, joinCredentials: readText(pathOf(root, 'join.creds')), gossipKeys } };
+  return {
+    host,
+    access: { ca, joinCredentials: readText(pathOf(root, 'join.creds')), gossipKeys },
+  };
 }
 
 function demandUsualManager(root: string, own: Manager, list: readonly Manager[]): void {
@@ -62,8 +74,11 @@ function demandUsualManager(root: string, own: Manager, list: readonly Manager[]
     throw unfit("it was not set up with 'skein authority create --manager'");
   }
   const gateway = settingsOf(root, 'gateway.env');
-  const replaced = ['SKEIN_TLS_CERT', 'SKEIN_HTTP_PORT'].find((name) => gateway[name] !== undefined);
-  if (replaced !== undefined) throw unfit(`${replaced} in gateway.env would be replaced; remove it first`);
+  const replaced = ['SKEIN_TLS_CERT', 'SKEIN_HTTP_PORT'].find(
+    (name) => gateway[name] !== undefined,
+  );
+  if (replaced !== undefined)
+    throw unfit(`${replaced} in gateway.env would be replaced; remove it first`);
   if ((JSON.parse(gateway['SKEIN_TOKENS'] ?? '[]') as unknown[]).length > 1) {
     throw unfit("gateway.env has further tokens; replace them with those of 'skein token create'");
   }

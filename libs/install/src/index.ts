@@ -2,6 +2,7 @@
 
 export * from './agent-files';
 export * from './authority-files';
+export * from './by-hand';
 export * from './cluster-keys';
 export * from './ensure-host';
 export * from './host-description';

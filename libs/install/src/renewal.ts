@@ -33,7 +33,8 @@ async function signedAgain(secrets: ManagerSecrets): Promise<ManagerSecrets> {
   const signed = { ...secrets.signed };
   for (const user of userNames) {
     const fresh = await userCredentials(secrets.keys, user);
-    if (permissionsIn(fresh) !== permissionsIn(signed[`${user}.creds`] ?? '')) signed[`${user}.creds`] = fresh;
+    if (permissionsIn(fresh) !== permissionsIn(signed[`${user}.creds`] ?? ''))
+      signed[`${user}.creds`] = fresh;
   }
   return { ...secrets, signed };
 }

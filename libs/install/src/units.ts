@@ -36,7 +36,10 @@ const units: readonly Unit[] = [
   { ...service('consensus'), runsOn: (host) => isManager(host) && host.store === undefined },
   service('ipam'),
   service('registry', 'hosts.nk'),
-  { ...service('gateway', 'gateway.pem', 'gateway.key'), reloadFor: ['enrolment.json', 'manager-secrets.json'] },
+  {
+    ...service('gateway', 'gateway.pem', 'gateway.key'),
+    reloadFor: ['enrolment.json', 'manager-secrets.json'],
+  },
   {
     name: 'skein-agent.service',
     runsOn: () => true,

@@ -142,7 +142,17 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     feeds,
     registry,
     fencing,
-    removal: new HostRemoval({ managers: parts.managers, store, view, registry, roster, release, fencing, time, fence }),
+    removal: new HostRemoval({
+      managers: parts.managers,
+      store,
+      view,
+      registry,
+      roster,
+      release,
+      fencing,
+      time,
+      fence,
+    }),
     attachments,
     allowances,
     detachments: new Detachments({

@@ -62,7 +62,7 @@ export async function create(folder: string, options: CreateOptions): Promise<vo
 }
 
 /** Missing keys are created. So any other JSON would replace the keys of the cluster, and lock out all its hosts. */
-function readKeys(path: string): Partial<Keys> {
+export function readKeys(path: string): Partial<Keys> {
   const keys = readJson(path) as Partial<Keys> | null;
   if (keys !== null && isSeed('operator', keys.operator)) return keys;
   const reason = 'contains no keys of an authority; restore it, or delete it to replace all keys';

@@ -12,6 +12,7 @@ import { checkEngines } from './engine-checks';
 import { stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
+import { managerFindings } from './manager-checks';
 import { spoofingRemedy } from '@skein/errors';
 import { bigTcpFindings, mtuFindings } from './underlay-checks';
 
@@ -139,6 +140,7 @@ async function hosts(api: Api): Promise<Finding[]> {
         const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port for UDP`;
         return from === undefined ? [] : [finding(`host ${name}`, 'warning', detail)];
       }),
+      ...managerFindings(await managersOf(api), known),
       ...bigTcpFindings(known),
       // Dropped frames caused no harm, and their sender may no longer exist.
       ...known.flatMap(({ name, dropped }) => {
@@ -151,6 +153,13 @@ async function hosts(api: Api): Promise<Finding[]> {
     ];
   });
 }
+
+/** None with a release that keeps no list of them. */
+const managersOf = (api: Api) =>
+  api.get('/v1/managers').then(
+    ({ managers }) => managers,
+    () => [],
+  );
 
 function upText(up: number, of: number): string {
   if (up === of) return all(of, { one: 'is up', many: 'are up' });

@@ -24,9 +24,12 @@ export async function promote(session: Session, reference: string, options: Role
 
 /** For a manager, it ends when that has fetched the secrets again. */
 export async function promoteAndWait(session: Session, reference: string, options: RoleOptions) {
-  const { host } = await untilAnswered(() => session.api.post('/v1/hosts/{host}:promote', {}, { host: reference }));
+  const { host } = await untilAnswered(() =>
+    session.api.post('/v1/hosts/{host}:promote', {}, { host: reference }),
+  );
   const managers = await follow(session, host, options, (own) => {
-    if (own?.state === 'joining' || own?.state === 'active') return own.state === 'active' && own.isCurrent;
+    if (own?.state === 'joining' || own?.state === 'active')
+      return own.state === 'active' && own.isCurrent;
     throw new SkeinError('configuration_changed', `Host ${host} has been demoted meanwhile`);
   });
   return { host, managers };
@@ -35,10 +38,18 @@ export async function promoteAndWait(session: Session, reference: string, option
 export async function demote({ api, out }: Session, reference: string, options: RoleOptions) {
   const started = await api.post('/v1/hosts/{host}:demote', {}, { host: reference });
   const { host } = started;
-  const isDone = (own?: ManagerView): boolean => own === undefined || (own.state === 'left' && !own.isUp);
-  const managers = await follow({ api: withOthers(api, started.managers), out }, host, options, isDone);
+  const isDone = (own?: ManagerView): boolean =>
+    own === undefined || (own.state === 'left' && !own.isUp);
+  const managers = await follow(
+    { api: withOthers(api, started.managers), out },
+    host,
+    options,
+    isDone,
+  );
   if (managers.some(({ id }) => id === host)) {
-    out.note(`${host} is down, and deletes its secrets when it is back. If it is lost: skein host remove ${host}`);
+    out.note(
+      `${host} is down, and deletes its secrets when it is back. If it is lost: skein host remove ${host}`,
+    );
   }
   out.show({ host, managers }, () => `${host} is a worker; ${summary(managers)}`);
 }

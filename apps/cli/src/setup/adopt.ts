@@ -4,7 +4,14 @@
 import { join, resolve } from 'node:path';
 import { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { managersByHand, managerSecretsOf, readSetup, setupByHand, type HostSetup, type Keys } from '@skein/install';
+import {
+  managersByHand,
+  managerSecretsOf,
+  readSetup,
+  setupByHand,
+  type HostSetup,
+  type Keys,
+} from '@skein/install';
 import { fileError } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
@@ -31,7 +38,11 @@ export async function adopt(folder: string, options: { readonly json?: boolean }
     const keys = keysIn(folder, setup);
     // Its root certificate may not sign another authority.
     const secrets = await managerSecretsOf(keys, keys.certificates);
-    await steps.run(`restarting ${hostId}`, becomeManager(setup, secrets), () => `Restarted the services of ${hostId}`);
+    await steps.run(
+      `restarting ${hostId}`,
+      becomeManager(setup, secrets),
+      () => `Restarted the services of ${hostId}`,
+    );
   }
   const api = new Api(managerGateway());
   const { managers } = await untilAnswered(() => api.post('/v1/managers', { managers: first }));

@@ -43,6 +43,7 @@ import {
 import { checkManagerPrograms } from './manager-programs';
 import { connectRuntimes, findDocker, type Docker } from './runtimes';
 import { Steps } from './steps';
+import { untilAnswered } from './until-answered';
 
 export interface InitOptions extends HostOptions {
   readonly store?: string | undefined;
@@ -74,6 +75,11 @@ export async function init(given: InitOptions): Promise<void> {
 
   const api = new Api(managerGateway()!);
   await untilAnswered(() => setDefaults(api));
+  await api.post('/v1/managers', {
+    managers: existing?.host.managers ?? [{ id: hostId, address }],
+  });
+  // Records its key, with which it fetches rotated secrets.
+  await api.post('/v1/hosts/{host}:promote', {}, { host: hostId });
   const runtimes = await connectRuntimes(steps, docker);
   const { clusterToken: token, id, expiresAt } = await api.post('/v1/join-tokens', firstToken);
   const isNew = existing === undefined;
@@ -172,17 +178,4 @@ async function create(steps: Steps, place: Place, store: string | undefined): Pr
 async function setDefaults(api: Api): Promise<void> {
   const { revision } = await api.get('/v1/cluster/defaults');
   if (revision === 0) await api.patch('/v1/cluster/defaults', { services: 'vip', outbound: true });
-}
-
-/** The host can be up before the gateway listens. */
-async function untilAnswered(ask: () => Promise<void>): Promise<void> {
-  const endMs = performance.now() + 30_000;
-  for (;;) {
-    try {
-      return await ask();
-    } catch (thrown) {
-      if (!SkeinError.from(thrown).retryable || performance.now() > endMs) throw thrown;
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
-  }
 }

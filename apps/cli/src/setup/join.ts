@@ -28,6 +28,7 @@ import {
   routedPrefixes,
 } from './machine-checks';
 import { checkManagerPrograms } from './manager-programs';
+import { promoteOwnHost } from './own-promotion';
 import { connectRuntimes, findDocker } from './runtimes';
 import { Steps } from './steps';
 
@@ -69,7 +70,10 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   };
   await (existing === undefined ? orUndo(steps, setup, start) : start());
   const runtimes = await connectRuntimes(steps, await findDocker());
-  // With `options.manager`, the promotion follows here.
+  if (options.manager === true) {
+    const promotion = promoteOwnHost(hostId);
+    await steps.run('becoming a manager', promotion, () => `Host ${hostId} is a manager`);
+  }
   steps.out.show({ ...result, runtimes, warnings }, () =>
     result.isNew
       ? `\nHost ${hostId} has joined the cluster.`

@@ -24,17 +24,21 @@ export function findNatsServer(): string | undefined {
 const natsServer = (): string =>
   findProgram('nats-server', homeFolder(), process.env['PATH'] ?? '');
 
+export function demandManagerPrograms(): void {
+  for (const path of [process.execPath, join(homeFolder(), 'dist/registry.js'), natsServer()]) {
+    const obstacle = obstacleTo(path);
+    if (obstacle === undefined) continue;
+    throw checkFailed(
+      `Skein's services do not run as root, and cannot use ${path}: ${obstacle}`,
+      'Install Node.js, Skein and nats-server for all users, as in /usr/local, or use the Debian package.',
+    );
+  }
+}
+
 /** Throws on a manager. A worker gets a warning, since it may be promoted later. */
 export function checkManagerPrograms(steps: Steps, isManager: boolean): void {
   try {
-    for (const path of [process.execPath, join(homeFolder(), 'dist/registry.js'), natsServer()]) {
-      const obstacle = obstacleTo(path);
-      if (obstacle === undefined) continue;
-      throw checkFailed(
-        `Skein's services do not run as root, and cannot use ${path}: ${obstacle}`,
-        'Install Node.js, Skein and nats-server for all users, as in /usr/local, or use the Debian package.',
-      );
-    }
+    demandManagerPrograms();
   } catch (thrown) {
     if (isManager) throw thrown;
     steps.warn(`This host cannot become a manager yet. ${SkeinError.from(thrown).message}`);

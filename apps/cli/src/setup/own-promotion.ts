@@ -24,11 +24,14 @@ export async function promoteOwnHost(hostId: string): Promise<void> {
     const { managers, revision } = savedList();
     const state = managers.find(({ id }) => id === hostId)?.state;
     if (state === 'active') return;
-    const result = existsSync(resultPath) ? upkeepResultSchema.parse(readJson(resultPath)) : undefined;
+    const result = existsSync(resultPath)
+      ? upkeepResultSchema.parse(readJson(resultPath))
+      : undefined;
     if (result?.revision === revision && !result.isDone) throw failure(result.fault ?? '');
     const nowMs = performance.now();
     if (existsSync(wish)) wishedMs = nowMs;
-    if (state === undefined && nowMs - wishedMs > answerMs) throw failure('the cluster has refused');
+    if (state === undefined && nowMs - wishedMs > answerMs)
+      throw failure('the cluster has refused');
     if (nowMs - startMs > limitMs) throw failure('timed out');
   }
 }

@@ -13,7 +13,10 @@ import { sendWithNode } from '../client/send-http';
 const timeoutMs = 3_000;
 
 /** The newest that any of them has. */
-export async function fetchSecrets({ host, access }: HostSetup, list: readonly ManagerEntry[]): Promise<ManagerSecrets> {
+export async function fetchSecrets(
+  { host, access }: HostSetup,
+  list: readonly ManagerEntry[],
+): Promise<ManagerSecrets> {
   const asked = { host: host.hostId, at: Date.now() };
   const signature = signText(readValue(join(stateDir, 'host.nk')), secretsRequestText(asked));
   const found: ManagerSecrets[] = [];
@@ -32,7 +35,9 @@ export async function fetchSecrets({ host, access }: HostSetup, list: readonly M
       faults.push(`${id}: ${SkeinError.from(thrown).message}`);
     }
   };
-  await Promise.all(list.filter(({ id, state }) => id !== host.hostId && state === 'active').map(ask));
+  await Promise.all(
+    list.filter(({ id, state }) => id !== host.hostId && state === 'active').map(ask),
+  );
   const [newest] = found.sort((one, other) => (other.generation ?? 0) - (one.generation ?? 0));
   if (newest !== undefined) return newest;
   throw new SkeinError('unavailable', `No manager has given its secrets (${faults.join('; ')})`);

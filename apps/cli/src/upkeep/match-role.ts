@@ -43,7 +43,8 @@ export async function matchRole(list: readonly ManagerEntry[]): Promise<void> {
   if (before.manager !== undefined) {
     const { manager } = before;
     const newest = mayFetch ? await fetchSecrets(before, list).catch(() => undefined) : undefined;
-    const isNewer = newest !== undefined && (newest.generation ?? 0) > (manager.secrets.generation ?? 0);
+    const isNewer =
+      newest !== undefined && (newest.generation ?? 0) > (manager.secrets.generation ?? 0);
     const secrets = isNewer ? newest : manager.secrets;
     const setup = await renewed({ host, access, manager: { ...manager, secrets } }, Date.now());
     return own?.state === 'joining' ? startManager(setup) : refresh(setup);
@@ -64,7 +65,9 @@ export async function becomeManager({ host, access }: HostSetup, secrets: Manage
   const place = { id: host.hostId, address: host.address };
   const certificate = await managerCertificate(secrets, access.ca, place, Date.now());
   await ensureUnits(homeFolder(), findNatsServer());
-  await startManager(await renewed({ host, access, manager: { secrets, certificate } }, Date.now()));
+  await startManager(
+    await renewed({ host, access, manager: { secrets, certificate } }, Date.now()),
+  );
 }
 
 async function startManager(setup: HostSetup): Promise<void> {

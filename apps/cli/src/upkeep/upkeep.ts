@@ -3,7 +3,13 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { managerListSchema, SkeinError, upkeepFiles, type ManagerList, type UpkeepResult } from '@skein/contracts';
+import {
+  managerListSchema,
+  SkeinError,
+  upkeepFiles,
+  type ManagerList,
+  type UpkeepResult,
+} from '@skein/contracts';
 import { putFile, readSetup, stateDir, type HostSetup } from '@skein/install';
 import { readJson, stderr } from '@skein/machine';
 import { matchRole } from './match-role';

@@ -131,7 +131,8 @@ export class HostsController {
 
   @Route('DELETE', '/v1/hosts/{host}', {
     summary: 'Removes a host that is down, with its endpoints.',
-    description: 'Removes a host that is down, with its endpoints. Only an admin can remove a manager.',
+    description:
+      'Removes a host that is down, with its endpoints. Only an admin can remove a manager.',
     role: 'operator',
     params: hostParams,
     query: removeQuery,
@@ -151,7 +152,8 @@ export class HostsController {
     { params, query, precondition }: OfHost & Query<typeof removeQuery>,
     { ask, caller }: RouteContext,
   ) {
-    const list = caller.role === 'admin' || query.dryRun ? undefined : await this.store.get(keys.managers);
+    const list =
+      caller.role === 'admin' || query.dryRun ? undefined : await this.store.get(keys.managers);
     if (list !== undefined) {
       const { id } = await ask(getHostContract, params);
       const { managers } = managersRecordSchema.parse(JSON.parse(list.value));

@@ -23,7 +23,10 @@ import { emptyBody } from '../http/shapes';
 import { hostParams, type OfHost } from './hosts.controller';
 
 const h1 = { id: 'h1', address: '192.0.2.1' };
-const example = { managers: [{ ...h1, state: 'active', isUp: true, isCurrent: true }], revision: 9 };
+const example = {
+  managers: [{ ...h1, state: 'active', isUp: true, isCurrent: true }],
+  revision: 9,
+};
 const secretsReply = z.object({ secrets: z.unknown() });
 
 const changeOptions = {
@@ -91,7 +94,8 @@ export class ManagersController {
   }
 
   @Route('POST', '/v1/managers:secrets', {
-    summary: "Gives the managers' secrets to a promoted host, which signs the request with its key.",
+    summary:
+      "Gives the managers' secrets to a promoted host, which signs the request with its key.",
     role: 'none',
     body: secretsRequestSchema,
     bodyExample: { host: 'h2', at: 1_795_000_000_000, signature: 'q0FZ…' },

@@ -24,7 +24,11 @@ export function demandManager(
   const isManager = entry?.state === 'joining' || entry?.state === 'active';
   // A worker's token for this id would replace the identity, but not the key in the list.
   const hasKey = identity !== undefined && identity.publicKey === entry?.publicKey;
-  if (!isManager || !hasKey || !isSignedBy(identity.publicKey, secretsRequestText(request), signature)) {
+  if (
+    !isManager ||
+    !hasKey ||
+    !isSignedBy(identity.publicKey, secretsRequestText(request), signature)
+  ) {
     throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`);
   }
   if (Math.abs(nowMs - at) > maxAgeMs) {

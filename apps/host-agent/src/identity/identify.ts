@@ -27,7 +27,13 @@ export async function identify(
   const first = knownServers(managers, common.natsUrl);
   let connected: Messenger | undefined;
   const servers = (): string[] => connected?.servers.all ?? first;
-  const client = joinClient({ servers, caFile: common.natsCa, credentials, host: hostId, publicKey });
+  const client = joinClient({
+    servers,
+    caFile: common.natsCa,
+    credentials,
+    host: hostId,
+    publicKey,
+  });
   const identity = new HostIdentity({ client, saved, joinToken, time: systemTime, logger });
   // Between two attempts, nothing else keeps the process running.
   const awake = setInterval(() => undefined, 60_000);

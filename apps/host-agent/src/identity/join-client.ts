@@ -25,7 +25,12 @@ const timeoutMs = 2_000;
 
 export function joinClient({ host, publicKey, servers, ...server }: JoinClientOptions): JoinClient {
   const ask = async <C extends Contract>(contract: C, body: RequestOf<C>): Promise<ReplyOf<C>> => {
-    const settings = { ...server, servers: servers(), name: `join-${host}`, connectTimeoutMs: timeoutMs };
+    const settings = {
+      ...server,
+      servers: servers(),
+      name: `join-${host}`,
+      connectTimeoutMs: timeoutMs,
+    };
     const messenger = await Messenger.connect({ ...settings, inboxPrefix: inboxPrefixOf('join') });
     try {
       return await messenger.request(contract, body, { timeoutMs, retryUnavailable: true });

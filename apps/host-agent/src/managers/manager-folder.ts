@@ -60,5 +60,7 @@ export function natsServerAt(address: string, configured: readonly string[]): st
 /** For the first connection: the settings may be older than the saved list, or an operator's correction of it. */
 export function knownServers(folder: ManagerFolder, configured: readonly string[]): string[] {
   const saved = (folder.list?.managers ?? []).filter(({ state }) => state === 'active');
-  return [...new Set([...configured, ...saved.map((each) => natsServerAt(each.address, configured))])];
+  return [
+    ...new Set([...configured, ...saved.map((each) => natsServerAt(each.address, configured))]),
+  ];
 }

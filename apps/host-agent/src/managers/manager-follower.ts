@@ -42,7 +42,8 @@ export class ManagerFollower {
 
   /** An agent that has restarted has no list, although the registry has told it one. */
   registered(): void {
-    if (this.#list === undefined && this.#options.folder.list !== undefined) void this.answered(true);
+    if (this.#list === undefined && this.#options.folder.list !== undefined)
+      void this.answered(true);
   }
 
   async #follow(isNew: boolean): Promise<void> {
@@ -53,7 +54,12 @@ export class ManagerFollower {
     const upkeep = folder.result;
     const report = { host, known: this.#list?.revision ?? 0, upkeep };
     let list = this.#list;
-    if (list === undefined || isNew || wantsPromotion || JSON.stringify(report) !== this.#reported) {
+    if (
+      list === undefined ||
+      isNew ||
+      wantsPromotion ||
+      JSON.stringify(report) !== this.#reported
+    ) {
       const wish = wantsPromotion ? { wantsPromotion } : {};
       list = await messenger.request(followManagersContract, { ...report, ...wish });
       this.#reported = JSON.stringify(report);
@@ -80,7 +86,9 @@ export class ManagerFollower {
         .filter(({ state }) => states.includes(state))
         .map(({ address }) => natsServerAt(address, all));
     const leaving = inState('leaving', 'left');
-    const servers = [...new Set([...inState('active'), ...(current === undefined ? [] : [current])])];
+    const servers = [
+      ...new Set([...inState('active'), ...(current === undefined ? [] : [current])]),
+    ];
     const staying = servers.filter((server) => !leaving.includes(server));
     logger.info({ servers: staying }, 'NATS servers of the cluster');
     return messenger.useServers(staying);

@@ -118,7 +118,9 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
       allow: [
         ...[...storeClient.publish, of('ipam'), of('host-agent'), of('event'), anyInbox],
         // To promote and demote managers.
-        ...['cluster-status', 'change-members', 'transfer-leadership'].map((verb) => `${subjectPrefix}.consensus.${verb}`),
+        ...['cluster-status', 'change-members', 'transfer-leadership'].map(
+          (verb) => `${subjectPrefix}.consensus.${verb}`,
+        ),
       ],
     },
     subscribe: {

@@ -100,7 +100,7 @@ export class Managers {
       ...{ id, address, state, isCurrent: this.#isCurrent(id) },
       isUp: this.#options.view.state.host(id)?.state === 'up',
       waitsFor: this.#waitsFor.get(id),
-      fault: this.#reports.get(id)?.upkeep?.fault,
+      fault: this.#upkeepOf(id)?.fault,
     });
     return { managers: managers.map(viewOf), revision };
   }
@@ -170,8 +170,7 @@ export class Managers {
       return step === undefined ? [] : { id: entry.id, step };
     });
     this.#waitsFor.clear();
-    for (const { id, step } of steps)
-      if (step.kind === 'wait') this.#waitsFor.set(id, step.reason);
+    for (const { id, step } of steps) if (step.kind === 'wait') this.#waitsFor.set(id, step.reason);
     this.#isSettled = steps.length === 0;
     // Each step changes what the others were decided from.
     for (const { id, step } of steps.filter((each) => each.step.kind !== 'wait')) {
@@ -264,8 +263,13 @@ export class Managers {
   }
 
   #isCurrent(id: string): boolean {
+    return this.#upkeepOf(id)?.isDone === true;
+  }
+
+  /** Only for the current list. */
+  #upkeepOf(id: string): Report['upkeep'] {
     const upkeep = this.#reports.get(id)?.upkeep;
-    return upkeep?.isDone === true && upkeep.revision === this.#list?.revision;
+    return upkeep?.revision === this.#list?.revision ? upkeep : undefined;
   }
 
   #haveAgentsMoved(): boolean {
