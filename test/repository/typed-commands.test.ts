@@ -108,7 +108,8 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'docs/runbooks/rotate-secrets.md': { 'docker-compose': 'test/deploy/compose.test.ts' },
   'docs/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.test.ts' },
-  'docs/runbooks/replace-a-manager.md': { 'skein cluster promote': 'test/stack/operators.test.ts' },
+  'docs/runbooks/replace-a-manager.md': { 'skein host': 'lab/application/src/run.ts' },
+  'docs/runbooks/upgrade.md': { 'skein cluster adopt': 'lab/application/src/run.ts' },
 };
 
 const program = await makeProgram();

@@ -31,6 +31,14 @@ function cluster(program: SkeinCommand): void {
     )
     .runs(load, 'status');
   group
+    .command('rotate-secrets')
+    .description('replace the admin token of all managers; run it on one of them')
+    .outputOptions()
+    .examples('skein cluster rotate-secrets')
+    .action(async (options: { json?: boolean }) =>
+      (await import('./setup/rotate-secrets')).rotateSecrets(options),
+    );
+  group
     .command('adopt <folder>')
     .description(
       "let a cluster of 'skein authority create --manager' look after itself; run it on a manager, with that folder",

@@ -1,6 +1,6 @@
 // Renews what a manager can sign without the root keys: its certificate, and the credentials of its services.
 
-import { X509Certificate } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { userCredentials, userNames } from '@skein/authority';
 import { managerCertificate, type ManagerSecrets } from './cluster-keys';
 import type { HostSetup } from './host-files';
@@ -8,7 +8,7 @@ import type { HostSetup } from './host-files';
 /** Long enough to notice and correct a renewal that fails. */
 export const renewBeforeMs = 90 * 86_400_000;
 
-export const expiryOf = (certificate: string): number =>
+const expiryOf = (certificate: string): number =>
   Date.parse(new X509Certificate(certificate).validTo);
 
 /** Keeps what is still right, so that no service restarts without a reason. */
@@ -26,6 +26,12 @@ export async function renewed(setup: HostSetup, nowMs: number): Promise<HostSetu
     ? manager.certificate
     : await managerCertificate(secrets, access.ca, place, nowMs);
   return { ...setup, manager: { secrets, certificate } };
+}
+
+/** With a new admin token. The time keeps rotations on different managers in order. */
+export function rotated(secrets: ManagerSecrets, nowMs: number): ManagerSecrets {
+  const keys = { ...secrets.keys, adminToken: randomBytes(32).toString('base64url') };
+  return { ...secrets, keys, generation: Math.max(nowMs, (secrets.generation ?? 0) + 1) };
 }
 
 /** A new release may give a service other permissions. */

@@ -51,6 +51,9 @@ export async function demote({ api, out }: Session, reference: string, options: 
       `${host} is down, and deletes its secrets when it is back. If it is lost: skein host remove ${host}`,
     );
   }
+  if (started.managers.some(({ id, hasRootKeys }) => id === host && hasRootKeys)) {
+    out.note(`${host} still has the root keys: move /etc/skein/root-keys.json to a safe place`);
+  }
   out.show({ host, managers }, () => `${host} is a worker; ${summary(managers)}`);
 }
 

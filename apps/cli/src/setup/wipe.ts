@@ -12,7 +12,11 @@ export const managerFolders = ['nats', 'consensus', 'ipam', 'registry', 'gateway
 export async function stopHost(): Promise<void> {
   // Each before those that it uses: without them, it would wait for an answer to its last request.
   const users = ['gateway', 'registry', 'ipam'].map((name) => `skein@${name}.service`);
-  for (const units of [['skein-upkeep.*', 'skein-agent.service'], users, ['skein.target', 'skein@*.service']]) {
+  for (const units of [
+    ['skein-upkeep.*', 'skein-agent.service'],
+    users,
+    ['skein.target', 'skein@*.service'],
+  ]) {
     // Fails if the units have not been installed yet.
     await systemctl('stop', ...units).catch(() => '');
   }

@@ -10,7 +10,14 @@ import {
   type ManagerList,
   type UpkeepResult,
 } from '@skein/contracts';
-import { putFile, readSetup, stateDir, type HostSetup } from '@skein/install';
+import {
+  configFolder,
+  putFile,
+  readSetup,
+  rootKeysName,
+  stateDir,
+  type HostSetup,
+} from '@skein/install';
 import { readJson, stderr } from '@skein/machine';
 import { matchRole } from './match-role';
 
@@ -31,9 +38,10 @@ export async function upkeep(): Promise<void> {
     work.catch((thrown: unknown) => void faults.push(SkeinError.from(thrown).message));
   await attempt(matchRole(managers));
   const isDone = faults.length === 0;
+  const hasRootKeys = existsSync(join(configFolder, rootKeysName));
   const report = (): void => {
     const fault = faults.join('; ').slice(0, maxFaultLength) || undefined;
-    const text = `${JSON.stringify({ revision, isDone, fault } satisfies UpkeepResult)}\n`;
+    const text = `${JSON.stringify({ revision, isDone, fault, hasRootKeys } satisfies UpkeepResult)}\n`;
     if (revision > 0) putFile('/', { path: join(stateDir, upkeepFiles.result), mode: 0o600, text });
   };
   // A promotion must not wait for the tasks.

@@ -1,13 +1,16 @@
 // The cluster's keys for NATS: operator, account, the key that signs hosts, and one key per user. Anyone with a seed
 // can use that key, so store seeds in files that only their owner can read.
 
+import { createHmac } from 'node:crypto';
 import {
   createAccount,
   createOperator,
   createUser,
   fromPublic,
+  Prefix,
   type KeyPair,
 } from '@nats-io/nkeys';
+import { Codec } from '@nats-io/nkeys/lib/codec.js';
 import { SkeinError } from '@skein/contracts';
 import { NativeKeyPair } from './key-pair';
 import { userNames, type UserName } from './permissions';
@@ -27,6 +30,12 @@ const bytes = new TextEncoder();
 
 export const seedOf = (pair: KeyPair): string => text.decode(pair.getSeed());
 export const pairOf = (seed: string): KeyPair => new NativeKeyPair(bytes.encode(seed.trim()));
+
+/** NATS' own account, which has no users. Derived, so that all servers have the same one without another stored key. */
+export function systemAccountOf(operator: string): KeyPair {
+  const raw = createHmac('sha256', operator.trim()).update('system account').digest();
+  return new NativeKeyPair(Codec.encodeSeed(Prefix.Account, Uint8Array.from(raw)));
+}
 
 export function createAuthorityKeys(): AuthorityKeys {
   const users = userNames.map((name) => [name, seedOf(createUser())] as const);

@@ -10,7 +10,7 @@ import {
   type UserPermissionsLimits,
 } from '@nats-io/jwt';
 import { fromPublic } from '@nats-io/nkeys';
-import { pairOf, userKeyOf, type AuthorityKeys } from './keys';
+import { pairOf, systemAccountOf, userKeyOf, type AuthorityKeys } from './keys';
 import { hostPermissions, userPermissions, type Permissions, type UserName } from './permissions';
 
 const unlimited = -1;
@@ -49,10 +49,17 @@ export async function serverConfiguration(keys: AuthorityKeys): Promise<string> 
   };
   const signed = { signer: operator };
   const claims = { limits, signing_keys: [hosts] };
+  // Without one, a server forgets its built-in system account at a reload, and 2.10 keeps closing that account's routes.
+  const system = systemAccountOf(keys.operator);
+  const preloaded = [
+    `${account.getPublicKey()}: ${await encodeAccount('skein', account, claims, signed)}`,
+    `${system.getPublicKey()}: ${await encodeAccount('system', system, {}, signed)}`,
+  ];
   return [
     `operator: ${await encodeOperator('skein', operator)}`,
     'resolver: MEMORY',
-    `resolver_preload: { ${account.getPublicKey()}: ${await encodeAccount('skein', account, claims, signed)} }`,
+    `system_account: ${system.getPublicKey()}`,
+    `resolver_preload: { ${preloaded.join(', ')} }`,
     '',
   ].join('\n');
 }

@@ -31,6 +31,7 @@ export const upkeepResultSchema = z.object({
   /** The host matches that list. */
   isDone: z.boolean(),
   fault: z.string().max(1_000).optional(),
+  hasRootKeys: z.boolean().optional(),
 });
 export type UpkeepResult = z.output<typeof upkeepResultSchema>;
 
@@ -52,6 +53,8 @@ export const managerViewSchema = managerEntrySchema.omit({ publicKey: true }).ex
   waitsFor: z.string().optional(),
   /** Why its last upkeep has failed. */
   fault: z.string().optional(),
+  /** The root keys of the cluster are on its disk. */
+  hasRootKeys: z.boolean().optional(),
 });
 export type ManagerView = z.output<typeof managerViewSchema>;
 const managersReply = z.object({ managers: z.array(managerViewSchema), revision: revisionSchema });

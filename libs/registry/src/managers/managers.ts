@@ -101,6 +101,7 @@ export class Managers {
       isUp: this.#options.view.state.host(id)?.state === 'up',
       waitsFor: this.#waitsFor.get(id),
       fault: this.#upkeepOf(id)?.fault,
+      hasRootKeys: this.#reports.get(id)?.upkeep?.hasRootKeys,
     });
     return { managers: managers.map(viewOf), revision };
   }
