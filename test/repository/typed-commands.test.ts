@@ -41,7 +41,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     './skein down': 'test/docs/journeys.test.ts',
   },
   'docs/access.md': {
-    'ssh ': 'lab/application/src/member-steps.ts',
+    'ssh ': 'apps/cli/src/commands/context.test.ts',
     'skein context use': 'apps/cli/src/commands/context.test.ts',
   },
   'docs/cni.md': {
