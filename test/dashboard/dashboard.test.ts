@@ -2,6 +2,7 @@
 // again.
 
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { eventually } from '../support/eventually';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
@@ -156,6 +157,15 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     await page.getByRole('row', { name: /^pg 10\.[\d.]+ 15432:5432\/tcp 2 of 2 live/ }).waitFor();
     await page.getByRole('row', { name: /^pg-h2 h2 .* live/ }).waitFor();
     await browser.screenshot('services');
+  });
+
+  it('groups new endpoints by their service, which their events do not name', async () => {
+    const { page } = await view('Topology');
+    await stack.call('POST', '/v1/networks/db/endpoints', { host: 'h1', name: 'x', service: 'pg' });
+    await page.getByRole('searchbox').fill(' PG ');
+    await page.getByRole('row', { name: /^x db h1/ }).waitFor();
+    const labels = `document.querySelector('.graph .canvas')._cyreg.cy.nodes('.group').map((node) => node.data('label'))`;
+    await eventually(async () => (await page.evaluate<string[]>(labels)).includes('pg ×2'), 30_000);
   });
 
   it.each(['Topology', 'Services', 'Raft', 'Addresses', 'Hosts', 'Timeline'])(

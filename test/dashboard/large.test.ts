@@ -65,6 +65,7 @@ describeWherePossible(
         ({ isCut, endpoints, label }) => !isCut && endpoints === endpointCount && label > 6,
       );
       expect(await seen()).toMatchObject({ hosts: hostCount, endpoints: endpointCount });
+      await browser.screenshot(`large-${width}`);
       await browser.page.setViewportSize({ width: 1_366, height: 860 });
     });
 

@@ -92,7 +92,7 @@ it('distinguishes an underlay that drops large frames from one that drops all', 
   await underlayDrops('meta length > 1000');
   await becomes('small');
   await underlayDrops('meta length > 0');
-  await becomes('none');
+  expect((await becomes('none')).map(({ rttMs }) => rttMs)).toEqual([undefined, undefined]);
   const explain = '/v1/explain?network=web&from=h1&to=h2';
   const { body: broken } = await stack.call('GET', explain);
   expect(broken.ok).toBe(false);

@@ -41,7 +41,8 @@ export async function matrix({ api, out }: Session) {
 function cell(from: NamedHost, to: NamedHost, pair: Pair | undefined): string {
   if (from.id === to.id) return colors.dim('–');
   if (pair === undefined) return colors.dim('·');
-  const time = pair.rttMs === undefined ? '' : ` ${pair.rttMs.toFixed(1)} ms`;
+  const time =
+    pair.state !== 'ok' || pair.rttMs === undefined ? '' : ` ${pair.rttMs.toFixed(1)} ms`;
   return (colours[pair.state] ?? colors.red)(`${pair.state}${time}`);
 }
 

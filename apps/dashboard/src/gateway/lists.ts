@@ -14,7 +14,7 @@ export const readHosts = (client: GatewayClient) => client.listUpTo(Infinity, '/
 export const readNetworks = (client: GatewayClient) =>
   client.listUpTo(Infinity, '/v1/networks', 'networks');
 
-const readEndpoints = (client: GatewayClient, network: string) =>
+export const readEndpoints = (client: GatewayClient, network: string) =>
   client.listUpTo(maxEndpoints, '/v1/networks/{network}/endpoints', 'endpoints', { network });
 
 export async function readSnapshot(client: GatewayClient): Promise<Snapshot> {

@@ -16,12 +16,13 @@ import {
   afterEvents,
   needsLists,
   emptyWorld,
+  withDetails,
   withParts,
   worldOf,
   type World,
 } from '../model/world';
 import { EventStream } from './event-stream';
-import { readHosts, readNetworks, readSnapshot } from './lists';
+import { readEndpoints, readHosts, readNetworks, readSnapshot } from './lists';
 import { Repeat } from './repeat';
 
 export type Reachability = ReplyOf<typeof reachabilityContract>;
@@ -61,13 +62,17 @@ const maxHeard = 500;
 const listsAfterMs = 250;
 /** Timeout of polled requests. */
 const limitMs = 10_000;
-const restMs = { cluster: 2_000, raft: 700, hosts: 2_500, role: 5_000 };
+const restMs = { cluster: 2_000, raft: 700, hosts: 2_500, role: 5_000, details: 1_500 };
+/** A runtime reports the names of a container after the attach, and no event follows. They are polled for this long. */
+const detailsForMs = 10_000;
 
 export class Live {
   readonly #client: GatewayClient;
   readonly #listeners = new Set<() => void>();
   readonly #interests: Interest[] = [];
-  readonly #repeats: Readonly<Record<'cluster' | 'hosts' | 'role', Repeat>>;
+  readonly #repeats: Readonly<Record<'cluster' | 'hosts' | 'role' | 'details', Repeat>>;
+  /** When each network last got an endpoint. */
+  readonly #attachedAt = new Map<string, number>();
   #state: LiveState = {
     connection: { kind: 'opening' },
     world: emptyWorld,
@@ -96,6 +101,10 @@ export class Live {
         () => this.#askRole(),
         () => restMs.role,
       ),
+      details: new Repeat(
+        () => this.#askDetails(),
+        () => restMs.details,
+      ),
     };
   }
 
@@ -109,6 +118,7 @@ export class Live {
   start(): void {
     this.#repeats.cluster.now();
     this.#repeats.role.now();
+    this.#repeats.details.now();
     void this.#begin(0);
   }
 
@@ -186,6 +196,8 @@ export class Live {
       heard: [...fresh, ...this.#state.heard].slice(0, maxHeard),
     });
     for (const event of events) if (event.type === 'cluster.leader-changed') this.#told(event);
+    for (const { type, body } of events)
+      if (type === 'endpoint.attached') this.#attachedAt.set(String(body['networkId']), now);
     if (needsLists(events)) this.#askListsSoon();
   }
 
@@ -227,6 +239,14 @@ export class Live {
     ]);
     const world = withParts(this.#state.world, { hosts: hosts.items });
     this.#set({ world, reachability });
+  }
+
+  async #askDetails(): Promise<void> {
+    for (const [network, at] of [...this.#attachedAt]) {
+      if (Date.now() - at > detailsForMs) this.#attachedAt.delete(network);
+      const { items } = await readEndpoints(this.#client, network);
+      this.#set({ world: withDetails(this.#state.world, items) });
+    }
   }
 
   /** Polled only until it is known, since the role of a token never changes. */

@@ -5,6 +5,7 @@ import type { EndpointView, HistoryEvent, HostView, NetworkView } from '@skein/c
 
 export type Endpoint = Pick<EndpointView, 'id' | 'networkId' | 'host' | 'name' | 'addresses'> & {
   readonly service?: string | undefined;
+  readonly shared?: EndpointView['shared'];
   readonly mac?: string | undefined;
   readonly container?: EndpointView['container'];
 };
@@ -57,7 +58,7 @@ export function faultOf({ hosts, networks }: World, endpoint: Endpoint): string 
   return fault?.message;
 }
 
-/** Replaces the hosts and networks by newer lists. Endpoints change only through events. */
+/** Replaces the hosts and networks by newer lists. Endpoints come and go only through events. */
 export function withParts(world: World, parts: Partial<Pick<Snapshot, 'hosts' | 'networks'>>) {
   return {
     ...world,
@@ -65,6 +66,15 @@ export function withParts(world: World, parts: Partial<Pick<Snapshot, 'hosts' | 
     ...(parts.networks === undefined ? {} : { networks: byId(parts.networks) }),
   };
 }
+
+/** Takes the names and services of known endpoints from a list, since events do not have them. */
+export function withDetails(world: World, listed: readonly Endpoint[]): World {
+  const known = listed.filter(({ id }) => world.endpoints.has(id));
+  return { ...world, endpoints: new Map([...world.endpoints, ...byId(known)]) };
+}
+
+/** Containers on several hosts may have the same name, which only one of their endpoints holds. */
+export const containerName = ({ shared, name }: Endpoint): string => shared?.name ?? name;
 
 /** Applies events in their order. Other types of events change nothing. */
 export function afterEvents(world: World, events: readonly HistoryEvent[]): World {
@@ -105,7 +115,7 @@ function apply(draft: Draft, { type, subject, body, at, revision }: HistoryEvent
         id: subject,
         networkId: text(body['networkId'], ''),
         host: text(body['host'], ''),
-        name: text(body['name'], subject),
+        name: draft.endpoints.get(subject)?.name ?? text(body['name'], subject),
         addresses: texts(body['addresses']),
       });
       return;

@@ -1,14 +1,33 @@
 // The networks with their colours, as buttons to select one.
 
-import type { Network } from '../model/world';
+import { useState } from 'react';
+import { useLive } from '../gateway/live-context';
+import { networkColors } from '../model/palette';
+import { byName, type Network } from '../model/world';
+
+/** For views that always show one network, at first the first one. `choice` has the buttons. */
+export function useNetworkChoice(onChange: () => void) {
+  const { world } = useLive();
+  const [wanted, setWanted] = useState<string>();
+  const networks = byName(world.networks.values());
+  const network = world.networks.get(wanted ?? '') ?? networks[0];
+  const choose = (id: string | undefined) => {
+    setWanted(id ?? network?.id);
+    onChange();
+  };
+  return {
+    network,
+    choice: <NetworkLegend networks={networks} focus={network?.id} onFocus={choose} />,
+  };
+}
 
 export function NetworkLegend(props: {
   readonly networks: readonly Network[];
-  readonly colors: ReadonlyMap<string, string>;
   readonly focus: string | undefined;
   readonly onFocus: (networkId: string | undefined) => void;
 }) {
-  const { networks, colors, focus, onFocus } = props;
+  const { networks, focus, onFocus } = props;
+  const colors = networkColors(networks);
   return (
     <div className="networks" role="group" aria-label="Networks">
       {networks.map(({ id, name }) => (

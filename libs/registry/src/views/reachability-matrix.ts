@@ -23,6 +23,8 @@ export class ReachabilityMatrix {
     const pairs = [...up].flatMap((from) =>
       (this.#roster.heard(from)?.reachability ?? []).flatMap(({ host: to, network, ...found }) => {
         const name = state.network(network)?.name;
+        // Agents keep the time of the last answer.
+        if (found.state === 'none') delete found.rttMs;
         return name === undefined || !up.has(to) ? [] : [{ from, to, network: name, ...found }];
       }),
     );

@@ -4,10 +4,8 @@ import { useEffect, useState } from 'react';
 import type { AddressRecord } from '@skein/contracts';
 import { useLive, useSource } from '../../gateway/live-context';
 import { readHolders } from '../../gateway/lists';
-import { networkColors } from '../../model/palette';
-import { byName } from '../../model/world';
 import { Card, Nothing } from '../../parts/card';
-import { NetworkLegend } from '../../parts/network-legend';
+import { useNetworkChoice } from '../../parts/network-legend';
 import { AddressGrid, AddressLegend } from './address-grid';
 import { AddressStory } from './address-story';
 import '../../style/topology.css';
@@ -17,10 +15,8 @@ const settleMs = 300;
 
 export default function AddressesView() {
   const { world } = useLive();
-  const networks = byName(world.networks.values());
-  const [wanted, setWanted] = useState<string>();
   const [address, setAddress] = useState<string>();
-  const network = world.networks.get(wanted ?? '') ?? networks[0];
+  const { network, choice } = useNetworkChoice(() => setAddress(undefined));
   const holders = useHolders(network?.id, world.revision);
   const nameOf = (id: string) => world.endpoints.get(id)?.name ?? id;
   if (network === undefined)
@@ -34,15 +30,7 @@ export default function AddressesView() {
   return (
     <div className="grid">
       <Card className="most" title="Addresses" note={`of network ${network.name}`}>
-        <NetworkLegend
-          networks={networks}
-          colors={networkColors(networks)}
-          focus={network.id}
-          onFocus={(id) => {
-            setWanted(id ?? network.id);
-            setAddress(undefined);
-          }}
-        />
+        {choice}
         {(network.subnets ?? []).map((subnet) => (
           <AddressGrid
             key={`${network.id} ${subnet.cidr}`}

@@ -122,7 +122,7 @@ function Way(props: {
         {signs[state]}
       </span>
       <span className="unseen">{words[state]}</span>
-      {isShort || rttMs === undefined ? null : (
+      {isShort || state !== 'ok' || rttMs === undefined ? null : (
         <span className="soft"> {rttMs < 10 ? rttMs.toFixed(2) : Math.round(rttMs)} ms</span>
       )}
     </td>

@@ -1,15 +1,13 @@
 // The endpoints as a table, with their actions. Contains the same information as the graph.
 
-import { useState } from 'react';
 import { attachEndpoint, detachEndpoint } from '../../actions/endpoint-actions';
 import { useSource } from '../../gateway/live-context';
-import { byName, faultOf, isSuspended, type World } from '../../model/world';
+import { byName, containerName, faultOf, isSuspended, type World } from '../../model/world';
 import { Permitted, useActions, type Actions } from '../../parts/actions';
 import { Card, Nothing } from '../../parts/card';
+import { FoundRows } from '../../parts/found-rows';
 import { StateMark } from '../../parts/state-mark';
 import { Headings, Table } from '../../parts/table';
-
-const pageRows = 50;
 
 export function EndpointCard(props: {
   readonly world: World;
@@ -49,16 +47,11 @@ function EndpointTable(props: {
 }) {
   const { world, actions, onChoose } = props;
   const { client } = useSource();
-  const [wanted, setWanted] = useState('');
-  const [rows, setRows] = useState(pageRows);
   const all = byName(world.endpoints.values()).map((endpoint) => ({
     endpoint,
     network: world.networks.get(endpoint.networkId)?.name ?? endpoint.networkId,
     host: world.hosts.get(endpoint.host)?.name ?? endpoint.host,
   }));
-  const found = all.filter(({ endpoint, network, host }) =>
-    [endpoint.name, network, host, ...endpoint.addresses].some((each) => each.includes(wanted)),
-  );
   if (all.length === 0)
     return (
       <Nothing title="No endpoints">
@@ -66,61 +59,57 @@ function EndpointTable(props: {
       </Nothing>
     );
   return (
-    <>
-      <label className="find">
-        Find{' '}
-        <input
-          type="search"
-          value={wanted}
-          placeholder="name, address, network, host"
-          onChange={({ target }) => setWanted(target.value)}
-        />{' '}
-        <span className="soft">
-          {found.length} of {all.length}
-        </span>
-      </label>
-      <Table label="Endpoints">
-        <Headings columns={['Endpoint', 'Network', 'Host', 'Addresses', 'State']} hasActions />
-        <tbody>
-          {found.slice(0, rows).map(({ endpoint, network, host }) => (
-            <tr key={endpoint.id}>
-              <th scope="row">{endpoint.name}</th>
-              <td>{network}</td>
-              <td>{host}</td>
-              <td className="mono">{endpoint.addresses.join(', ')}</td>
-              <td>
-                {isSuspended(world, endpoint) ? (
-                  <StateMark tone="bad">suspended</StateMark>
-                ) : faultOf(world, endpoint) !== undefined ? (
-                  <span title={faultOf(world, endpoint)}>
-                    <StateMark tone="bad">not programmed</StateMark>
-                  </span>
-                ) : (
-                  <StateMark tone="good">live</StateMark>
-                )}
-              </td>
-              <td className="number">
-                <button className="plain" onClick={() => onChoose(endpoint.id)}>
-                  Select<span className="unseen"> {endpoint.name} to trace a path</span>
-                </button>{' '}
-                {actions.mayChange ? (
-                  <button
-                    className="plain"
-                    onClick={() => actions.open(detachEndpoint(client, world, endpoint))}
-                  >
-                    Detach<span className="unseen"> {endpoint.name}</span>
-                  </button>
-                ) : null}
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </Table>
-      {found.length > rows ? (
-        <button className="plain" onClick={() => setRows(rows + 200)}>
-          Show more
-        </button>
-      ) : null}
-    </>
+    <FoundRows
+      items={all}
+      textsOf={({ endpoint, network, host }) => [
+        endpoint.name,
+        containerName(endpoint),
+        endpoint.service ?? '',
+        network,
+        host,
+        ...endpoint.addresses,
+      ]}
+      placeholder="name, service, address, network, host"
+    >
+      {(shown) => (
+        <Table label="Endpoints">
+          <Headings columns={['Endpoint', 'Network', 'Host', 'Addresses', 'State']} hasActions />
+          <tbody>
+            {shown.map(({ endpoint, network, host }) => (
+              <tr key={endpoint.id}>
+                <th scope="row">{containerName(endpoint)}</th>
+                <td>{network}</td>
+                <td>{host}</td>
+                <td className="mono">{endpoint.addresses.join(', ')}</td>
+                <td>
+                  {isSuspended(world, endpoint) ? (
+                    <StateMark tone="bad">suspended</StateMark>
+                  ) : faultOf(world, endpoint) !== undefined ? (
+                    <span title={faultOf(world, endpoint)}>
+                      <StateMark tone="bad">not programmed</StateMark>
+                    </span>
+                  ) : (
+                    <StateMark tone="good">live</StateMark>
+                  )}
+                </td>
+                <td className="number">
+                  <button className="plain" onClick={() => onChoose(endpoint.id)}>
+                    Select<span className="unseen"> {endpoint.name} to trace a path</span>
+                  </button>{' '}
+                  {actions.mayChange ? (
+                    <button
+                      className="plain"
+                      onClick={() => actions.open(detachEndpoint(client, world, endpoint))}
+                    >
+                      Detach<span className="unseen"> {endpoint.name}</span>
+                    </button>
+                  ) : null}
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </Table>
+      )}
+    </FoundRows>
   );
 }

@@ -4,7 +4,7 @@ import type { ElementDefinition } from 'cytoscape';
 import type { Reachability } from '../../gateway/live';
 import { tunnelsOf, type Placement } from '../../model/placement';
 import { rateText, tunnelRate, type Rate, type Rates } from '../../model/traffic';
-import { isSuspended, type World } from '../../model/world';
+import { containerName, isSuspended, type World } from '../../model/world';
 
 export interface Look {
   readonly colorOf: (networkId: string) => string;
@@ -28,8 +28,9 @@ export const mostTunnels = 150;
 export function elementsOf(world: World, placement: Placement, look: Look): ElementDefinition[] {
   return [
     ...hostElements(world, placement),
+    ...labelElements(placement),
     ...endpointElements(world, placement, look),
-    ...tunnelElements(world, look),
+    ...tunnelElements(world, placement, look),
   ];
 }
 
@@ -42,7 +43,7 @@ function hostElements({ hosts }: World, { hosts: points, box }: Placement): Elem
     return [
       {
         group: 'nodes',
-        data: { id: `host ${id}`, label, box, room: `${box + 56}px` },
+        data: { id: `host ${id}`, label, ...box, room: `${box.width + 20}px` },
         position: { ...position },
         classes,
       },
@@ -50,9 +51,18 @@ function hostElements({ hosts }: World, { hosts: points, box }: Placement): Elem
   });
 }
 
+function labelElements({ labels }: Placement): ElementDefinition[] {
+  return [...labels].map(([id, { text, ...position }]) => ({
+    group: 'nodes',
+    data: { id, label: text },
+    position,
+    classes: 'group',
+  }));
+}
+
 function endpointElements(world: World, { endpoints: points }: Placement, look: Look) {
   return [...world.endpoints.values()].flatMap((endpoint): ElementDefinition[] => {
-    const { id, name, networkId } = endpoint;
+    const { id, networkId } = endpoint;
     const position = points.get(id);
     if (position === undefined) return [];
     const classes = [
@@ -61,12 +71,13 @@ function endpointElements(world: World, { endpoints: points }: Placement, look: 
       ...(look.chosen.includes(id) ? ['chosen'] : []),
       ...(look.focus === undefined || look.focus === networkId ? [] : ['faded']),
     ].join(' ');
-    const data = { id, label: name, color: look.colorOf(networkId) };
+    const label = `${containerName(endpoint)} · ${world.networks.get(networkId)?.name ?? networkId}`;
+    const data = { id, label, color: look.colorOf(networkId) };
     return [{ group: 'nodes', data, position: { ...position }, classes }];
   });
 }
 
-function tunnelElements(world: World, look: Look): ElementDefinition[] {
+function tunnelElements(world: World, { isRing }: Placement, look: Look): ElementDefinition[] {
   const { focus, chosen, reachability } = look;
   const all = tunnelsOf(world);
   const shown = focus === undefined ? all : all.filter(({ networkId }) => networkId === focus);
@@ -93,7 +104,8 @@ function tunnelElements(world: World, look: Look): ElementDefinition[] {
       look.rates === undefined ? undefined : tunnelRate(look.rates, { networkId, from, to });
     const data = {
       id,
-      label: rate === undefined || isMany ? '' : rateText(rate),
+      label:
+        rate === undefined || isMany || !isRing || isCut || worst === 'none' ? '' : rateText(rate),
       width: rate === undefined ? 2.5 : widthOf(rate),
       source: `host ${from}`,
       target: `host ${to}`,

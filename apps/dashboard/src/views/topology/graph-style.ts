@@ -1,6 +1,7 @@
 // The style of the graph, in the colours of the theme. States differ by shape and line style too, not only by colour.
 
 import type { StylesheetJson } from 'cytoscape';
+import { labelSize } from '../../model/placement';
 import { themeColor } from '../../parts/theme';
 
 export function graphStyle(): StylesheetJson {
@@ -19,8 +20,8 @@ export function graphStyle(): StylesheetJson {
       selector: 'node.host',
       style: {
         shape: 'round-rectangle',
-        width: 'data(box)',
-        height: 'data(box)',
+        width: 'data(width)',
+        height: 'data(height)',
         'background-color': themeColor('sunken'),
         'border-width': 1.5,
         'border-color': themeColor('line-strong'),
@@ -30,7 +31,9 @@ export function graphStyle(): StylesheetJson {
         'text-max-width': 'data(room)',
         'text-wrap': 'ellipsis',
         'text-valign': 'top',
-        'text-margin-y': -7,
+        'text-margin-y': -4,
+        'text-background-color': themeColor('surface'),
+        'text-background-opacity': 0.85,
         'z-index': 1,
         events: 'no',
       },
@@ -46,21 +49,35 @@ export function graphStyle(): StylesheetJson {
       },
     },
     {
-      selector: 'node.endpoint',
+      selector: 'node.group',
       style: {
-        shape: 'ellipse',
-        width: 19,
-        height: 19,
-        'background-color': 'data(color)',
-        'border-width': 0,
+        width: 1,
+        height: 1,
+        'background-opacity': 0,
         label: 'data(label)',
-        'font-size': 9,
-        'min-zoomed-font-size': 7,
-        'text-valign': 'bottom',
-        'text-margin-y': 3,
-        'text-max-width': '34px',
-        'text-wrap': 'ellipsis',
+        'font-size': labelSize,
+        'min-zoomed-font-size': 5,
+        'text-halign': 'right',
+        'text-valign': 'center',
         'z-index': 3,
+        events: 'no',
+      },
+    },
+    {
+      selector: 'node.endpoint',
+      style: { width: 14, height: 14, 'background-color': 'data(color)', 'z-index': 3 },
+    },
+    {
+      selector: 'node.endpoint.pointed',
+      style: {
+        label: 'data(label)',
+        'font-size': labelSize,
+        'text-margin-y': -6,
+        color: themeColor('surface'),
+        'text-background-color': ink,
+        'text-background-opacity': 1,
+        'text-background-padding': '3px',
+        'z-index': 4,
       },
     },
     {
@@ -74,7 +91,7 @@ export function graphStyle(): StylesheetJson {
     },
     {
       selector: 'node.endpoint.chosen',
-      style: { width: 26, height: 26, 'border-width': 4, 'border-color': ink },
+      style: { width: 16, height: 16, 'border-width': 3, 'border-color': ink },
     },
     {
       selector: 'edge',
@@ -104,7 +121,7 @@ export function graphStyle(): StylesheetJson {
       selector: 'edge.none, edge.cut',
       style: { 'line-style': 'dotted', 'line-color': themeColor('bad'), width: 3 },
     },
-    { selector: 'edge.way', style: { width: 7, 'line-opacity': 1, 'z-index': 2 } },
+    { selector: 'edge.way', style: { width: 7, 'line-opacity': 1 } },
     { selector: '.faded', style: { opacity: 0.14 } },
   ];
 }

@@ -5,18 +5,21 @@ import { useEffect, useMemo, useRef, useState } from 'react';
 import cytoscape, { type Core, type ElementDefinition } from 'cytoscape';
 import type { Reachability } from '../../gateway/live';
 import { networkColors } from '../../model/palette';
-import { place, type Placement } from '../../model/placement';
+import { margin, place, type Placement } from '../../model/placement';
 import type { Rates } from '../../model/traffic';
 import type { World } from '../../model/world';
 import { themeColor, useThemeCount } from '../../parts/theme';
 import { elementsOf } from './graph-elements';
 import { graphStyle } from './graph-style';
 
-const margin = 24;
+/** In pixels. */
+const leastHeight = 400;
+/** A small graph is not enlarged beyond this. */
+const mostFittedZoom = 1.3;
 /** Font sizes of host names: smallest, smallest readable on the screen, largest. All but the second are in units of the graph. */
 const leastLabel = 17;
 const readableLabel = 10.5;
-const mostLabel = 54;
+const mostLabel = 36;
 
 export function TopologyGraph(props: {
   readonly world: World;
@@ -35,11 +38,11 @@ export function TopologyGraph(props: {
   const themeCount = useThemeCount();
   /** Whether the user has moved or zoomed the graph. It is then no longer fitted automatically. */
   const isMovedByUser = useRef(false);
-  const [aspect, setAspect] = useState(1.4);
+  const [width, setWidth] = useState(720);
 
   const placement = useMemo(
-    () => (former.current = place(world, former.current, aspect)),
-    [world, aspect],
+    () => (former.current = place(world, { width, height: leastHeight }, former.current)),
+    [world, width],
   );
   const colors = useMemo(() => networkColors(world.networks.values()), [world.networks]);
 
@@ -55,11 +58,13 @@ export function TopologyGraph(props: {
     cy.on('dragpan pinchzoom scrollzoom', () => void (isMovedByUser.current = true));
     cy.on('zoom', () => sizeLabels(cy));
     cy.on('tap', 'node.endpoint', ({ target }) => choose.current?.(target.id() as string));
+    cy.on('mouseover', 'node.endpoint', ({ target }) => void target.addClass('pointed'));
+    cy.on('mouseout', 'node.endpoint', ({ target }) => void target.removeClass('pointed'));
     const watch = new ResizeObserver(() => {
       cy.resize();
       // Rounded, so that a scroll bar that appears or disappears does not move the hosts.
-      setAspect(Math.round((10 * cy.width()) / Math.max(1, cy.height())) / 10);
-      if (!isMovedByUser.current) cy.fit(undefined, margin);
+      setWidth(Math.max(200, 40 * Math.floor(cy.width() / 40)));
+      if (!isMovedByUser.current) fit(cy);
     });
     if (container.current !== null) watch.observe(container.current);
     return () => {
@@ -78,7 +83,7 @@ export function TopologyGraph(props: {
     show(cy, elementsOf(world, placement, look));
     // Keeps the visible area that the user has chosen, until the number of hosts changes.
     if (cy.nodes('.host').length !== hosts) isMovedByUser.current = false;
-    if (!isMovedByUser.current) cy.fit(undefined, margin);
+    if (!isMovedByUser.current) fit(cy);
     sizeLabels(cy);
   }, [world, placement, colors, reachability, focus, chosen, rates, themeCount]);
 
@@ -94,7 +99,7 @@ export function TopologyGraph(props: {
   };
   const showAll = () => {
     isMovedByUser.current = false;
-    graph.current?.fit(undefined, margin);
+    if (graph.current !== null) fit(graph.current);
   };
   return (
     <div className="graph">
@@ -109,9 +114,19 @@ export function TopologyGraph(props: {
           All
         </button>
       </div>
-      <div className="canvas" ref={container} aria-hidden="true" />
+      <div
+        className="canvas"
+        ref={container}
+        style={{ height: placement.height }}
+        aria-hidden="true"
+      />
     </div>
   );
+}
+
+function fit(cy: Core): void {
+  cy.fit(undefined, margin);
+  if (cy.zoom() > mostFittedZoom) cy.zoom(mostFittedZoom).center();
 }
 
 /** Keeps host names readable when the graph is zoomed out, as far as there is space above the boxes. */
@@ -136,7 +151,7 @@ function show(cy: Core, elements: readonly ElementDefinition[]): void {
         continue;
       }
       known.data(element.data);
-      known.classes(element.classes ?? '');
+      known.classes(`${String(element.classes)}${known.hasClass('pointed') ? ' pointed' : ''}`);
       if (element.position !== undefined) known.position(element.position);
     }
   });

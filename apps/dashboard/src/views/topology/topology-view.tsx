@@ -2,8 +2,7 @@
 
 import { useState } from 'react';
 import { useInterest, useLive } from '../../gateway/live-context';
-import { networkColors } from '../../model/palette';
-import { byName, type Endpoint, type World } from '../../model/world';
+import { byName, containerName, type Endpoint, type World } from '../../model/world';
 import { Card, Nothing } from '../../parts/card';
 import { NetworkLegend } from '../../parts/network-legend';
 import { tunnelsOf } from '../../model/placement';
@@ -43,7 +42,6 @@ export default function TopologyView() {
       >
         <NetworkLegend
           networks={byName(world.networks.values())}
-          colors={networkColors(world.networks.values())}
           focus={focus}
           onFocus={setFocus}
         />
@@ -59,8 +57,8 @@ export default function TopologyView() {
           <p className="legend">Too many tunnels to show: select a network.</p>
         ) : null}
         <p className="legend soft">
-          ● attached {'  '}◇ suspended: its host is down (✕) {'  '}┄ down, or large frames are lost{' '}
-          {'  '}labels: traffic in both directions, including probes
+          ● endpoint: point at it for its name {'  '}◇ suspended: its host is down (✕) {'  '}┄ down,
+          or large frames are lost {'  '}labels: traffic in both directions, including probes
         </p>
       </Card>
       <Card className="third" title="Path">
@@ -90,8 +88,8 @@ function Choice(props: {
   const targets = all.filter(
     ({ id, networkId }) => id !== from?.id && networkId === from?.networkId,
   );
-  const nameOf = ({ name, networkId }: Endpoint) =>
-    `${name} · ${world.networks.get(networkId)?.name ?? networkId}`;
+  const nameOf = (endpoint: Endpoint) =>
+    `${containerName(endpoint)} · ${world.networks.get(endpoint.networkId)?.name ?? endpoint.networkId}${endpoint.shared?.name === undefined ? '' : ` · ${endpoint.host}`}`;
   const options = (endpoints: readonly Endpoint[]) => (
     <>
       <option value="">–</option>
