@@ -56,9 +56,9 @@ describe('docs/nats.md', () => {
 });
 
 describe.each([
-  'README.md',
   'docs/getting-started.md',
   'docs/install.md',
+  'docs/networks.md',
   'docs/runbooks/backup.md',
   'docs/runbooks/upgrade.md',
   'docs/runbooks/rotate-secrets.md',

@@ -1,4 +1,4 @@
-// Pages for developers name files of this repository: each must exist, and each link must lead somewhere.
+// Each file that a page names must exist, each link must lead somewhere, and the manual must stay short.
 
 import { describe, expect, it } from '@jest/globals';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -20,13 +20,44 @@ const pages = [
 /** A path from the repository's root; patterns and places in a cluster's own folders are none. */
 const path = /`((?:apps|deploy|docs|lab|libs|prisma|test|tools)\/[\w./-]+)`/g;
 const link = /\]\((?!https?:|#)([^)#]+)(?:#[^)]*)?\)/g;
+const linkToHeading = /\]\((?!https?:)([^)#]*)#([^)]+)\)/g;
+const maxWords = 28_000;
+
+const read = (page: string): string => readFileSync(join(root, page), 'utf8');
+
+/** As GitHub derives them from the headings. */
+const anchorsOf = (page: string): string[] =>
+  [...read(page).matchAll(/^#+ (.*)$/gm)].map(([, title = '']) =>
+    title
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+
+it(`README.md and docs/ have less than ${maxWords} words, as wc counts them`, () => {
+  const manual = pages.filter((page) => /^(README|docs)/.test(page)).map(read);
+  expect(manual.join(' ').match(/\S+/g)?.length).toBeLessThan(maxWords);
+});
+
+it('README.md links to every page but the decisions', () => {
+  const wanted = pages.filter((page) => /^docs\/(?!adr)/.test(page));
+  expect(wanted.filter((page) => !read('README.md').includes(`](${page})`))).toEqual([]);
+});
 
 describe.each(pages)('%s', (page) => {
-  const text = readFileSync(join(root, page), 'utf8');
+  const text = read(page);
 
   it('names only files that exist', () => {
     const named = [...text.matchAll(path)].map(([, name = '']) => name);
     expect(named.filter((name) => !existsSync(join(root, name)))).toEqual([]);
+  });
+
+  it('links only to headings that exist', () => {
+    const broken = [...text.matchAll(linkToHeading)].filter(
+      ([, to = '', anchor = '']) =>
+        !anchorsOf(to === '' ? page : join(dirname(page), to)).includes(anchor),
+    );
+    expect(broken.map(([whole]) => whole)).toEqual([]);
   });
 
   it('links only to files that exist', () => {

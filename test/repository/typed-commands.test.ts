@@ -22,13 +22,11 @@ const documents = [
 /** What tries a line that no document test types; or why nothing can. Lines that begin with the words on the left. */
 const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'README.md': {
-    './skein setup': 'not tried: tests run in a clone that was set up',
     './skein demo': 'test/demo/demo.test.ts',
-    './skein up': 'test/docs/journeys.test.ts',
-    './skein down': 'test/docs/journeys.test.ts',
     './skein test': 'not tried: it would run itself',
-    'npm install --global': 'test/deploy/npm-package.test.ts',
-    'skein demo': 'test/demo/demo.test.ts',
+    'skein init': 'lab/application/src/install.ts',
+    'skein join': 'lab/application/src/install.ts',
+    'skein network create': 'test/docs/documents.test.ts',
   },
   'CONTRIBUTING.md': {
     './skein setup': 'not tried: tests run in a clone that was set up',
@@ -44,11 +42,8 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'ssh ': 'apps/cli/src/commands/context.test.ts',
     'skein context use': 'apps/cli/src/commands/context.test.ts',
   },
-  'docs/cni.md': {
-    'skein network create': 'test/docs/documents.test.ts',
-    'skein cni install': 'test/docker/runtimes.test.ts',
-  },
-  'docs/compose.md': { '': 'test/deploy/compose.test.ts' },
+  'docs/cni.md': { 'skein cni install': 'test/docker/runtimes.test.ts' },
+  'docs/test-cluster.md': { '': 'test/deploy/compose.test.ts' },
   'docs/docker.md': {
     'skein network create': 'test/docs/documents.test.ts',
     'docker run': 'test/docker/docker.test.ts',
@@ -70,6 +65,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     etcdctl: 'test/support/etcd-administration.ts',
   },
   'docs/getting-started.md': {
+    'npm install --global': 'test/deploy/npm-package.test.ts',
     'url=': "not tried: it reads the reader's own client.json",
     'token=': "not tried: it reads the reader's own client.json",
     curl: 'not tried: it needs the two lines before it',
@@ -83,9 +79,13 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'docs/nats.md': { 'nats context': 'not tried: the NATS CLI keeps it for its user' },
   'docs/networks.md': { skein: 'test/stack/routing.test.ts' },
+  'docs/run-an-application.md': {
+    'docker build': 'not tried: it needs a registry',
+    docker: 'lab/application/src/service-steps.ts',
+    curl: 'lab/application/src/install.ts',
+    'skein service': 'test/stack/service-addresses.test.ts',
+  },
   'docs/services.md': {
-    'skein network create': 'test/stack/service-addresses.test.ts',
-    'skein service show': 'test/stack/service-addresses.test.ts',
     'skein service publish': 'test/stack/published-ports.test.ts',
     'skein service unpublish': 'test/stack/published-ports.test.ts',
     'skein attach': 'test/stack/routing.test.ts',

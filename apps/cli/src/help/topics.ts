@@ -19,7 +19,7 @@ export const helpTopics: readonly HelpTopic[] = [
       'Containers of one network reach each other; containers of different networks do not. A container can be in several networks. A host only learns of the networks in which it has endpoints.',
     ],
     commands: ['network create web', 'network list', 'network show web', 'explain web a b'],
-    page: 'docs/concepts.md',
+    page: 'docs/networks.md',
   },
   {
     name: 'endpoints',
@@ -65,7 +65,7 @@ export const helpTopics: readonly HelpTopic[] = [
     name: 'docker',
     summary: 'Skein networks for Docker containers',
     text: [
-      "Skein is a network plugin for Docker. After `skein agent install` on a host, each Skein network is available to the host's Docker engine under its name: docker run --network web …",
+      "Skein is a network plugin for Docker. After `skein init` or `skein join` on a host, each Skein network is available to the host's Docker engine under its name: docker run --network web …",
     ],
     commands: ['network create web', 'endpoint list web'],
     page: 'docs/docker.md',
