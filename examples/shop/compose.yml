@@ -25,7 +25,5 @@ services:
       back:
         aliases: [cache]
 networks:
-  front:
-    external: true
-  back:
-    external: true
+  front: { driver: skein }
+  back: { driver: skein }

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
 import { describeWherePossible } from '../support/where-possible';
+import { describeComposeProjects } from './compose-projects';
 import { DockerStack, type HostId } from './docker-stack';
 import { endpointDifferences, hundredRuns, unreachable } from './hundred-runs';
 import { whyKept } from './kept-network';
@@ -302,6 +303,8 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
     timeoutMs,
   );
 
+  describeComposeProjects(() => docker);
+
   it(
     'an internal network has no default route, and a network that is not attachable refuses containers',
     async () => {
@@ -363,8 +366,8 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       const given = (await h3.run('inspect', '-f', format, 'r1', 'r2')).split('\n');
       expect(given).toEqual(['10.80.0.208', '10.80.0.99']);
       expect(await docker.unreached('h1', 'one', '10.80.0.208')).toEqual([]);
-      const useless = await h3.try(...create, '-o', 'com.docker.network.driver.mtu=1400', 'other');
-      expect(useless.stderr).toContain('unsupported option -o com.docker.network.driver.mtu');
+      const useless = await h3.try(...create, '-o', 'encrypted', 'other');
+      expect(useless.stderr).toContain('unsupported option -o encrypted');
       await h3.run('rm', '-f', 'r1', 'r2');
       await h3.run('network', 'rm', 'part');
     },

@@ -140,7 +140,7 @@ const storePrograms = {
   },
 };
 
-/** Third-party clients of the etcd API and the CNI plugin, for tests. Debian does not package them. */
+/** Third-party clients of the etcd API and of Skein's plugins, for tests. Debian does not package them. */
 const clientPrograms = {
   clients: {
     paths: ['clients/bin/traefik'],
@@ -151,6 +151,16 @@ const clientPrograms = {
       ],
     ],
     remedy: 'The tests with Traefik and cnitool are skipped unless these are on PATH.',
+  },
+  'current-compose': {
+    paths: ['current-compose/bin/docker-compose'],
+    sources: [
+      [
+        "conda-forge's package",
+        (temporary) => unpackConda(temporary, 'current-compose', ['docker-compose']),
+      ],
+    ],
+    remedy: 'The tests with the current release of Compose are skipped without it.',
   },
   kubernetes: {
     paths: ['kubernetes/bin/kube-apiserver'],

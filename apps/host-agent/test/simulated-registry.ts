@@ -41,6 +41,7 @@ export class SimulatedRegistry {
   isPlugging = true;
   /** The agent restarts before it learns that the next endpoint is attached. */
   isEnding = false;
+  replacing: KnownNetwork | undefined;
   #ids = 0;
   #journal = new PluginStateJournal();
   #written = this.#journal.whole(this.plugin.pluginState);
@@ -65,6 +66,7 @@ export class SimulatedRegistry {
         isAttaching: () => false,
         nowMs: this.nowMs,
         isFresh,
+        replacing: this.replacing,
       });
       this.#keep();
       const answer = this.#act(action);
@@ -91,6 +93,8 @@ export class SimulatedRegistry {
         return `${action.code}: ${action.message}`;
       case 'ask':
         return null;
+      case 'declareFor':
+        return null;
       case 'wait':
         return null;
       case 'plug':
@@ -101,9 +105,12 @@ export class SimulatedRegistry {
         this.networks.push({
           id: `declared-${action.network.name}`,
           ...action.network,
-          subnets: action.network.subnets.map(({ cidr, gateway = cidr, reserved = {} }) => ({
-            ...{ cidr, gateway, reserved },
-          })),
+          internal: action.network.internal === true,
+          subnets: (action.network.subnets ?? []).map(
+            ({ cidr, gateway = cidr, reserved = {} }) => ({
+              ...{ cidr, gateway, reserved },
+            }),
+          ),
         });
         return null;
       case 'attach':

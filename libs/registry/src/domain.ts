@@ -15,7 +15,7 @@ import { NameHandover } from './endpoints/name-handover';
 import { Explainer } from './explain/explainer';
 import { Feeds } from './feeds/feeds';
 import type { Program } from './feeds/agent-programs';
-import { Enrolments, type EnrolmentsOptions } from './hosts/enrolments';
+import { Enrolments } from './hosts/enrolments';
 import { DownSightings } from './hosts/down-sightings';
 import { FenceReclaim } from './hosts/fence-reclaim';
 import { defaultHostLeaseMs } from './hosts/host-lease';
@@ -26,6 +26,7 @@ import { LivenessLoop } from './hosts/liveness-loop';
 import { defaultLivenessLimits } from './hosts/liveness-rule';
 import { Roster } from './hosts/roster';
 import type { SendCommand } from './network-commands';
+import { DeclaredNetworks, type DeclaredNetworksOptions } from './networks/declared-networks';
 import { NetworkUpdates } from './networks/network-updates';
 import type { Fence, IdGenerator } from './ports';
 import { PortLabels } from './publishing/port-labels';
@@ -58,7 +59,7 @@ export interface DomainParts {
   readonly ids: IdGenerator;
   readonly managers?: HostRemovalOptions['managers'];
   readonly admit?: Admit | undefined;
-  readonly demandDeclares?: EnrolmentsOptions['demandDeclares'];
+  readonly demandDeclares?: DeclaredNetworksOptions['demandDeclares'];
   /** Whether this process is certainly the active registry now. Default: always. */
   readonly isActive?: (() => boolean) | undefined;
   /** Ends the activation, whose key is gone. */
@@ -120,9 +121,9 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   });
   const attachments = new Attachments({ store, view, feeds, send, time, ids, restore });
   const allowances = new Allowances({ view, attachments, send, time, restore });
-  const enrolments = new Enrolments({
-    view,
-    messenger,
+  const enrolments = new Enrolments({ view });
+  const declaredNetworks = new DeclaredNetworks({
+    ...{ view, store, messenger, fence, time, logger },
     demandDeclares: parts.demandDeclares,
   });
   const ownEndpoints = new OwnEndpoints({
@@ -164,6 +165,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       silentInMs,
     }),
     enrolments,
+    declaredNetworks,
     networkUpdates: new NetworkUpdates({ view, feeds, messenger }),
     ownEndpoints,
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
@@ -202,6 +204,7 @@ export function startDomain({
   commands,
   restore,
   allowances,
+  declaredNetworks,
 }: Domain): () => void {
   feeds.start();
   restore.start();
@@ -212,6 +215,7 @@ export function startDomain({
   allowances.start();
   portLabels.start();
   serviceUpkeep.start();
+  declaredNetworks.start();
   return () => {
     restore.stop();
     fencing.stop();
@@ -221,6 +225,7 @@ export function startDomain({
     allowances.stop();
     portLabels.stop();
     serviceUpkeep.stop();
+    declaredNetworks.stop();
     commands.stop();
     feeds.stop();
   };

@@ -3,7 +3,7 @@
 // during an outage.
 
 import { randomBytes } from 'node:crypto';
-import { declareNetworkContract, SkeinError } from '@skein/contracts';
+import { SkeinError } from '@skein/contracts';
 import type { Deadline, Logger } from '@skein/messaging';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
@@ -21,6 +21,7 @@ import {
 } from './plugin-core';
 import { PluginStateFile } from './plugin-state-file';
 import { EngineLink } from './engine-link';
+import { declareNetwork } from './engine-objects';
 import { Enrolment } from './enrolment';
 import { FailedStarts } from './failed-starts';
 import { PluginServer } from './plugin-server';
@@ -138,6 +139,7 @@ export class DockerPlugin implements RuntimePlugin {
     return new EngineLink({
       ...{ hostId, socket, messenger, logger, enrolment, committed },
       pluginState: this.#plugin.pluginState,
+      ask: (send, limit) => this.#options.endpoints.ask(send, limit),
       former: this.#options.endpoints.former,
       share: () => (isShareKnown() ? share() : undefined),
       release: (id, network) => this.#detach(id, network),
@@ -201,10 +203,11 @@ export class DockerPlugin implements RuntimePlugin {
         isAttaching: (id) => this.#attaching.has(id),
         nowMs: systemTime.monotonicMs(),
         isFresh,
+        replacing: this.#cluster?.engine?.objects.replacing,
       });
       const body = await this.#act(action, deadline);
       if (body !== null) return body;
-      if (action.kind === 'ask' || action.kind === 'declare') isFresh = true;
+      if (['ask', 'declare', 'declareFor'].includes(action.kind)) isFresh = true;
     }
     throw new SkeinError(
       'unavailable',
@@ -235,6 +238,11 @@ export class DockerPlugin implements RuntimePlugin {
         return null;
       case 'declare':
         await this.#declare(action.network, deadline);
+        return null;
+      case 'declareFor':
+        await (
+          await this.#demandCluster()
+        ).engine?.objects.demandDeclared(action.placeholder, deadline);
         return null;
       case 'attach':
         return this.#act(await this.#attach(action.order, deadline), deadline);
@@ -310,21 +318,11 @@ export class DockerPlugin implements RuntimePlugin {
     else if (await endpoints.tryDetach(id, network)) this.#plugin.detached(id);
   }
 
-  async #declare({ subnets, ...declared }: Declaration, deadline: Deadline): Promise<void> {
-    const { hostId: host } = this.#options;
-    const network = {
-      ...declared,
-      subnets: subnets.map(({ reserved, ...rest }) => ({
-        ...rest,
-        ...(reserved === undefined ? {} : { reserved: { ...reserved } }),
-      })),
-    };
-    await this.#options.endpoints.ask(
-      ({ messenger }, timeoutMs) =>
-        messenger.request(declareNetworkContract, { host, network }, { timeoutMs }),
-      deadline,
-    );
-    await this.#refreshNetworks(deadline);
+  async #declare(network: Declaration, deadline: Deadline): Promise<void> {
+    const { hostId, endpoints } = this.#options;
+    const { enrolment } = await this.#demandCluster();
+    const ask = endpoints.ask.bind(endpoints);
+    await declareNetwork({ hostId, ask, enrolment }, network, deadline);
   }
 }
 

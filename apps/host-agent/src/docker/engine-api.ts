@@ -18,13 +18,29 @@ const infoSchema = z
     /** The enabled network plugins, with those that are built in. */
     Plugins: z.object({ Network: z.array(z.string()).nullish() }).nullish(),
     Swarm: z.object({ ControlAvailable: z.boolean().default(false) }).nullish(),
+    DefaultAddressPools: z.array(z.object({ Base: z.string(), Size: z.int() })).nullish(),
   })
-  .transform(({ ServerVersion: version, Plugins, Swarm }) => ({
+  .transform(({ ServerVersion: version, Plugins, Swarm, DefaultAddressPools }) => ({
     version,
+    pools: (DefaultAddressPools ?? []).map(({ Base: base, Size: size }) => ({ base, size })),
     hasSwarmPlugin: Plugins?.Network?.includes(swarmDriver) === true,
     isManager: Swarm?.ControlAvailable === true,
   }));
 export type EngineInfo = z.output<typeof infoSchema>;
+
+const subnetSchema = z
+  .object({
+    Subnet: z.string().default(''),
+    Gateway: z.string().optional(),
+    IPRange: z.string().optional(),
+    AuxiliaryAddresses: textMap,
+  })
+  .transform(({ Subnet, Gateway, IPRange, AuxiliaryAddresses }) => ({
+    cidr: Subnet,
+    gateway: Gateway || undefined,
+    range: IPRange || undefined,
+    reserved: AuxiliaryAddresses,
+  }));
 
 const networkSchema = z
   .object({
@@ -38,9 +54,8 @@ const networkSchema = z
     ConfigFrom: z.object({ Network: z.string().default('') }).nullish(),
     IPAM: z.object({
       Driver: z.string(),
-      Config: z
-        .array(z.object({ Subnet: z.string().default(''), IPRange: z.string().default('') }))
-        .nullish(),
+      Options: textMap,
+      Config: z.array(subnetSchema).nullish(),
     }),
   })
   .transform(
@@ -59,12 +74,8 @@ const networkSchema = z
       driver: Driver,
       addressDriver: IPAM.Driver,
       internal: Internal,
-      subnets: (IPAM.Config ?? []).map(({ Subnet }) => Subnet),
-      ranges: Object.fromEntries(
-        (IPAM.Config ?? []).flatMap(({ Subnet, IPRange }) =>
-          IPRange === '' ? [] : [[Subnet, IPRange]],
-        ),
-      ),
+      addressOptions: IPAM.Options,
+      subnets: IPAM.Config ?? [],
       options: Options,
       labels: Labels,
       configOnly: ConfigOnly,
@@ -148,6 +159,15 @@ const lastStartSchema = z
   }));
 export type LastStart = z.output<typeof lastStartSchema>;
 
+/** What a user can ask for when a container is connected to a network. */
+const connectionSchema = z
+  .object({ Aliases: z.unknown(), Links: z.unknown(), IPAMConfig: z.unknown() })
+  .extend({ DriverOpts: z.unknown(), GwPriority: z.unknown() })
+  .partial();
+const connectionsSchema = z.object({
+  NetworkSettings: z.object({ Networks: z.record(z.string(), connectionSchema) }),
+});
+
 const pluginSchema = z.object({ Enabled: z.boolean() });
 
 const eventSchema = z.object({
@@ -228,6 +248,26 @@ export class EngineApi {
 
   async removeNetwork(id: string): Promise<void> {
     await this.#call('DELETE', `/networks/${encodeURIComponent(id)}`, { or404: true });
+  }
+
+  /** Returns the settings with which `connect` restores the connection. */
+  async disconnect(network: string, id: string): Promise<object> {
+    const found = connectionsSchema.parse(await this.#call('GET', `/containers/${id}/json`));
+    const body = { Container: id, Force: true };
+    await this.#call('POST', `/networks/${encodeURIComponent(network)}/disconnect`, { body });
+    return found.NetworkSettings.Networks[network] ?? {};
+  }
+
+  async connect(network: string, id: string, settings: object): Promise<void> {
+    const body = { Container: id, EndpointConfig: settings };
+    await this.#call('POST', `/networks/${encodeURIComponent(network)}/connect`, { body });
+  }
+
+  /** Resolves when the engine has locked the container for a copy of its files. It stays locked until `signal` aborts. */
+  async lockContainer(id: string, signal: AbortSignal): Promise<void> {
+    const path = `/containers/${id}/archive?path=/`;
+    const { body } = await this.#pool.request({ method: 'GET', path, signal, bodyTimeout: 0 });
+    body.on('error', () => undefined);
   }
 
   /** False if it is not installed. */

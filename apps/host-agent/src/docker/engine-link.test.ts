@@ -86,6 +86,7 @@ beforeEach(async () => {
   const find = (id: string) => (id === '' ? undefined : { id, internal: id === 'vault' });
   link = new EngineLink({
     ...{ hostId: 'h1', socket, pluginState, logger: silentLogger },
+    ask: () => Promise.reject(new Error('unexpected')),
     former: new FormerAddresses(systemTime),
     messenger: {
       request: async (_contract: unknown, body: Record<string, unknown>) => {

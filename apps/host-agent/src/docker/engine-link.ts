@@ -1,28 +1,16 @@
-// Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: creates network objects for the
-// networks that the host may attach to, has its containers reported to the registry, and releases endpoints without a container.
+// Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: has its network objects
+// updated, has its containers reported to the registry, and releases endpoints without a container.
 
 import { swarmDriver, type Share, type ShareEndpoint } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { FormerAddresses } from '../runtimes/former-addresses';
+import type { HostEndpoints } from '../runtimes/host-endpoints';
 import { ContainerReporter } from './container-reporter';
-import {
-  EngineApi,
-  type Container,
-  type ContainerSummary,
-  type EngineEvent,
-  type EngineInfo,
-} from './engine-api';
+import { EngineApi, type Container, type ContainerSummary, type EngineEvent } from './engine-api';
+import { driverName, EngineObjects, objectDrivers } from './engine-objects';
 import type { Enrolment } from './enrolment';
-import {
-  namedNetwork,
-  OrphanWatch,
-  planObjects,
-  planSwarmObjects,
-  type EngineNetwork,
-  type PluginState,
-  type Hold,
-} from './plugin-core';
+import { namedNetwork, OrphanWatch, type PluginState, type Hold } from './plugin-core';
 import { Restarts } from './restarts';
 import { restoreSwarmPlugin } from './swarm-plugin';
 
@@ -30,6 +18,7 @@ export interface EngineLinkOptions {
   readonly hostId: string;
   readonly socket: string;
   readonly messenger: Messenger;
+  readonly ask: HostEndpoints['ask'];
   readonly enrolment: Enrolment;
   readonly pluginState: PluginState;
   readonly former: FormerAddresses;
@@ -42,11 +31,6 @@ export interface EngineLinkOptions {
   readonly logger: Logger;
 }
 
-/** Name of the driver in the engine, which takes it from the file name of the plugin's socket. */
-export const driverName = 'skein';
-/** Driver of templates for networks, which containers cannot use. */
-const noDriver = 'null';
-
 /** Interval of comparisons if the engine sends no events. */
 const compareEveryMs = 10_000;
 const reconnectMs = 1_000;
@@ -55,6 +39,7 @@ const orphanGraceMs = 30_000;
 
 export class EngineLink {
   readonly restarts: Restarts;
+  readonly objects: EngineObjects;
   readonly #options: EngineLinkOptions;
   readonly #api: EngineApi;
   /** For requests that must not wait for others. */
@@ -79,6 +64,12 @@ export class EngineLink {
       former: options.former,
       time: systemTime,
     });
+    this.objects = new EngineObjects({
+      ...options,
+      api: this.#promptApi,
+      onOutcome: (about, thrown) =>
+        thrown === undefined ? this.#faults.delete(about) : this.#fault(about, thrown),
+    });
     this.#reporter = new ContainerReporter({
       ...options,
       api: this.#api,
@@ -96,6 +87,7 @@ export class EngineLink {
     clearInterval(this.#timer);
     this.#reporter.stop();
     this.#stopped.abort();
+    await this.objects.stop();
     await Promise.all([this.#api.close(), this.#promptApi.close()]);
     await this.#comparing;
   }
@@ -111,6 +103,7 @@ export class EngineLink {
   /** Sends the names of all containers again. */
   describeAgain(): void {
     this.#reporter.forgetSent();
+    this.objects.reportAgain();
     this.compare();
   }
 
@@ -142,6 +135,7 @@ export class EngineLink {
   #handle(event: EngineEvent): void {
     const { Type: type, Action: action } = event;
     const attributes = event.Actor.Attributes;
+    this.objects.handle(event);
     if (type === 'plugin') {
       if (attributes['name'] === swarmDriver) this.compare();
     } else if (type === 'network' && (action === 'create' || action === 'destroy')) {
@@ -155,13 +149,14 @@ export class EngineLink {
     if (!this.#isSwarmPluginChecked) await this.#checkSwarmPlugin();
     const engine = await this.#api.info();
     const before = new Set(pluginState.bindings.keys());
-    const networks = await this.#api.networks(driverName, swarmDriver, noDriver);
+    const networks = await this.#api.networks(...objectDrivers);
     const containers = await this.#api.containers();
     const ids = new Set(networks.map(({ id }) => id));
     for (const id of before) if (!ids.has(id)) pluginState.bindings.delete(id);
     for (const object of networks) {
       const network = enrolment.find(namedNetwork(object) ?? '');
       if (network === undefined || object.configOnly) continue;
+      if (pluginState.placeholders.has(object.id)) continue;
       const claims = object.addressDriver !== driverName;
       const binding = pluginState.bindings.get(object.id) ?? { network: network.id, claims };
       // Earlier releases have not saved it.
@@ -174,7 +169,7 @@ export class EngineLink {
     this.#adopt(containers);
     this.restarts.keepOnly((id) => pluginState.holds.has(id));
     save();
-    await this.#updateObjects(networks, engine);
+    void this.objects.sync(engine);
     await this.#release(containers);
     await this.#reporter.reportAll(containers);
   }
@@ -204,26 +199,6 @@ export class EngineLink {
           ...{ isClaimed: binding.claims, isReleased: false, isPlugged: true },
         };
         pluginState.put(hold);
-      }
-    }
-  }
-
-  async #updateObjects(networks: readonly EngineNetwork[], engine: EngineInfo): Promise<void> {
-    const { enrolment, logger } = this.#options;
-    // Until the registry has answered, it is unknown which objects should exist.
-    if (enrolment.networks === null) return;
-    for (const { remove, create, reason } of [
-      ...planObjects(enrolment.networks, networks, driverName),
-      ...planSwarmObjects(enrolment.networks, networks, engine, driverName),
-    ]) {
-      const name = create?.Name ?? remove ?? '';
-      try {
-        if (remove !== undefined) await this.#api.removeNetwork(remove);
-        if (create !== undefined) await this.#api.createNetwork(create);
-        logger.info({ network: name, reason }, 'network object updated');
-        this.#faults.delete(`object ${name}`);
-      } catch (thrown) {
-        this.#fault(`object ${name}`, thrown);
       }
     }
   }

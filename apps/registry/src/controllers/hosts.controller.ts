@@ -15,6 +15,7 @@ import {
   removeHostContract,
   renewCredentialContract,
   revokeJoinTokenContract,
+  useNetworksContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
@@ -90,7 +91,12 @@ export class RegistryHostsController {
 
   @Serve(declareNetworkContract, { role: 'active' })
   declareNetwork(request: ParsedRequestOf<typeof declareNetworkContract>, context: RequestContext) {
-    return this.current.domain.enrolments.declare(request, context);
+    return this.current.domain.declaredNetworks.declare(request, context);
+  }
+
+  @Serve(useNetworksContract, { role: 'active' })
+  useNetworks(request: ParsedRequestOf<typeof useNetworksContract>, context: RequestContext) {
+    return this.current.domain.declaredNetworks.use(request, context);
   }
 
   @Serve(drainHostContract, { role: 'active' })

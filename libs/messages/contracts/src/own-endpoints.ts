@@ -176,3 +176,21 @@ export const declareNetworkContract = defineContract({
   reply: z.object({ network: networkRecordSchema }),
   idempotent: true,
 });
+
+/** Label of a network that is deleted when no engine has an object for it. The value is the object's name. */
+export const dockerNetworkLabel = 'skein.docker-network';
+
+export function goesWithLastUser({ labels }: Pick<EnrolledNetwork, 'labels'>): boolean {
+  return labels[dockerNetworkLabel] !== undefined;
+}
+
+export const useNetworksContract = defineContract({
+  service,
+  verb: 'use-networks',
+  description:
+    'Lists the networks with the label skein.docker-network that the engine of the requesting host has. Those that no host has are deleted.',
+  request: z.strictObject({ host: idSchema, networks: z.array(idSchema).max(4_096) }),
+  speaker,
+  reply: z.object({}),
+  idempotent: true,
+});

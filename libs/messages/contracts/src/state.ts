@@ -77,6 +77,9 @@ export const keys = {
   /** Exists from a restore or a recovery until the store has the endpoints of all hosts. Its value is not read. */
   restored: `${stateRoot}restored`,
   managers: `${stateRoot}managers`,
+  /** The ids of the networks of Compose that a host's engine has. */
+  usedNetworks: (hostId: string) => `${stateRoot}used-networks/${hostId}`,
+  allUsedNetworks: `${stateRoot}used-networks/`,
   hostIdentity: (hostId: string) => `${stateRoot}host-identity/${hostId}`,
   removedHost: (hostId: string) => `${stateRoot}removed-host/${hostId}`,
 } as const;

@@ -1,20 +1,16 @@
-// The networks that each host may know before it has endpoints on them (P5), and networks that a host's engine declares.
+// The networks that each host may know before it has endpoints on them (P5).
 
 import {
-  createNetworkContract,
   isChosen,
   partOfList,
   SkeinError,
-  type declareNetworkContract,
   type EnrolledNetwork,
   type HostRecord,
   type NetworkRecord,
-  type ParsedRequestOf,
   type ReplyOf,
   type enrolmentContract,
 } from '@skein/contracts';
-import { cidr, cidrText } from '@skein/ip';
-import type { Deadline, Messenger, RequestContext } from '@skein/messaging';
+import type { Deadline } from '@skein/messaging';
 import { canonicalJson, hashText, hashToHex, sharedOptionsOf } from '@skein/share';
 import type { HostEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -22,12 +18,7 @@ import type { Heartbeat } from './roster';
 
 export interface EnrolmentsOptions {
   readonly view: FreshView;
-  readonly messenger: Pick<Messenger, 'request'>;
-  /** Throws if the host's engine may not create networks. Default: all may. */
-  readonly demandDeclares?: ((host: string, context: RequestContext) => Promise<void>) | undefined;
 }
-
-type Declaration = ParsedRequestOf<typeof declareNetworkContract>;
 
 /** More than a cluster has hosts. Limits the memory for labels that no host has any more. */
 const maxMarks = 16_384;
@@ -70,33 +61,6 @@ export class Enrolments {
     return enrolment !== undefined && host !== undefined && enrolment !== this.#markOf(host);
   }
 
-  /** Creates the network, or returns the existing one if it has these subnets. */
-  async declare({ host: hostId, network: spec }: Declaration, context: RequestContext) {
-    const { view, messenger, demandDeclares } = this.#options;
-    const host = await view.findHost(hostId, context.deadline);
-    try {
-      // An existing network is only described, which needs no permission.
-      if (view.network(spec.name) === undefined) await demandDeclares?.(hostId, context);
-      const { network, revision } = await messenger.request(createNetworkContract, spec, {
-        context,
-      });
-      await view.demandReached(revision, context.deadline);
-      return { network };
-    } catch (thrown) {
-      if (SkeinError.from(thrown).code !== 'network_name_taken') throw thrown;
-    }
-    const { revision: _, ...known } = await view.findNetwork(spec.name, context.deadline);
-    demandEnrolled(known, host);
-    const missing = (spec.subnets ?? []).find(
-      (one) => !known.subnets.some((each) => each.cidr === canonical(one.cidr)),
-    );
-    if (missing === undefined) return { network: known };
-    const has = known.subnets.map((each) => each.cidr);
-    const message = `Network '${known.name}' has ${has.join(', ')}, not ${missing.cidr}`;
-    const facts = { network: known.name, subnets: has, asked: missing.cidr };
-    throw new SkeinError('network_differs', message, { field: 'network.subnets', facts });
-  }
-
   #networksOf(host: HostEntry): NetworkEntry[] {
     return this.#options.view.state
       .networks()
@@ -133,8 +97,4 @@ export function demandEnrolled(network: NetworkRecord, host: HostRecord): void {
 function enrolledNetwork(network: NetworkRecord): EnrolledNetwork {
   const { id, name, subnets, internal, labels } = network;
   return { id, name, subnets, internal, labels, ...sharedOptionsOf(network) };
-}
-
-function canonical(text: string): string {
-  return cidrText(cidr(text));
 }

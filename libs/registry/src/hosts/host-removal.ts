@@ -75,6 +75,7 @@ export class HostRemoval {
           { type: 'put', ...this.#tombstone(host, context) },
           { type: 'delete', key: keys.host(host.id) },
           { type: 'delete', key: keys.hostIdentity(host.id) },
+          { type: 'delete', key: keys.usedNetworks(host.id) },
         ],
       },
       { context },

@@ -1,7 +1,7 @@
 // The actions that the plugin core returns for a call: reply, or first do something at the registry. `DockerPlugin` executes them and
 // passes the outcome to the core.
 
-import type { HostOptions } from '@skein/share';
+import type { declareNetworkContract, RequestOf } from '@skein/contracts';
 import type { Refusal } from './plugin-state';
 
 /** An endpoint to attach. */
@@ -22,15 +22,7 @@ export interface AttachOrder {
 }
 
 /** A network that was declared in the engine and does not exist yet. */
-export interface Declaration extends Readonly<HostOptions> {
-  readonly name: string;
-  readonly internal: boolean;
-  readonly subnets: readonly {
-    readonly cidr: string;
-    readonly gateway?: string;
-    readonly reserved?: Readonly<Record<string, string>>;
-  }[];
-}
+export type Declaration = RequestOf<typeof declareNetworkContract>['network'];
 
 export type Action =
   | { readonly kind: 'reply'; readonly body: object }
@@ -44,6 +36,8 @@ export type Action =
     }
   /** Create the network, then pass the call to the core again. */
   | { readonly kind: 'declare'; readonly network: Declaration }
+  /** A container starts on a placeholder: declare its network, then pass the call to the core again. */
+  | { readonly kind: 'declareFor'; readonly placeholder: string }
   /** The network may be new: fetch the list of networks, then pass the call to the core again. */
   | { readonly kind: 'ask' }
   /** The host's kernel may not have the interface yet: wait for it, then pass the call to the core again. */

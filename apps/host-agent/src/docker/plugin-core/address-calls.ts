@@ -1,7 +1,7 @@
 // The address driver's calls. A pool is a subnet of a network. Gateways and reserved addresses are the same on every host and belong to
 // no endpoint. For any other address, an endpoint is attached at the registry before the engine gets the address.
 
-import { parseMac } from '@skein/ip';
+import { addressAt, cidrSize, formatAddress, parseCidr, parseMac } from '@skein/ip';
 import { reply, type Action } from './actions';
 import type { CallContext } from './call-context';
 import { refuse, type Hold } from './plugin-state';
@@ -20,25 +20,26 @@ import {
   type Pool,
   type Subnet,
 } from './networks';
+import { unusedPools } from './placeholders';
 import type { CallOf } from './protocol';
 
 const addressTypeOption = 'RequestAddressType';
 const gatewayType = 'com.docker.network.gateway';
+const placeholderPrefix = 'placeholder:';
 const macOption = 'com.docker.network.endpoint.macaddress';
 
 /** An engine that does not accept the pool that we chose requests another one immediately, without end. */
 const repeatedPoolMs = 2_000;
 
 export function requestPool(body: CallOf<'IpamDriver.RequestPool'>, known: CallContext): Action {
-  const reference = referenceIn(body.Options);
-  if (reference === undefined) {
-    const message = 'missing network name: use --ipam-opt net=NAME and -o net=NAME';
-    return refuse('invalid_request', message);
-  }
   const unsupported = unsupportedOption(body.Options);
   if (unsupported !== undefined) {
     return refuse('invalid_request', `unsupported option --ipam-opt ${unsupported}`);
   }
+  const { replacing } = known;
+  const isReplacement = replacing !== undefined && subnetOf(replacing, body.Pool) !== undefined;
+  const reference = referenceIn(body.Options) ?? (isReplacement ? replacing.id : undefined);
+  if (reference === undefined) return placeholderPool(body, known);
   const network = known.find(reference);
   if (network === undefined) return notKnown(reference, known);
   if (body.Pool !== '') {
@@ -50,6 +51,7 @@ export function requestPool(body: CallOf<'IpamDriver.RequestPool'>, known: CallC
         `network ${network.name} has the subnet ${has}, not ${body.Pool}`,
       );
     }
+    known.placeholderPools.delete(subnet.cidr);
     const range = body.SubPool === '' ? undefined : rangeIn(subnet, body.SubPool);
     if (body.SubPool !== '' && range === undefined) {
       const message = `--ip-range ${body.SubPool} is outside the subnet ${subnet.cidr}`;
@@ -72,10 +74,35 @@ export function requestPool(body: CallOf<'IpamDriver.RequestPool'>, known: CallC
   return reply({ PoolID: poolIdOf({ network, subnet }), Pool: subnet.cidr, Data: {} });
 }
 
+function placeholderPool(body: CallOf<'IpamDriver.RequestPool'>, known: CallContext): Action {
+  const Pool = body.Pool || unusedPools[body.V6 ? 'ipv6' : 'ipv4'];
+  if (!parseCidr(Pool).ok) return refuse('invalid_request', `invalid subnet '${Pool}'`);
+  const before = known.poolsAskedAt.get(Pool);
+  known.poolsAskedAt.set(Pool, known.nowMs);
+  const isRepeated =
+    known.placeholderPools.has(Pool) && known.nowMs - (before ?? 0) < repeatedPoolMs;
+  if (body.Pool === '' && isRepeated)
+    return refuse('subnet_overlap', 'this Docker engine requires a subnet: add --subnet');
+  known.placeholderPools.add(Pool);
+  return reply({ PoolID: `${placeholderPrefix}${Pool}`, Pool, Data: {} });
+}
+
+/** No interface gets such an address. */
+function placeholderAddress({ PoolID, Address, Options }: CallOf<'IpamDriver.RequestAddress'>) {
+  const parsed = parseCidr(PoolID.slice(placeholderPrefix.length));
+  if (!parsed.ok || cidrSize(parsed.value) < 4n)
+    return refuse('invalid_request', 'the subnet is too small');
+  const pool = parsed.value;
+  const offset = Options[addressTypeOption] === gatewayType ? 1n : 2n;
+  const plain = bare(Address) ?? formatAddress(addressAt(pool, offset));
+  return reply({ Address: `${plain}/${pool.prefixLength}`, Data: {} });
+}
+
 export function requestAddress(
   body: CallOf<'IpamDriver.RequestAddress'>,
   known: CallContext,
 ): Action {
+  if (body.PoolID.startsWith(placeholderPrefix)) return placeholderAddress(body);
   const pool = poolOf(body.PoolID, known.find);
   if ('kind' in pool) return known.isFresh ? pool : { kind: 'ask' };
   const { subnet } = pool;

@@ -31,6 +31,8 @@ export function createEndpoint(
   if (unsupported !== undefined) {
     return refuse('invalid_request', `unsupported option --driver-opt ${unsupported}`);
   }
+  if (known.pluginState.placeholders.has(engineNetwork))
+    return known.isFresh ? reply() : { kind: 'declareFor', placeholder: engineNetwork };
   const plain = [asked.Address, asked.AddressIPv6].flatMap((text) => bare(text) ?? []);
   const mac = asked.MacAddress === '' ? undefined : parseMac(asked.MacAddress);
   if (mac?.ok === false)
@@ -86,6 +88,9 @@ function made({ mac }: Hold, given: string | undefined): Action {
 
 export function join(body: CallOf<'NetworkDriver.Join'>, known: CallContext): Action {
   const { EndpointID: engineId, SandboxKey: sandbox } = body;
+  // The container starts without an interface. The agent then moves it to the object that replaces this one.
+  if (known.pluginState.placeholders.has(body.NetworkID))
+    return reply({ DisableGatewayService: true });
   const hold = known.pluginState.byEngineId(engineId);
   if (hold === undefined) {
     return refuse(

@@ -2,7 +2,13 @@
 
 import { describe, expect, it } from '@jest/globals';
 import { endpointNames } from './container-names';
-import { keptLabel, planObjects, type EngineNetwork, type WantedNetwork } from './network-objects';
+import {
+  keptLabel,
+  networkIdLabel,
+  planObjects,
+  type EngineNetwork,
+  type WantedNetwork,
+} from './network-objects';
 
 const web: WantedNetwork = {
   ...{ id: 'n1', name: 'web', internal: false, labels: { tier: 'front' } },
@@ -10,7 +16,7 @@ const web: WantedNetwork = {
 };
 const kept: EngineNetwork = {
   ...{ id: 'obj', name: 'web', driver: 'skein', addressDriver: 'skein', internal: false },
-  ...{ subnets: ['10.1.0.0/24'], options: { net: 'n1' } },
+  ...{ subnets: [{ cidr: '10.1.0.0/24' }], options: { net: 'n1' } },
   labels: { tier: 'front', [keptLabel]: 'n1' },
 };
 const { [keptLabel]: _, ...userLabels } = kept.labels;
@@ -60,7 +66,7 @@ describe('network objects', () => {
   });
 
   it.each([
-    ['another subnet', { subnets: ['10.1.0.0/24', '10.2.0.0/24'] }],
+    ['another subnet', { subnets: [{ cidr: '10.1.0.0/24' }, { cidr: '10.2.0.0/24' }] }],
     ['other labels', { labels: { [keptLabel]: 'n1' } }],
     ['another internal flag', { internal: true }],
   ])('with %s are replaced', (_what, difference) => {
@@ -77,24 +83,11 @@ describe('network objects', () => {
     expect(plan([web], [other, kept])).toEqual([{ remove: 'obj', reason: 'duplicate name' }]);
   });
 
-  it('with another address driver are replaced under the same name', () => {
-    const declared = {
-      ...users,
-      name: 'mine',
-      addressDriver: 'default',
-      options: { 'skein.network': 'web' },
-    };
-    expect(plan([web], [kept, declared])).toMatchObject([
-      { remove: 'obj', create: { Name: 'mine', IPAM: { Driver: 'skein' } } },
-    ]);
-  });
-
-  it('keep the address range and the internal flag that a user chose', () => {
-    const ranges = { '10.1.0.0/24': '10.1.0.128/25' };
-    const declared = { ...users, addressDriver: 'default', internal: true, ranges };
-    expect(plan([web], [declared])).toMatchObject([
-      { create: { Internal: true, IPAM: { Config: [{ IPRange: '10.1.0.128/25' }] } } },
-    ]);
+  it('are not created for a network of Compose, and its object goes when it is deleted', () => {
+    const shop = { ...web, labels: { 'skein.docker-network': 'shop_default' } };
+    const object = { ...users, options: {}, labels: { [networkIdLabel]: 'n1' } };
+    expect([plan([shop], []), plan([shop], [object])]).toEqual([[], []]);
+    expect(plan([], [object])).toMatchObject([{ remove: 'obj' }]);
   });
 
   it('of networks that this host may no longer attach to are removed, except those of users', () => {

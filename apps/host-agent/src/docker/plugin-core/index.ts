@@ -12,6 +12,7 @@ export { endpointNames, type ContainerAttachment, type EndpointNames } from './c
 export {
   keptLabel,
   namedNetwork,
+  networkIdLabel,
   planObjects,
   type EngineNetwork,
   type NetworkObject,
@@ -19,5 +20,6 @@ export {
   type SwarmObject,
   type WantedNetwork,
 } from './network-objects';
+export { declarationFor, isPlaceholder, replacementOf } from './placeholders';
 export { planSwarmObjects, type SwarmEngine } from './swarm-objects';
 export { OrphanWatch, type Inventory, type Orphans } from './orphans';

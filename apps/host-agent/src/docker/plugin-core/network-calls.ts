@@ -1,12 +1,19 @@
-// The engine's call for a new network object, which represents an existing network or declares a new one. The engine sends it only once
-// for each object.
+// The engine's call for a new network object, which represents an existing network, declares a new one, or is a placeholder. The engine
+// sends it only once for each object.
 
-import { reply, type Action, type Declaration } from './actions';
+import { reply, type Action } from './actions';
 import { notKnown } from './address-calls';
 import type { CallContext } from './call-context';
 import { refuse } from './plugin-state';
 import { differingOption, readOptions } from './network-options';
-import { bare, differenceOf, genericOptions, isOwnPool, referenceIn } from './networks';
+import {
+  differenceOf,
+  genericOptions,
+  isOwnPool,
+  referenceIn,
+  type KnownNetwork,
+} from './networks';
+import { declarationOf, isOfEnginePools } from './placeholders';
 import type { CallOf } from './protocol';
 
 type Create = CallOf<'NetworkDriver.CreateNetwork'>;
@@ -14,52 +21,63 @@ type Create = CallOf<'NetworkDriver.CreateNetwork'>;
 const internalOption = 'com.docker.network.internal';
 
 export function createNetwork(body: Create, known: CallContext): Action {
-  const { NetworkID: engineId, IPv4Data, IPv6Data } = body;
-  const options = genericOptions(body.Options);
-  const reference = referenceIn(options);
-  if (reference === undefined) {
-    return refuse('invalid_request', 'missing network name: use -o skein.network=NAME');
-  }
-  const read = readOptions(options);
+  const generic = genericOptions(body.Options);
+  const read = readOptions(generic);
   if ('kind' in read) return read;
-  const data = [...IPv4Data, ...IPv6Data];
+  const { options } = read;
+  const data = [...body.IPv4Data, ...body.IPv6Data];
+  const isOwn = data.length > 0 && data.every(isOwnPool);
+  if (isOwn && data.some(({ Pool }) => known.placeholderPools.has(Pool)))
+    return placeholder(body, known);
+  if (isOwn && known.replacing !== undefined && differenceOf(known.replacing, data) === null)
+    return bind(body, known.replacing, known);
+  const reference = referenceIn(generic);
+  if (reference === undefined) {
+    if (isOwn) return refuse('invalid_request', 'missing network name: use -o net=NAME');
+    return placeholder(body, known);
+  }
   const network = known.find(reference);
+  const difference = network === undefined ? null : differenceOf(network, data);
+  const isUndecided =
+    options.subnet !== undefined || data.some(({ Pool }) => isOfEnginePools(Pool));
+  if (!isOwn && isUndecided && (network === undefined || difference !== null))
+    return placeholder(body, known);
+  const subnets = data.map(({ Pool: cidr, Gateway: gateway, AuxAddresses: reserved }) => ({
+    ...{ cidr, gateway, reserved },
+  }));
+  const settings = { internal: body.Options[internalOption] === true, subnets };
+  const declared = declarationOf(network?.name ?? reference, options, settings);
   if (network === undefined) {
     if (!known.isFresh) return { kind: 'ask' };
     // If the object used our address driver, the request for its pool would have found the network.
     if (data.length === 0 || data.some(isOwnPool)) return notKnown(reference, known);
-    return { kind: 'declare', network: { ...read.options, ...declarationOf(reference, body) } };
+    return { kind: 'declare', network: declared };
   }
-  const difference = differenceOf(network, data);
   if (difference !== null) return refuse('network_differs', difference.message);
-  const flag = differingOption(network, read.options);
+  const flag = differingOption(network, options);
   if (flag !== undefined) {
     const message = `Network ${network.name} has another value of ${flag}: leave out -o ${flag}, or use \`skein network update\``;
     return refuse('network_differs', message);
   }
-  known.pluginState.bindings.set(engineId, {
+  // Only the registry knows these.
+  const isComparedThere = (options.mtu ?? options.vni ?? options.subnet) !== undefined;
+  if (isComparedThere && !known.isFresh) return { kind: 'declare', network: declared };
+  return bind(body, network, known);
+}
+
+function bind(body: Create, network: KnownNetwork, { pluginState }: CallContext): Action {
+  pluginState.bindings.set(body.NetworkID, {
     network: network.id,
-    claims: !data.every(isOwnPool),
+    claims: ![...body.IPv4Data, ...body.IPv6Data].every(isOwnPool),
     ...(body.Options[internalOption] === true && { isInternal: true }),
   });
   return reply();
 }
 
-function declarationOf(name: string, body: Create): Declaration {
-  return {
-    name,
-    internal: body.Options[internalOption] === true,
-    subnets: [...body.IPv4Data, ...body.IPv6Data].map(({ Pool, Gateway, AuxAddresses }) => {
-      const gateway = bare(Gateway);
-      const reserved = Object.entries(AuxAddresses).flatMap(([as, text]) => {
-        const plain = bare(text);
-        return plain === undefined ? [] : [[as.toLowerCase(), plain] as const];
-      });
-      return {
-        cidr: Pool,
-        ...(gateway === undefined ? {} : { gateway }),
-        ...(reserved.length === 0 ? {} : { reserved: Object.fromEntries(reserved) }),
-      };
-    }),
-  };
+/** Asks the cluster first, so that the user learns of an outage now. */
+function placeholder(body: Create, known: CallContext): Action {
+  if (!known.isFresh) return { kind: 'ask' };
+  for (const { Pool } of [...body.IPv4Data, ...body.IPv6Data]) known.placeholderPools.delete(Pool);
+  known.pluginState.placeholders.add(body.NetworkID);
+  return reply();
 }

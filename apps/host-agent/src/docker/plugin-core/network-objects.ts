@@ -1,8 +1,18 @@
 // Plans the changes of an engine's network objects. There should be one for each network that the host may attach to, with the network's
 // name. Objects that users created keep their names and settings. Pure.
 
+import { goesWithLastUser } from '@skein/contracts';
 import type { KnownNetwork } from './networks';
-import { isVersion6, networkOptions } from './networks';
+import { isVersion6, referenceIn } from './networks';
+
+export interface EngineSubnet {
+  readonly cidr: string;
+  readonly gateway?: string | undefined;
+  /** `--ip-range`. */
+  readonly range?: string | undefined;
+  /** `--aux-address`. */
+  readonly reserved?: Readonly<Record<string, string>>;
+}
 
 /** A network object as the engine lists it. */
 export interface EngineNetwork {
@@ -10,10 +20,9 @@ export interface EngineNetwork {
   readonly name: string;
   readonly driver: string;
   readonly addressDriver: string;
+  readonly addressOptions?: Readonly<Record<string, string>>;
   readonly internal: boolean;
-  readonly subnets: readonly string[];
-  /** `--ip-range` of its subnets, if set. */
-  readonly ranges?: Readonly<Record<string, string>>;
+  readonly subnets: readonly EngineSubnet[];
   readonly options: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
   /** Only a template for other objects. */
@@ -68,6 +77,8 @@ export interface ObjectChange {
 
 /** Label of the objects that the agent manages. */
 export const keptLabel = 'io.skein.kept';
+/** Label of an object that has replaced a placeholder. Compose 1 warns of labels that it did not set, unless they begin like this. */
+export const networkIdLabel = 'com.docker.network.driver.skein.id';
 
 export function planObjects(
   wanted: readonly WantedNetwork[],
@@ -76,7 +87,7 @@ export function planObjects(
 ): ObjectChange[] {
   const changes: ObjectChange[] = [];
   const ours = found.filter((object) => object.driver === driver);
-  for (const network of wanted) {
+  for (const network of wanted.filter((each) => !goesWithLastUser(each))) {
     const objects = ours.filter((object) => standsFor(object, network));
     const create = objectOf(network, driver);
     const named = objects.filter(({ name }) => name === network.name);
@@ -84,41 +95,20 @@ export function planObjects(
     const surplus = surplusOf(named);
     for (const object of surplus) changes.push({ remove: object.id, reason: 'duplicate name' });
     for (const object of objects.filter((each) => !surplus.includes(each))) {
-      if (object.addressDriver !== driver) {
-        // Created with another address driver, which would allocate the same addresses on each engine.
-        const labels = { ...object.labels, ...create.Labels };
-        const same = {
-          ...create,
-          Name: object.name,
-          Labels: labels,
-          ...asDeclared(object, create),
-        };
-        changes.push({ remove: object.id, create: same, reason: 'addresses of another driver' });
-      } else if (isKept(object) && !isAsWanted(object, network)) {
+      if (isKept(object) && !isAsWanted(object, network)) {
         changes.push({ remove: object.id, create, reason: 'the network has changed' });
       }
     }
   }
   for (const object of ours) {
-    if (!isKept(object) || wanted.some((network) => standsFor(object, network))) continue;
+    const isOurs = isKept(object) || networkIdLabel in object.labels;
+    if (!isOurs || wanted.some((network) => standsFor(object, network))) continue;
     changes.push({
       remove: object.id,
       reason: 'the host may no longer attach to the network',
     });
   }
   return changes;
-}
-
-/** Settings that a user chose for the object and that the network does not define. */
-function asDeclared(
-  { internal, ranges = {} }: EngineNetwork,
-  { Internal, IPAM }: NetworkObject,
-): Pick<NetworkObject, 'Internal' | 'IPAM'> {
-  const Config = IPAM.Config.map((subnet) => {
-    const IPRange = ranges[subnet.Subnet];
-    return IPRange === undefined ? subnet : { ...subnet, IPRange };
-  });
-  return { Internal: Internal || internal, IPAM: { ...IPAM, Config } };
 }
 
 /** Two objects with the same name can exist if they were created at the same time. The agent then removes its own. */
@@ -131,9 +121,9 @@ export function isKept({ labels }: EngineNetwork): boolean {
   return labels[keptLabel] !== undefined;
 }
 
-/** The network that an object's options name, if any. */
-export function namedNetwork({ options }: EngineNetwork): string | undefined {
-  return networkOptions.map((option) => options[option]).find((value) => value !== undefined);
+/** The network that an object's label or options name, if any. */
+export function namedNetwork({ options, labels }: EngineNetwork): string | undefined {
+  return labels[networkIdLabel] ?? referenceIn(options);
 }
 
 function standsFor(object: EngineNetwork, { id, name }: WantedNetwork): boolean {
@@ -145,7 +135,7 @@ export function isAsWanted(object: EngineNetwork, network: WantedNetwork): boole
   const subnets = network.subnets.map(({ cidr }) => cidr);
   const sameSubnets =
     subnets.length === object.subnets.length &&
-    subnets.every((subnet) => object.subnets.includes(subnet));
+    subnets.every((subnet) => object.subnets.some(({ cidr }) => cidr === subnet));
   const sameLabels = Object.entries(network.labels).every(
     ([key, value]) => object.labels[key] === value,
   );

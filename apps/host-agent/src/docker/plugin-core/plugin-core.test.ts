@@ -43,7 +43,7 @@ describe('a pool', () => {
   });
 
   it.each([
-    ['without a network', {}, 'invalid_request'],
+    ['without a network that is invalid', { Pool: 'nonsense' }, 'invalid_request'],
     ['of an unknown network', { Options: { net: 'nobody' } }, 'network_not_found'],
     ['of another subnet', { Options: { net: 'web' }, Pool: '10.9.0.0/24' }, 'network_differs'],
     ['that is invalid', { Options: { net: 'web' }, Pool: 'nonsense' }, 'network_differs'],
@@ -206,9 +206,9 @@ describe('a network object', () => {
     ],
     [
       'has an unsupported option',
-      { net: 'web', 'com.docker.network.driver.mtu': '1400' },
+      { net: 'web', encrypted: '' },
       [own],
-      'invalid_request: unsupported option -o com.docker.network.driver.mtu',
+      'invalid_request: unsupported option -o encrypted',
     ],
     ['has a wrong value', { net: 'web', services: 'ipvs' }, [own], 'expected dns or vip'],
     [

@@ -14,6 +14,7 @@ import type { Call } from './protocol';
 export class PluginCore {
   readonly #pluginState: PluginState;
   readonly #poolsAskedAt = new Map<string, number>();
+  readonly #placeholderPools = new Set<string>();
 
   constructor(pluginState = new PluginState()) {
     this.#pluginState = pluginState;
@@ -28,6 +29,7 @@ export class PluginCore {
       ...circumstances,
       pluginState: this.#pluginState,
       poolsAskedAt: this.#poolsAskedAt,
+      placeholderPools: this.#placeholderPools,
     };
     const fixed = fixedReply(call.method);
     if (fixed !== undefined) return { kind: 'reply', body: fixed };
@@ -42,6 +44,7 @@ export class PluginCore {
         return createNetwork(call.body, known);
       case 'NetworkDriver.DeleteNetwork':
         this.#pluginState.bindings.delete(call.body.NetworkID);
+        this.#pluginState.placeholders.delete(call.body.NetworkID);
         return { kind: 'reply', body: {} };
       case 'NetworkDriver.CreateEndpoint':
         return createEndpoint(call.body, known);

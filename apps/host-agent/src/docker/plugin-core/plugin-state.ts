@@ -43,6 +43,8 @@ export type Hold = z.output<typeof holdSchema>;
 export class PluginState {
   /** By the engine's id of the network. */
   readonly bindings = new Map<string, Binding>();
+  /** The engine's ids of the objects that the agent has not replaced yet. Not saved: the engine's list shows them. */
+  readonly placeholders = new Set<string>();
   /** By the endpoint's id at the registry. */
   readonly holds = new Map<string, Hold>();
 

@@ -10,7 +10,7 @@ const web: WantedNetwork = {
 };
 const template: EngineNetwork = {
   ...{ id: 't1', name: 'web_config', driver: 'null', addressDriver: 'skein', internal: false },
-  ...{ subnets: ['10.1.0.0/24'], options: { net: 'n1' }, labels: { [keptLabel]: 'n1' } },
+  ...{ subnets: [{ cidr: '10.1.0.0/24' }], options: { net: 'n1' }, labels: { [keptLabel]: 'n1' } },
   configOnly: true,
 };
 /** As a manager lists it: its subnets and options are those of the template. */

@@ -1,0 +1,150 @@
+// Placeholders: network objects that a user has created with the driver alone, as Compose does. The engine allocates their addresses
+// itself, the same ones on each host, and does not tell the plugin their names. So the agent declares the network afterwards, and
+// replaces the object by one that gets its addresses from Skein. Pure.
+
+import { crc32 } from '@skein/basics';
+import { dockerNetworkLabel, newNetworkNameSchema } from '@skein/contracts';
+import { addressAt, cidr, containsCidr, formatAddress, parseCidr } from '@skein/ip';
+import type { Declaration } from './actions';
+import {
+  keptLabel,
+  namedNetwork,
+  networkIdLabel,
+  objectOf,
+  type EngineNetwork,
+  type EngineSubnet,
+  type NetworkObject,
+  type WantedNetwork,
+} from './network-objects';
+import { readOptions, type NetworkOptions } from './network-options';
+import { bare, referenceIn } from './networks';
+import type { Refusal } from './plugin-state';
+
+/** A prefix that an engine cuts into subnets of this prefix length. */
+export interface EnginePool {
+  readonly base: string;
+  readonly size: number;
+}
+
+/** The pools of a placeholder that names Skein's address driver and no subnet. Both are reserved for documentation. */
+export const unusedPools = { ipv4: '203.0.113.0/24', ipv6: '2001:db8:5e1::/64' } as const;
+const builtInPools: readonly EnginePool[] = [
+  { base: '172.16.0.0/12', size: 16 },
+  { base: '192.168.0.0/16', size: 20 },
+];
+const composeLabel = 'com.docker.compose.project';
+const longestName = 63;
+
+export function isPlaceholder(object: EngineNetwork, driver: string): boolean {
+  if (object.driver !== driver || object.configOnly || networkIdLabel in object.labels)
+    return false;
+  return object.addressDriver !== driver || referenceIn(object.addressOptions ?? {}) === undefined;
+}
+
+/** Whether an engine could have chosen this subnet. It does not say so. */
+export function isOfEnginePools(text: string, pools: readonly EnginePool[] = []): boolean {
+  const parsed = parseCidr(text);
+  if (!parsed.ok) return false;
+  // Since 27, engines take IPv6 subnets from a random prefix. People choose ones that they can remember.
+  if (/^fd[0-9a-f]{2}(:[0-9a-f]{3,4}){2}:([0-9a-f]{1,2}:)?:\/64$/.test(text)) return true;
+  return [...builtInPools, ...pools].some(
+    ({ base, size }) =>
+      parsed.value.prefixLength === size && containsCidr(cidr(base), parsed.value),
+  );
+}
+
+/** The network that a placeholder stands for. Unless an option names it, it is named after the object and goes with its last user. */
+export function declarationFor(
+  object: EngineNetwork,
+  pools: readonly EnginePool[],
+): Declaration | Refusal {
+  const read = readOptions(object.options);
+  if ('kind' in read) return read;
+  const named = namedNetwork(object);
+  const declaration = declarationOf(named ?? networkNameOf(object.name), read.options, {
+    internal: object.internal,
+    subnets: object.subnets.filter((subnet) => isChosenByUser(subnet, pools)),
+    isIpv6: object.subnets.some((subnet) => subnet.cidr.includes(':')),
+    isIpv4: object.subnets.some((subnet) => !subnet.cidr.includes(':')),
+  });
+  if (named !== undefined) return declaration;
+  return { ...declaration, labels: { ...declaration.labels, [dockerNetworkLabel]: object.name } };
+}
+
+/** What the engine's own settings say of a network. */
+interface Settings {
+  readonly internal: boolean;
+  readonly subnets: readonly EngineSubnet[];
+  readonly isIpv4?: boolean;
+  readonly isIpv6?: boolean;
+}
+
+export function declarationOf(name: string, given: NetworkOptions, engine: Settings): Declaration {
+  const { subnet, range, gateway, reserve, label, internal = false, ...others } = given;
+  const { ipv4 = engine.isIpv4, ipv6 = engine.isIpv6, ...rest } = others;
+  const subnets =
+    subnet?.map((each, index) =>
+      index === 0 ? { cidr: each, range, gateway, reserved: reserve } : { cidr: each },
+    ) ?? engine.subnets.map(subnetSpecOf);
+  const families = (['ipv4', 'ipv6'] as const).filter((family) => ({ ipv4, ipv6 })[family]);
+  return {
+    ...rest,
+    name,
+    internal: internal || engine.internal,
+    ...(subnets.length > 0 && { subnets }),
+    ...(families.length > 0 && { families }),
+    ...(label !== undefined && { labels: label }),
+  };
+}
+
+/** Compose compares labels and options with its file, so they stay as they are. */
+export function replacementOf(object: EngineNetwork, network: WantedNetwork): NetworkObject {
+  const wanted = objectOf(network, object.driver);
+  const isKept = namedNetwork(object) !== undefined && !(composeLabel in object.labels);
+  const Config = wanted.IPAM.Config.map((subnet) => {
+    const IPRange = object.subnets.find((each) => each.cidr === subnet.Subnet)?.range;
+    return IPRange === undefined ? subnet : { ...subnet, IPRange };
+  });
+  return {
+    ...wanted,
+    Name: object.name,
+    Internal: network.internal || object.internal,
+    Options: object.options,
+    Labels: {
+      ...object.labels,
+      ...(isKept && { ...network.labels, [keptLabel]: network.id }),
+      [networkIdLabel]: network.id,
+    },
+    IPAM: { ...wanted.IPAM, Options: object.addressOptions ?? {}, Config },
+  };
+}
+
+/** `shop_default` becomes `shop-default`. */
+export function networkNameOf(objectName: string): string {
+  const words = objectName.toLowerCase().match(/[a-z0-9]+/g) ?? [];
+  const name = words.join('-');
+  if (newNetworkNameSchema.safeParse(name).success) return name;
+  const checksum = crc32(new TextEncoder().encode(objectName)).toString(16).padStart(8, '0');
+  return `${name.slice(0, longestName - checksum.length - 1) || 'net'}-${checksum}`;
+}
+
+/** An engine shows a gateway with each subnet that it has chosen, and with others only if the user gave one. */
+function isChosenByUser(subnet: EngineSubnet, pools: readonly EnginePool[]): boolean {
+  if (Object.values<string>(unusedPools).includes(subnet.cidr)) return false;
+  const hasMore = subnet.range !== undefined || Object.keys(subnet.reserved ?? {}).length > 0;
+  if (hasMore || !isOfEnginePools(subnet.cidr, pools)) return true;
+  return bare(subnet.gateway ?? '') !== formatAddress(addressAt(cidr(subnet.cidr), 1n));
+}
+
+function subnetSpecOf({ cidr: text, gateway: given = '', reserved: aux = {} }: EngineSubnet) {
+  const gateway = bare(given);
+  const reserved = Object.entries(aux).flatMap(([name, each]) => {
+    const plain = bare(each);
+    return plain === undefined ? [] : [[name.toLowerCase().replaceAll('_', '-'), plain] as const];
+  });
+  return {
+    cidr: text,
+    ...(gateway === undefined ? {} : { gateway }),
+    ...(reserved.length === 0 ? {} : { reserved: Object.fromEntries(reserved) }),
+  };
+}

@@ -1,0 +1,52 @@
+// Compares an existing network with what an engine declares. What the engine leaves out may have any value. Pure.
+
+import {
+  dockerNetworkLabel,
+  SkeinError,
+  type NetworkRecord,
+  type NetworkSpec,
+} from '@skein/contracts';
+import { address, cidr, cidrText, formatAddress } from '@skein/ip';
+import { optionsOff } from '@skein/share';
+
+const compared = [...Object.keys(optionsOff), 'mtu', 'vni'] as (keyof typeof optionsOff)[];
+
+/** Throws `network_differs`, or `network_name_taken` if two names of Docker give the same name. */
+export function demandAsDeclared(network: NetworkRecord, spec: NetworkSpec): void {
+  const { name } = network;
+  const [owner, asking] = [network.labels[dockerNetworkLabel], spec.labels[dockerNetworkLabel]];
+  if (owner !== undefined && asking !== undefined && owner !== asking) {
+    const message = `Network '${name}' belongs to Docker's network '${owner}', not '${asking}': choose another name`;
+    throw new SkeinError('network_name_taken', message, { field: 'network.name', facts: { name } });
+  }
+  const subnets = network.subnets.map((each) => each.cidr);
+  const differs = (what: string, field: string, asked: unknown): SkeinError => {
+    const advice = 'declare it alike on all hosts, or remove it from all of them first';
+    return new SkeinError('network_differs', `Network '${name}' has ${what}: ${advice}`, {
+      field: `network.${field}`,
+      facts: { network: name, subnets, asked: String(asked) },
+    });
+  };
+  for (const { cidr: text, gateway, reserved = {} } of spec.subnets ?? []) {
+    const subnet = network.subnets.find((each) => each.cidr === cidrText(cidr(text)));
+    if (subnet === undefined) throw differs(`${subnets.join(', ')}, not ${text}`, 'subnets', text);
+    if (gateway !== undefined && canonical(gateway) !== subnet.gateway)
+      throw differs(`the gateway ${subnet.gateway}, not ${gateway}`, 'subnets', gateway);
+    const kept = Object.values(subnet.reserved);
+    const free = Object.values(reserved).find((each) => !kept.includes(canonical(each)));
+    if (free !== undefined) throw differs(`not reserved ${free}`, 'subnets', free);
+  }
+  for (const family of spec.families ?? []) {
+    if (!subnets.some((each) => each.includes(':') === (family === 'ipv6')))
+      throw differs(`no ${family} subnet`, 'families', family);
+  }
+  for (const option of compared) {
+    const [has = optionsOff[option] ?? 'auto', asked] = [network[option], spec[option]];
+    if (asked !== undefined && asked !== has)
+      throw differs(`${option} ${has}, not ${asked}`, option, asked);
+  }
+}
+
+function canonical(text: string): string {
+  return formatAddress(address(text));
+}

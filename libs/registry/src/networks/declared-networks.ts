@@ -1,0 +1,154 @@
+// Networks that container engines declare. One with the label `skein.docker-network` belongs to the hosts that use it: each host has a
+// list of those in the store, and a network that is on no list is deleted. A host that is down keeps its list until it is removed.
+
+import { every, type Time } from '@skein/basics';
+import {
+  createNetworkContract,
+  deleteNetworkContract,
+  dockerNetworkLabel,
+  goesWithLastUser,
+  keys,
+  SkeinError,
+  type declareNetworkContract,
+  type NetworkRecord,
+  type NetworkSpec,
+  type ParsedRequestOf,
+  type useNetworksContract,
+} from '@skein/contracts';
+import type { Logger, Messenger, RequestContext } from '@skein/messaging';
+import { parseValue, readAll, type Store } from '@skein/store-client';
+import { demandEnrolled } from '../hosts/enrolments';
+import type { Fence } from '../ports';
+import type { FreshView } from '../state/fresh-view';
+import { Mutex } from '../state/mutex';
+import { demandAsDeclared } from './declared-difference';
+
+export interface DeclaredNetworksOptions {
+  readonly view: FreshView;
+  readonly store: Store;
+  readonly messenger: Pick<Messenger, 'request'>;
+  readonly fence: Fence;
+  readonly time: Time;
+  readonly logger: Logger;
+  /** Throws if the host's engine may not create networks. Default: all may. */
+  readonly demandDeclares?: ((host: string, context: RequestContext) => Promise<void>) | undefined;
+}
+
+/** For networks whose last endpoint or last host went after the last list. */
+const intervalMs = 5_000;
+const viewTimeoutMs = 2_000;
+
+export class DeclaredNetworks {
+  readonly #options: DeclaredNetworksOptions;
+  /** A network is never deleted between its declaration and the write of the host's list. */
+  readonly #mutex = new Mutex();
+  #cancel: (() => void) | undefined;
+  /** The view's revision when no network was left to delete. */
+  #settledRevision: number | undefined;
+
+  constructor(options: DeclaredNetworksOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#cancel = every(this.#options.time, intervalMs, () => void this.deleteUnused());
+  }
+
+  stop(): void {
+    this.#cancel?.();
+  }
+
+  /** Creates the network, or returns the existing one if it is as declared. Only creating needs the permission. */
+  async declare(
+    { host: hostId, network: spec }: ParsedRequestOf<typeof declareNetworkContract>,
+    context: RequestContext,
+  ): Promise<{ network: NetworkRecord }> {
+    const { view, store } = this.#options;
+    const host = await view.findHost(hostId, context.deadline);
+    return this.#mutex.pass(async () => {
+      if (view.network(spec.name) === undefined) await this.#create(host.id, spec, context);
+      const { revision: _, ...network } = await view.findNetwork(spec.name, context.deadline);
+      demandEnrolled(network, host);
+      demandAsDeclared(network, spec);
+      if (!goesWithLastUser(network)) return { network };
+      const list = await store.get(keys.usedNetworks(host.id), { context });
+      const used = list === undefined ? [] : parseValue<string[]>(list);
+      if (!used.includes(network.id)) await this.#write(host.id, [...used, network.id], context);
+      return { network };
+    });
+  }
+
+  /** Replaces the host's list. */
+  async use(
+    { host, networks }: ParsedRequestOf<typeof useNetworksContract>,
+    context: RequestContext,
+  ): Promise<Record<string, never>> {
+    await this.#mutex.pass(() => this.#write(host, networks, context));
+    this.#settledRevision = undefined;
+    await this.deleteUnused();
+    return {};
+  }
+
+  /** Never rejects. */
+  deleteUnused(): Promise<void> {
+    const { view, logger } = this.#options;
+    return this.#mutex.pass(async () => {
+      if (view.isRestored || view.revision === this.#settledRevision) return;
+      this.#settledRevision = view.revision;
+      try {
+        for (const network of await this.#unused()) await this.#delete(network);
+      } catch (thrown) {
+        this.#settledRevision = undefined;
+        logger.warn({ error: String(thrown) }, 'failed to delete an unused network: trying again');
+      }
+    });
+  }
+
+  async #create(host: string, spec: NetworkSpec, context: RequestContext): Promise<void> {
+    const { view, messenger, demandDeclares } = this.#options;
+    await demandDeclares?.(host, context);
+    try {
+      const { revision } = await messenger.request(createNetworkContract, spec, { context });
+      await view.demandReached(revision, context.deadline);
+    } catch (thrown) {
+      if (SkeinError.from(thrown).code !== 'network_name_taken') throw thrown;
+    }
+  }
+
+  async #write(host: string, ids: readonly string[], context: RequestContext): Promise<void> {
+    const { store, fence } = this.#options;
+    const key = keys.usedNetworks(host);
+    const change =
+      ids.length === 0
+        ? ({ type: 'delete', key } as const)
+        : ({ type: 'put', key, value: JSON.stringify(ids) } as const);
+    const { succeeded } = await store.txn({ compare: [fence()], success: [change] }, { context });
+    if (!succeeded) throw new SkeinError('unavailable', 'Another registry has become active');
+  }
+
+  async #unused(): Promise<NetworkRecord[]> {
+    const { view, store } = this.#options;
+    const empty = view.state
+      .networks()
+      .filter((each) => goesWithLastUser(each) && view.state.endpointsOf(each.id).size === 0);
+    if (empty.length === 0) return [];
+    const { kvs } = await readAll(store, { prefix: keys.allUsedNetworks }, {});
+    const used = new Set(kvs.flatMap((kv) => parseValue<string[]>(kv)));
+    return empty.filter(({ id }) => !used.has(id));
+  }
+
+  async #delete({ id, name, labels }: NetworkRecord): Promise<void> {
+    const { view, messenger, logger } = this.#options;
+    try {
+      const { revision } = await messenger.request(deleteNetworkContract, { network: id });
+      await view.reached(revision, viewTimeoutMs);
+      const facts = { network: name, dockerNetwork: labels[dockerNetworkLabel] };
+      logger.info(facts, 'deleted a network that no host uses');
+    } catch (thrown) {
+      const { code } = SkeinError.from(thrown);
+      // A host has not unplugged its last endpoint yet.
+      if (code === 'network_in_use') this.#settledRevision = undefined;
+      else if (code !== 'network_not_found') throw thrown;
+    }
+  }
+}
