@@ -15,13 +15,15 @@ const textMap = z
 const infoSchema = z
   .object({
     ServerVersion: z.string(),
+    DockerRootDir: z.string().optional(),
     /** The enabled network plugins, with those that are built in. */
     Plugins: z.object({ Network: z.array(z.string()).nullish() }).nullish(),
     Swarm: z.object({ ControlAvailable: z.boolean().default(false) }).nullish(),
     DefaultAddressPools: z.array(z.object({ Base: z.string(), Size: z.int() })).nullish(),
   })
-  .transform(({ ServerVersion: version, Plugins, Swarm, DefaultAddressPools }) => ({
+  .transform(({ ServerVersion: version, Plugins, Swarm, DefaultAddressPools, DockerRootDir }) => ({
     version,
+    folder: DockerRootDir,
     pools: (DefaultAddressPools ?? []).map(({ Base: base, Size: size }) => ({ base, size })),
     hasSwarmPlugin: Plugins?.Network?.includes(swarmDriver) === true,
     isManager: Swarm?.ControlAvailable === true,
@@ -263,11 +265,13 @@ export class EngineApi {
     await this.#call('POST', `/networks/${encodeURIComponent(network)}/connect`, { body });
   }
 
-  /** Resolves when the engine has locked the container for a copy of its files. It stays locked until `signal` aborts. */
-  async lockContainer(id: string, signal: AbortSignal): Promise<void> {
+  /** Resolves when the engine has locked the container for a copy of its files. It stays locked until `signal` aborts. False if it does not exist. */
+  async lockContainer(id: string, signal: AbortSignal): Promise<boolean> {
     const path = `/containers/${id}/archive?path=/`;
-    const { body } = await this.#pool.request({ method: 'GET', path, signal, bodyTimeout: 0 });
+    const { statusCode, body } = await this.#pool.request({ method: 'GET', path, signal, bodyTimeout: 0 });
     body.on('error', () => undefined);
+    if (statusCode !== 200) await body.dump();
+    return statusCode !== 404;
   }
 
   /** False if it is not installed. */

@@ -135,7 +135,7 @@ export class EngineLink {
   #handle(event: EngineEvent): void {
     const { Type: type, Action: action } = event;
     const attributes = event.Actor.Attributes;
-    this.objects.handle(event);
+    if (this.objects.handle(event)) return;
     if (type === 'plugin') {
       if (attributes['name'] === swarmDriver) this.compare();
     } else if (type === 'network' && (action === 'create' || action === 'destroy')) {

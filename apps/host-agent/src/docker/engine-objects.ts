@@ -85,15 +85,16 @@ export class EngineObjects {
     this.#reported = undefined;
   }
 
-  handle({ Type: type, Action: action, Actor: { ID: id }, timeNano }: EngineEvent): void {
-    if (Date.now() - timeNano / 1e6 > newEventMs) return;
-    if (type === 'container' && action === 'create' && this.#awaited.size > 0)
-      this.#barrier.hold(id);
+  /** Returns true if the event announces a placeholder. */
+  handle({ Type: type, Action: action, Actor: { ID: id }, timeNano }: EngineEvent): boolean {
+    if (action !== 'create' || Date.now() - timeNano / 1e6 > newEventMs) return false;
+    if (type === 'container' && this.#awaited.size > 0) this.#barrier.created(id);
     const { placeholders, bindings } = this.#options.pluginState;
-    if (type !== 'network' || action !== 'create') return;
-    if (!placeholders.has(id) && bindings.get(id)?.claims !== true) return;
+    if (!placeholders.has(id) && bindings.get(id)?.claims !== true) return false;
     this.#awaited.add(id);
+    this.#barrier.expectContainers(this.#engine?.folder);
     void this.sync();
+    return true;
   }
 
   /** Creates the network unless it exists, and waits until this host knows it. */
@@ -104,6 +105,7 @@ export class EngineObjects {
 
   /** For a container that starts on a placeholder. Rejects with the reason if the placeholder cannot be replaced. */
   async demandDeclared(objectId: string, deadline: Deadline): Promise<void> {
+    this.#barrier.expectNoMore();
     const objects = await this.#options.api.networks(driverName);
     const object = objects.find(({ id }) => id === objectId);
     if (object !== undefined) await this.#declareFor(object, deadline);
@@ -119,6 +121,8 @@ export class EngineObjects {
 
   async #syncOnce(): Promise<void> {
     const { api, enrolment } = this.#options;
+    // Before any other work, which would make the barrier slower than Compose.
+    await this.#barrier.quiet();
     const awaited = [...this.#awaited];
     let objects: EngineNetwork[];
     try {
@@ -153,6 +157,8 @@ export class EngineObjects {
     const isInUse = () => [...pluginState.holds.values()].some(isClaimOf(network));
     if (network === undefined || (binding !== undefined && isInUse())) return;
     this.#awaited.add(object.id);
+    // Another project may have begun meanwhile.
+    await this.#barrier.quiet();
     const users = () => api.listed({ network: [object.name] }, declareLimitMs);
     for (const { Id, State } of await users()) if (State === 'created') this.#barrier.hold(Id);
     await this.#barrier.closed();
