@@ -75,6 +75,7 @@ export function describeComposeProjects(stack: () => DockerStack): void {
         const options = { mtu: 1300, outbound: 'true', 'label.team': 'shop' };
         const first = project(current, 'yard', { ipam, driver_opts: options });
         expect(faultsOf([await first.up('h1'), await first.up('h2')])).toEqual([]);
+        expect(await unreached('h2', 'on-h1')).toEqual([]);
         expect((await networkOf('yard-default')).body).toMatchObject({
           ...{ subnets: [{ cidr: '172.28.0.0/16' }], mtu: 1300, outbound: true },
           labels: { team: 'shop' },

@@ -268,7 +268,12 @@ export class EngineApi {
   /** Resolves when the engine has locked the container for a copy of its files. It stays locked until `signal` aborts. False if it does not exist. */
   async lockContainer(id: string, signal: AbortSignal): Promise<boolean> {
     const path = `/containers/${id}/archive?path=/`;
-    const { statusCode, body } = await this.#pool.request({ method: 'GET', path, signal, bodyTimeout: 0 });
+    const { statusCode, body } = await this.#pool.request({
+      method: 'GET',
+      path,
+      signal,
+      bodyTimeout: 0,
+    });
     body.on('error', () => undefined);
     if (statusCode !== 200) await body.dump();
     return statusCode !== 404;
