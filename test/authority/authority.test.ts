@@ -197,7 +197,7 @@ describe('a join token', () => {
     expect(listed).toContainEqual(expect.objectContaining({ id, state: 'used_up' }));
     expect(JSON.stringify(listed)).not.toContain(token);
     const { body: kept } = await stack.call('GET', '/v1/kv?prefix=/skein/&limit=1000');
-    expect(JSON.stringify(kept)).not.toContain(token?.split('-').at(-1));
+    expect(JSON.stringify(kept)).not.toContain(token?.slice(-16));
     const revoked = await created('/v1/join-tokens', { host: 'h10' });
     expect((await stack.call('DELETE', `/v1/join-tokens/${revoked['id']}`)).status).toBe(200);
     expect(await ask({ token: revoked['token'], ...other })).toMatchObject({
