@@ -1,0 +1,96 @@
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { upkeepFiles, type ManagerEntry, type ManagerList } from '@skein/contracts';
+import { silentLogger, type Messenger } from '@skein/messaging';
+import { knownServers, ManagerFolder } from './manager-folder';
+import { ManagerFollower } from './manager-follower';
+
+const url = (at: number): string => `nats://192.0.2.${at}:4333`;
+const entry = (at: number, state: ManagerEntry['state']) => ({
+  id: `h${at}`,
+  address: `192.0.2.${at}`,
+  state,
+});
+let path: string;
+let follower: ManagerFollower;
+let list: ManagerList;
+let reports: unknown[];
+let servers: readonly string[];
+let nowMs: number;
+
+beforeEach(() => {
+  path = mkdtempSync(join(tmpdir(), 'skein-follower-'));
+  [reports, servers, nowMs] = [[], [], 0];
+  list = { revision: 5, managers: [entry(1, 'active'), entry(2, 'joining')] };
+  follower = new ManagerFollower({
+    ...{ hostId: 'h2', folder: new ManagerFolder(path), logger: silentLogger },
+    messenger: {
+      request: (async (_, report) => reports.push(report) && list) as Messenger['request'],
+      servers: { all: [url(1)], current: url(1) },
+      useServers: async (given) => void (servers = given),
+    },
+    unsaved: { save: (_, write) => write() },
+    time: { monotonicMs: () => nowMs },
+  });
+});
+afterEach(() => rmSync(path, { recursive: true }));
+
+/** Whether the agent has asked for an upkeep. */
+function upkeep(isDone: boolean): boolean {
+  const trigger = join(path, upkeepFiles.trigger);
+  if (!existsSync(trigger)) return false;
+  rmSync(trigger);
+  writeFileSync(
+    join(path, upkeepFiles.result),
+    JSON.stringify({ revision: list.revision, isDone }),
+  );
+  return true;
+}
+
+describe('an agent', () => {
+  it('sends no request in a cluster without a list', async () => {
+    follower.registered();
+    await follower.answered(false);
+    expect([reports, upkeep(true)]).toEqual([[], false]);
+  });
+
+  it.each([
+    [
+      [entry(1, 'active'), entry(2, 'active'), entry(3, 'joining')],
+      [1, 2],
+    ],
+    [[entry(1, 'leaving'), entry(2, 'active')], [2]],
+    [[entry(7, 'active')], [7, 1]],
+  ])(
+    'uses the active managers, and its own server until that leaves: %j',
+    async (managers, used) => {
+      list = { revision: 5, managers };
+      await follower.answered(true);
+      expect(servers).toEqual(used.map(url));
+    },
+  );
+
+  it('starts with the saved managers too', async () => {
+    await follower.answered(true);
+    expect(knownServers(new ManagerFolder(path), [url(9)])).toEqual([url(9), url(1)]);
+    writeFileSync(join(path, upkeepFiles.list), '{');
+    expect(knownServers(new ManagerFolder(path), [url(9)])).toEqual([url(9)]);
+  });
+
+  it('reports each result once, and repeats an upkeep until it succeeds', async () => {
+    await follower.answered(true);
+    expect(upkeep(false)).toBe(true);
+    for (let beat = 0; beat < 3; beat += 1) await follower.answered(false);
+    expect([reports.length, upkeep(true)]).toEqual([2, false]);
+    for (const isAsked of [true, false]) {
+      nowMs += 10_000;
+      await follower.answered(false);
+      expect(upkeep(true)).toBe(isAsked);
+    }
+    expect(reports.slice(2)).toEqual([
+      { host: 'h2', known: 5, upkeep: { revision: 5, isDone: true } },
+    ]);
+  });
+});

@@ -1,0 +1,32 @@
+import { describe, expect, it } from '@jest/globals';
+import type { ManagerEntry } from '@skein/contracts';
+import { defaultPorts, type HostDescription } from './host-description';
+import { describedBy } from './role-change';
+
+const entry = (text: string): ManagerEntry => {
+  const [id = '', state] = text.split(' ');
+  return { id, address: `192.0.2.${id.slice(1)}`, state: state as ManagerEntry['state'] };
+};
+const worker: HostDescription = {
+  ...{ format: 1, hostId: 'h1', address: '192.0.2.1', role: 'worker', clusterId: 'c' },
+  ...{ managers: [{ id: 'h1', address: '192.0.2.1' }], ports: defaultPorts },
+};
+const first: HostDescription = { ...worker, role: 'manager', voters: ['h1'] };
+
+describe('the list of managers', () => {
+  it.each([
+    [worker, 'h2 active, h3 joining', 'worker of h2'],
+    [worker, 'h2 active, h1 joining', 'manager of h2 h1'],
+    [worker, 'h2 active, h1 leaving', 'worker of h2'],
+    [first, 'h1 active, h2 joining', 'manager of h1, may start a cluster'],
+    [first, 'h1 active, h2 active', 'manager of h1 h2, asks before it votes'],
+    [first, 'h1 active, h2 left', 'manager of h1 h2, asks before it votes'],
+    [first, 'h1 leaving, h2 active', 'manager of h1 h2, asks before it votes'],
+    [first, 'h1 left, h2 active', 'worker of h2'],
+    [first, 'h2 active', 'manager of h1, may start a cluster'],
+  ])('gives a host its role, case %#', (host, list, expected) => {
+    const { role, managers, voters, isVoter } = describedBy(host, list.split(', ').map(entry));
+    const start = `${voters ? ', may start a cluster' : ''}${isVoter ? ', asks before it votes' : ''}`;
+    expect(`${role} of ${managers.map(({ id }) => id).join(' ')}${start}`).toBe(expected);
+  });
+});
