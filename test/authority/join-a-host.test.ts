@@ -9,7 +9,8 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { parseClusterToken } from '@skein/contracts';
+import { createHostKey, signText } from '@skein/authority';
+import { parseClusterToken, secretsRequestText } from '@skein/contracts';
 import { createCluster, defaultPorts, managerCertificate } from '@skein/install';
 import { Api } from '../../apps/cli/src/client/api';
 import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
@@ -178,6 +179,7 @@ describe('a host can join', () => {
 
 describe('a machine with the token of `skein join`', () => {
   const host = { host: 'h7', vtep: '127.0.0.7' };
+  let managed: { admin: Api; secrets: unknown };
 
   it('is refused by the gateway of a cluster that was set up by hand', async () => {
     const api = new Api({ url: `http://127.0.0.1:${gatewayPort}`, token: undefined, source: '' });
@@ -203,6 +205,7 @@ describe('a machine with the token of `skein join`', () => {
       SKEIN_TLS_CERT: written('gateway.pem', certificate),
       SKEIN_TLS_KEY: written('gateway.key', key),
       SKEIN_ENROLMENT_FILE: written('enrolment.json', JSON.stringify(enrolment)),
+      SKEIN_MANAGER_SECRETS_FILE: written('manager-secrets.json', JSON.stringify(secrets)),
     });
     const url = `https://127.0.0.1:${ports.gateway}`;
     const admin = new Api({ url, token: adminToken, ca: access.ca, source: '' });
@@ -219,6 +222,39 @@ describe('a machine with the token of `skein join`', () => {
     await expect(enrol({ vtep: '127.0.0.2' })).rejects.toMatchObject({ code: 'host_conflict' });
     await admin.delete('/v1/join-tokens/{token}', { token: made.id });
     await expect(enrol()).rejects.toMatchObject({ code: 'join_token_revoked' });
+    managed = { admin, secrets };
+  });
+
+  it("gets the managers' secrets only after its promotion, and only with its own key", async () => {
+    const { admin, secrets } = managed;
+    await agent('h8', {
+      ...{ SKEIN_VTEP: '127.0.0.8', SKEIN_GOSSIP_PORT: String(await freePort()) },
+      SKEIN_JOIN_TOKEN: await tokenFor('h8'),
+    });
+    await upWithin('h8');
+    const own = readFileSync(join(folder, 'h8', 'host.nk'), 'utf8');
+    const withToken = (token?: string) => new Api({ ...admin.address, token });
+    const fetchWith = (seed: string) => {
+      const asked = { host: 'h8', at: Date.now() };
+      const signature = signText(seed, secretsRequestText(asked));
+      return withToken().post('/v1/managers:secrets', { ...asked, signature });
+    };
+    const forbidden = { code: 'forbidden' };
+    await admin.post('/v1/managers', { managers: [{ id: 'h1', address: '127.0.0.3' }] });
+    await expect(fetchWith(own)).rejects.toMatchObject(forbidden);
+    const operator = withToken(
+      (await admin.post('/v1/tokens', { name: 'o', role: 'operator' })).token,
+    );
+    const h8 = { host: 'h8' };
+    await expect(operator.post('/v1/hosts/{host}:promote', {}, h8)).rejects.toMatchObject(
+      forbidden,
+    );
+    await admin.post('/v1/hosts/{host}:promote', {}, h8);
+    expect(await fetchWith(own)).toEqual({ secrets });
+    await expect(fetchWith(Buffer.from(createHostKey().seed).toString())).rejects.toMatchObject(
+      forbidden,
+    );
+    await expect(operator.delete('/v1/hosts/{host}', h8)).rejects.toMatchObject(forbidden);
   });
 });
 

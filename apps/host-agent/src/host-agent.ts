@@ -381,7 +381,6 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       onManagers: (areNew) => void this.#managers?.answered(areNew),
       onRegistered: ({ peers, minRevision }) => {
         this.#programmer.registered(minRevision);
-        this.#managers?.registered();
         this.#gossip.join(peers.map(({ gossip }) => gossip));
         this.#connectRuntimes();
       },

@@ -16,7 +16,7 @@ import {
   type HostSetup,
   type ManagerSecrets,
 } from '@skein/install';
-import { homeFolder, stderr } from '@skein/machine';
+import { homeFolder } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { demandFreePorts } from '../setup/machine-checks';
@@ -36,8 +36,7 @@ export async function matchRole(list: readonly ManagerEntry[]): Promise<void> {
     // The agent follows the list itself, so it need not restart.
     if (own === undefined) return void writeHost({ host, access });
     await ensureHost({ host, access });
-    deleteManagerData();
-    return stderr.line('this host is a worker');
+    return deleteManagerData();
   }
   const mayFetch = own?.publicKey !== undefined;
   if (before.manager !== undefined) {
@@ -73,7 +72,6 @@ export async function becomeManager({ host, access }: HostSetup, secrets: Manage
 async function startManager(setup: HostSetup): Promise<void> {
   await ensureHost(setup);
   await untilReady();
-  stderr.line('this host is a manager');
 }
 
 /** Starts nothing: an operator may have stopped a service on purpose. */

@@ -51,7 +51,6 @@ function upkeep(isDone: boolean): boolean {
 
 describe('an agent', () => {
   it('sends no request in a cluster without a list', async () => {
-    follower.registered();
     await follower.answered(false);
     expect([reports, upkeep(true)]).toEqual([[], false]);
   });

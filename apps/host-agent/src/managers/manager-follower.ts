@@ -1,7 +1,7 @@
 // Follows the list of managers: uses their NATS servers, hands the list to `skein upkeep`, and reports its result to the registry.
 
 import type { Time } from '@skein/basics';
-import { followManagersContract, type ManagerList } from '@skein/contracts';
+import { followManagersContract, SkeinError, type ManagerList } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import type { UnsavedFiles } from '../unsaved-files';
 import { natsServerAt, type ManagerFolder } from './manager-folder';
@@ -35,15 +35,11 @@ export class ManagerFollower {
     if (this.#isAsking || (!isNew && this.#list === undefined)) return;
     this.#isAsking = true;
     await this.#follow(isNew).catch((thrown: unknown) => {
-      this.#options.logger.warn({ error: String(thrown) }, 'failed to follow the managers');
+      const { retryable, message: error } = SkeinError.from(thrown);
+      // The heartbeats tell when the registry is away.
+      if (!retryable) this.#options.logger.warn({ error }, 'failed to follow the managers');
     });
     this.#isAsking = false;
-  }
-
-  /** An agent that has restarted has no list, although the registry has told it one. */
-  registered(): void {
-    if (this.#list === undefined && this.#options.folder.list !== undefined)
-      void this.answered(true);
   }
 
   async #follow(isNew: boolean): Promise<void> {

@@ -68,6 +68,7 @@ export class RegistryHostsController {
 
   @Serve(registerHostContract, { role: 'active' })
   register(request: ParsedRequestOf<typeof registerHostContract>, context: RequestContext) {
+    this.current.managers.registers(request.id);
     return this.current.domain.registry.register(request, context);
   }
 

@@ -193,6 +193,16 @@ describe('the removal of a host', () => {
   });
 });
 
+describe('an agent', () => {
+  it('is told to ask for the list after each change and each registration', async () => {
+    await settle();
+    managers.registers('h4');
+    expect(hosts.filter((host) => managers.isNewFor(host))).toEqual(['h4']);
+    await change('h2', 'manager');
+    expect(hosts.filter((host) => managers.isNewFor(host))).toEqual(hosts);
+  });
+});
+
 describe('a restored list', () => {
   it('never tells the only voter to delete its data', async () => {
     await stored([

@@ -80,6 +80,11 @@ export class Managers {
     return revision > 0 && this.#reports.get(host)?.known !== revision;
   }
 
+  /** Its agent may have restarted, or be that of another machine with this id. */
+  registers(host: string): void {
+    this.#reports.delete(host);
+  }
+
   async follow(report: Report): Promise<ManagerList> {
     const host = this.#options.view.state.host(report.host);
     if (report.wantsPromotion === true && host !== undefined) {
