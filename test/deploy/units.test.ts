@@ -31,7 +31,7 @@ const directives: Readonly<Record<number, string>> = {
   0: `CapabilityBoundingSet ConditionPathExists Environment EnvironmentFile ExecReload ExecStart ExecStartPre NotifyAccess PrivateTmp Restart RestartSec Type UMask
     User WorkingDirectory`,
   187: 'KillMode KillSignal NoNewPrivileges PartOf SyslogIdentifier SystemCallFilter',
-  188: 'TimeoutStopSec',
+  188: 'TimeoutStartSec TimeoutStopSec',
   201: 'After Before Description Documentation WantedBy Wants',
   209: 'PrivateDevices SystemCallArchitectures SystemCallErrorNumber',
   211: 'RestrictAddressFamilies RuntimeDirectory StateDirectory',

@@ -72,6 +72,7 @@ describe('the files of a host', () => {
     ]) {
       expect(allText()).not.toContain(secret);
     }
+    expect(names()).toEqual(['agent.env', 'ca.pem', 'host.json', 'join.creds']);
     expect(planUnits(worker.host, [])).toContainEqual(['stop', 'skein@nats.service']);
   });
 

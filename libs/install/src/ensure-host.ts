@@ -11,6 +11,7 @@ import {
   type HostDescription,
 } from './host-description';
 import { hostFiles, managerOnlyNames, secretsName, textOf, type HostSetup } from './host-files';
+import type { Files } from './manager-files';
 import { putFile } from './put-file';
 import { settingsFile, settingsIn } from './settings';
 import { planUnits, systemctl } from './units';
@@ -47,6 +48,7 @@ export function readSetup(root = '/'): HostSetup | undefined {
 export function writeHost(setup: HostSetup, root = '/'): string[] {
   const files = hostFiles(setup);
   const changed: string[] = [];
+  const former = setup.host.role === 'worker' ? readSetup(root) : undefined;
   for (const [name, content] of Object.entries(files)) {
     const path = join(configFolder, name);
     const full = join(root, path);
@@ -62,13 +64,20 @@ export function writeHost(setup: HostSetup, root = '/'): string[] {
   for (const name of managerOnlyNames) {
     if (!Object.hasOwn(files, name)) rmSync(join(root, configFolder, name), { force: true });
   }
+  const unused = Object.entries(former ? hostFiles(former) : {}).filter(
+    ([name]) => !(name in files),
+  );
+  removeFiles(Object.fromEntries(unused), root);
   return changed;
 }
 
 /** Deletes the files of the host. Settings that an operator has added stay. */
 export function removeHost(setup: HostSetup, root = '/'): void {
   const ofKeys = [rootKeysName, ...managerOnlyNames].map((name) => [name, ''] as const);
-  const all = { ...Object.fromEntries(ofKeys), ...hostFiles(setup) };
+  removeFiles({ ...Object.fromEntries(ofKeys), ...hostFiles(setup) }, root);
+}
+
+function removeFiles(all: Files, root: string): void {
   for (const [name, content] of Object.entries(all)) {
     const path = join(configFolder, name);
     const full = join(root, path);

@@ -19,7 +19,7 @@ export interface HostSetup {
 export const secretsName = 'manager-secrets.json';
 const enrolmentName = 'enrolment.json';
 
-/** A worker must not have them. Its other settings files have no secret, and stay with what an operator has added. */
+/** A worker must not have them. Of its other settings files, it keeps what an operator has added. */
 export const managerOnlyNames = [
   ...signedNames,
   ...[secretsName, enrolmentName, 'hosts.nk', 'client.env'],

@@ -1,8 +1,10 @@
 // skein leave: removes this host from its cluster, and from the machine all that `join` or `init` has put there.
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { readSetup, systemctl, type HostSetup } from '@skein/install';
+import { configFolder, readSetup, rootKeysName, systemctl, type HostSetup } from '@skein/install';
 import { agentUnit } from '../client/local-agent';
 import { demandConsent } from '../session';
 import { tellCluster } from './departure';
@@ -30,6 +32,12 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
   const { hostId, role, managers } = setup.host;
   const isLast = role === 'manager' && managers.length === 1;
   if (role === 'manager' && !force) throw managerStays(hostId, isLast);
+  const rootKeys = join(configFolder, rootKeysName);
+  if (existsSync(rootKeys) && !force) {
+    throw new SkeinError('host_in_use', `Host ${hostId} still has the root keys of its cluster`, {
+      facts: { hint: `Move ${rootKeys} to a safe place, or add --force to delete it.` },
+    });
+  }
   const question = isLast
     ? `Delete the cluster, with its keys and all its networks?`
     : `Remove manager ${hostId} without a demotion?`;
