@@ -28,8 +28,9 @@ const lacking =
 const oldestSystemd = 245;
 /** Directives by the release of systemd that introduced them, according to its manual pages. 0: before those mention releases. */
 const directives: Readonly<Record<number, string>> = {
-  0: `CapabilityBoundingSet ConditionPathExists Environment EnvironmentFile ExecReload ExecStart ExecStartPre NotifyAccess PrivateTmp Restart RestartSec Type UMask
+  0: `CapabilityBoundingSet ConditionPathExists Environment EnvironmentFile ExecReload ExecStart ExecStartPre NotifyAccess OnActiveSec OnUnitInactiveSec PathExists PrivateTmp Restart RestartSec Type UMask
     User WorkingDirectory`,
+  229: 'RandomizedDelaySec',
   187: 'KillMode KillSignal NoNewPrivileges PartOf SyslogIdentifier SystemCallFilter',
   188: 'TimeoutStartSec TimeoutStopSec',
   201: 'After Before Description Documentation WantedBy Wants',
@@ -53,7 +54,7 @@ const mayBeIgnored = ['ProtectProc'];
 
 const text = readdirSync(units, { recursive: true })
   .map(String)
-  .filter((file) => /\.(service|target|conf)$/.test(file))
+  .filter((file) => /\.(service|target|path|timer|conf)$/.test(file))
   .map((file) => readFileSync(join(units, file), 'utf8'))
   .join('\n');
 

@@ -18,7 +18,7 @@ import { registerOperatorCommands } from './operator-commands';
 import { registerTokenCommands } from './token-commands';
 import { registerStoreCommands } from './store-commands';
 import { registerServiceCommands } from './service-commands';
-import { registerSetupCommands } from './setup-commands';
+import { registerRoleCommands, registerSetupCommands } from './setup-commands';
 import { registerSimulateCommands } from './simulate-commands';
 import { SkeinCommand } from './skein-command';
 
@@ -257,17 +257,7 @@ function hosts(program: SkeinCommand): void {
     .description('show details of a host')
     .examples('skein host show h1')
     .runs(load, 'show');
-  for (const [verb, description] of [
-    ['promote', 'make a host a manager: start NATS, consensus and the services there'],
-    ['demote', 'make a manager a worker, and delete its secrets'],
-  ] as const) {
-    host
-      .command(`${verb} <host>`)
-      .description(description)
-      .option('--wait <seconds>', 'how long to wait for the end; default 120', seconds)
-      .examples(`skein host ${verb} h2`)
-      .runs(() => import('./commands/host-role'), verb);
-  }
+  registerRoleCommands(host);
   host
     .command('remove <host>')
     .aliases(['rm', 'delete'])

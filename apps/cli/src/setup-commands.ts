@@ -1,6 +1,6 @@
-// Commands that make this machine a host of a cluster, and undo that.
+// Commands that make this machine a host of a cluster, change a host's role, and undo that.
 
-import { count } from './command-options';
+import { count, seconds } from './command-options';
 import type { InitOptions } from './setup/init';
 import type { JoinOptions } from './setup/join';
 import type { LeaveOptions } from './setup/leave';
@@ -47,4 +47,18 @@ export function registerSetupCommands(program: SkeinCommand): void {
     .description('make this host match its role and renew its certificate; systemd runs it')
     .examples('skein upkeep')
     .action(async () => (await import('./upkeep/upkeep')).upkeep());
+}
+
+export function registerRoleCommands(host: SkeinCommand): void {
+  for (const [verb, description] of [
+    ['promote', 'make a host a manager: start NATS, consensus and the services there'],
+    ['demote', 'make a manager a worker, and delete its secrets'],
+  ] as const) {
+    host
+      .command(`${verb} <host>`)
+      .description(description)
+      .option('--wait <seconds>', 'how long to wait for the end; default 120', seconds)
+      .examples(`skein host ${verb} h2`)
+      .runs(() => import('./commands/host-role'), verb);
+  }
 }

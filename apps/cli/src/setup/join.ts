@@ -115,7 +115,9 @@ async function refreshed(setup: HostSetup, token: ClusterToken): Promise<HostSet
   } catch (thrown) {
     // Its agent may still have a valid key, and need no token.
     if (SkeinError.from(thrown).code === 'host_removed') throw thrown;
-    return setup;
+    // The upkeep gets their real ids as soon as the agent has reached one of them.
+    const managers = token.addresses.map((address, at) => ({ id: `manager-${at + 1}`, address }));
+    return { ...setup, host: { ...host, managers } };
   }
 }
 
