@@ -98,8 +98,8 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'docs/runbooks/join-a-host.md': {
     'skein join': 'lab/application/src/install.ts',
-    'skein status': 'not tried: it needs a host with systemd',
-    'skein leave': 'not tried: it needs a host with systemd',
+    'skein status': 'lab/application/src/member-steps.ts',
+    'skein leave': 'lab/application/src/member-steps.ts',
     'skein agent': 'test/authority/join-a-host.test.ts',
     'skein host remove': 'test/leases/leases.test.ts',
   },
@@ -108,8 +108,8 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'docs/runbooks/rotate-secrets.md': { 'docker-compose': 'test/deploy/compose.test.ts' },
   'docs/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.test.ts' },
-  'docs/runbooks/replace-a-manager.md': { 'skein host': 'lab/application/src/run.ts' },
-  'docs/runbooks/upgrade.md': { 'skein cluster adopt': 'lab/application/src/run.ts' },
+  'docs/runbooks/replace-a-manager.md': { 'skein host': 'lab/application/src/member-steps.ts' },
+  'docs/runbooks/upgrade.md': { 'skein cluster adopt': 'lab/application/src/member-steps.ts' },
 };
 
 const program = await makeProgram();

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { outsideName } from './client';
 import { hostIds, internetAddress, type HostId } from './hosts';
 import { demandEqual, soon } from './checks';
-import type { Operator, Step } from './step';
+import { networks, type Operator, type Step } from './step';
 
 /** Runs the script on one host after the other. No host may go down, since that withdraws its names. */
 async function onEachHost(operator: Operator, script: string): Promise<string[]> {
@@ -20,7 +20,9 @@ async function onEachHost(operator: Operator, script: string): Promise<string[]>
 
 /** The agent has the share when it can start a container. */
 function untilAgentWorks({ hosts }: Operator, host: HostId): Promise<string> {
-  return soon(() => hosts.on(host, 'docker run --rm --network back shop getent hosts cache'));
+  return soon(() =>
+    hosts.on(host, `docker run --rm --network ${networks.back} shop getent hosts cache`),
+  );
 }
 
 export const restartAgents: Step = {
@@ -48,12 +50,12 @@ export const stopAgent: Step = {
   name: 'stop',
   title: `stop the agent of nginx's host for ${stoppedMs / 1_000} s`,
   prepare: async (operator) => {
-    await operator.run('h1', 'on-back', '--network back');
+    await operator.run('h1', 'on-back', `--network ${networks.back}`);
     await operator.run('h1', 'on-bridge', '');
   },
   run: async (operator) => {
     const { hosts } = operator;
-    const cache = await operator.addressOf('h3', 'shop_redis_1', 'back');
+    const cache = await operator.addressOf('h3', 'shop_redis_1', networks.back);
     const cases = [
       ['on-back', 'cache', cache],
       ['on-back', outsideName, internetAddress],
@@ -111,7 +113,7 @@ export const fullDisk: Step = {
       );
       const said = await operator.untilDoctorSays('cannot save its credential');
       // The agent has programmed the new container if that reaches the cache on its host.
-      await hosts.on('h1', 'docker run --rm --network back shop ping -c 1 -W 2 cache');
+      await hosts.on('h1', `docker run --rm --network ${networks.back} shop ping -c 1 -W 2 cache`);
       demandEqual('the state of the hosts', await operator.hostStates(), before);
       return [said];
     } finally {
@@ -129,7 +131,7 @@ export const firstPing: Step = {
     const { hosts } = operator;
     await operator.skein('network create pings --subnet 10.99.0.0/24');
     const attach = (host: HostId, name: string, more = ''): string =>
-      `env $(cat /root/client.env) skein attach pings --host ${host} --netns /run/netns/${name} --name ${name} ${more}`;
+      `skein attach pings --host ${host} --netns /run/netns/${name} --name ${name} ${more}`;
     await hosts.on('h1', `ip netns add a; ${attach('h1', 'a')}`);
     for (let nth = 1; nth <= pingedAddresses; nth += 1) {
       const [name, address] = [`b${nth}`, `10.99.0.${100 + nth}`];

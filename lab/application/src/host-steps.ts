@@ -1,8 +1,8 @@
 // Steps that take whole hosts away: a power cut, and the removal of Skein.
 
 import { demandEqual, soon, within } from './checks';
-import { addressOf, hostIds, type HostId } from './hosts';
-import type { Step } from './step';
+import { hostIds, type HostId } from './hosts';
+import { networks, networkSettings, type Step } from './step';
 
 const dockerWithinSeconds = 20;
 const containersWithinSeconds = 30;
@@ -15,13 +15,17 @@ export const powerCut: Step = {
   interrupts: true,
   // This container must stay stopped.
   prepare: async (operator) => {
-    await operator.run('h2', 'stopped', '--network back --restart unless-stopped');
+    await operator.run('h2', 'stopped', `--network ${networks.back} --restart unless-stopped`);
     await operator.hosts.on('h2', 'docker stop stopped');
   },
   run: async (operator) => {
     const { hosts } = operator;
     const running = async (): Promise<string> =>
-      String(await hosts.onAll("docker ps --filter status=running --format '{{.Names}}' | sort"));
+      String(
+        await hosts.onAll(
+          "docker ps --filter status=running --format '{{.Names}}' | sed /^swarm-/d | sort",
+        ),
+      );
     const before = await running();
     await hosts.cutPower(...hostIds);
     const docker = await within(
@@ -46,16 +50,8 @@ export const powerCut: Step = {
   },
 };
 
-/** Prints a host's links, routes, rules and sysctls, except those of Docker's bridges. */
-export const networkSettings = `{
-  ls /sys/class/net
-  for family in -4 -6; do ip $family rule; ip $family route show table all | grep -v fe80; done
-  iptables -S; ip6tables -S
-  sysctl -a 2>/dev/null | grep -E '^net.(bridge|ipv[46].(ip_forward|icmp|fwmark|conf.(all|default|lo|eth0)))'
-} | grep -vE 'docker0|docker_gwbridge'`;
-
 /** Prints everything of Skein's on a host. */
-const leftovers = `
+export const leftovers = `
   find / /run -xdev -name '*skein*' ! -path /root/skein.deb ! -path '/var/log/*' ! -path '/var/lib/docker/*' ! -path '/run/systemd/*'
   systemctl list-units --plain --no-legend 'skein*'
   pgrep -af '/usr/lib/skei[n]' || true
@@ -64,20 +60,15 @@ const leftovers = `
   ip -o address | grep 169.254.83.107 || true
   ${networkSettings} | diff /root/first-settings - || true`;
 
-/** A manager's agent has no list of installed files until this has run. */
-const installAgent = `cd /root/authority; . /etc/skein/common.env
-  skein agent install --replace --host-id h1 --vtep ${addressOf('h1')} --nats $SKEIN_NATS_URL --creds join.creds --ca ca.pem --settings agent.env`;
-
 export const uninstall: Step = {
   name: 'uninstall',
   title: 'uninstall: under a running container, before a reboot, and without containers',
   interrupts: true,
-  prepare: async ({ hosts }) => void (await hosts.on('h1', installAgent)),
   run: async ({ hosts, client }) => {
     const demandClean = async (host: HostId): Promise<void> =>
       demandEqual(`left on ${host}`, await hosts.on(host, leftovers), '');
     const from = client.sent;
-    await hosts.on('h1', 'skein agent uninstall; apt-get -qq purge skein');
+    await hosts.on('h1', 'apt-get -qq purge skein');
     await client.untilServed();
     const { failed } = await client.since(from);
     demandEqual('failed requests while nginx ran', JSON.stringify(failed), '{}');

@@ -1,4 +1,4 @@
-// Three booted hosts and their internet, in namespaces that end with this process. hosts.sh does the work.
+// Booted hosts and their internet, in namespaces that end with this process. hosts.sh does the work.
 
 import { spawn, type ChildProcess, type ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { execute, succeeded, type Outcome } from './execute';
 
+/** The hosts of the application. One step adds h4. */
 export const hostIds = ['h1', 'h2', 'h3'] as const;
-export type HostId = (typeof hostIds)[number];
+export type HostId = (typeof hostIds)[number] | 'h4';
 export const addressOf = (host: HostId): string => `192.0.2.${host.slice(1)}`;
 /** The hosts' router and name server. Their internet is the namespace with the bridge between them. */
 export const internetAddress = '192.0.2.254';
@@ -69,6 +70,12 @@ export class Hosts {
 
   async cutPower(...hosts: readonly HostId[]): Promise<void> {
     succeeded(await this.#inWorld(this.#script, 'cut_power', ...hosts));
+  }
+
+  /** Its disk is lost too, so the next boot is that of a new machine. */
+  async destroy(host: HostId): Promise<void> {
+    await this.cutPower(host);
+    await this.outside('umount "$world/$1/root"; rm -r "$world/$1"', host);
   }
 
   /** Runs a shell script as root. */

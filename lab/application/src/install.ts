@@ -1,47 +1,42 @@
 // Boots the hosts, and installs Skein and the application as docs/install.md and examples/shop say.
 
+import { demand, demandEqual, soon } from './checks';
 import { addressOf, hostIds } from './hosts';
-import { demand, soon } from './checks';
-import { networkSettings } from './host-steps';
-import type { Operator } from './step';
+import { dockerPort, networks, type Operator } from './step';
+import { createSwarm } from './swarm';
 
-export interface Sources {
-  readonly debianPackage: string;
-  /** Root file system of the application's image. */
-  readonly image: string;
-  readonly example: string;
+const firstPingSeconds = 30;
+
+export interface Installation {
+  readonly seen: readonly string[];
+  readonly problems: readonly string[];
 }
 
-const dockerPort = 8080;
-
-export async function install(operator: Operator, sources: Sources): Promise<void> {
-  const { hosts, client } = operator;
-  const { debianPackage, image, example } = sources;
-  for (const host of hostIds) {
-    await hosts.boot(host);
-    const copy =
-      'cd "$world/$1/root/root"; cp "$2" skein.deb; cp -r "$3" shop; tar -C "$4" -cf shop.tar .';
-    await hosts.outside(copy, host, debianPackage, example, image);
-  }
-  // Earlier releases needed this setting, so one host still has it.
-  await hosts.on(
-    'h1',
-    `mkdir -p /etc/docker; echo '{ "dns": ["169.254.83.107"] }' >/etc/docker/daemon.json; systemctl restart docker`,
-  );
-  await hosts.onAll(`systemctl start docker; { ${networkSettings}; } >/root/first-settings`);
-  await hosts.onAll('apt-get -qq install /root/skein.deb');
-  await createCluster(operator);
-  await hosts.onAll('docker import /root/shop.tar shop; rm /root/shop.tar');
-  for (const name of ['front', 'back']) await createNetwork(operator, name);
+export async function install(operator: Operator, say: (text: string) => void): Promise<Installation> {
+  const { hosts, client, variant } = operator;
+  say('boot three hosts');
+  await Promise.all(hostIds.map((host) => operator.addMachine(host)));
+  if (variant.swarm) await createSwarm(operator);
+  say('install Skein');
+  await Promise.all(hostIds.map((host) => operator.installPackage(host)));
+  const installation = await (variant.adopt ? copyKeys(operator) : initAndJoin(operator));
+  say('start the application');
   await operator.compose('h3', 'up -d redis');
   await operator.compose('h2', 'up -d --scale web=2 web');
-  await operator.compose('h1', 'up -d nginx');
-  await hosts.on(
-    'h1',
-    `docker run -d --init --name files --restart unless-stopped --network back -p ${dockerPort}:80 shop nginx -g 'daemon off;'`,
-  );
+  await startFirstHost(operator);
   await client.untilServed();
   await operator.untilHealthy();
+  await hosts.onAll('! pgrep -a nats-server | grep -v /run/skein-nats/');
+  return installation;
+}
+
+/** The containers of h1. */
+export async function startFirstHost(operator: Operator): Promise<void> {
+  await operator.compose('h1', 'up -d nginx');
+  await operator.hosts.on(
+    'h1',
+    `docker run -d --init --name files --restart unless-stopped --network ${networks.back} -p ${dockerPort}:80 shop nginx -g 'daemon off;'`,
+  );
 }
 
 /** A container with only a network of Skein leaves through its host, and reaches a port of `docker run -p` on another one. */
@@ -51,8 +46,47 @@ export async function reachDockerPort({ hosts }: Operator): Promise<void> {
   await hosts.on('h1', `docker port files | grep :${dockerPort}`);
 }
 
-async function createCluster(operator: Operator): Promise<void> {
+/** The command that `skein init` or `skein host token create` tells to run on a new host. */
+export function joinCommandIn(printed: string): string {
+  const [command] = /skein join( --manager)? skein1-\S+( --manager)?/.exec(printed) ?? [];
+  demand(command !== undefined, `no command to join in: ${printed}`);
+  return command;
+}
+
+/** One command a host. Nothing waits or tries again: a command that has ended must have done its work. */
+async function initAndJoin(operator: Operator): Promise<Installation> {
   const { hosts } = operator;
+  const engines = async (): Promise<string> =>
+    String(await hosts.onAll('systemctl show --value -p MainPID docker; ls /etc/docker'));
+  const before = await engines();
+  const startedAt = performance.now();
+  const elapsed = (): number => Math.round((performance.now() - startedAt) / 100) / 10;
+  const join = joinCommandIn(await hosts.on('h1', 'skein init'));
+  const created = elapsed();
+  await hosts.on('h2', join);
+  await hosts.on('h3', join);
+  const joined = elapsed();
+  await createNetwork(operator, 'first');
+  await operator.run('h2', 'pinged', '--network first');
+  await hosts.on('h3', 'docker run --rm --network first shop ping -c 1 -W 2 pinged');
+  const pinged = elapsed();
+  await hosts.on('h2', 'docker rm -f pinged');
+  demandEqual("Docker's processes and settings", await engines(), before);
+  return {
+    seen: [
+      `init ended after ${created} s, both joins after ${joined} s, the first ping by name after ${pinged} s`,
+    ],
+    problems: pinged > firstPingSeconds ? [`the first ping may take ${firstPingSeconds} s`] : [],
+  };
+}
+
+/** The set-up of release 0.1.0. */
+async function copyKeys(operator: Operator): Promise<Installation> {
+  const { hosts } = operator;
+  await hosts.on(
+    'h1',
+    `mkdir -p /etc/docker; echo '{ "dns": ["169.254.83.107"] }' >/etc/docker/daemon.json; systemctl restart docker`,
+  );
   const managers = hostIds.map((host) => `--manager ${host}=${addressOf(host)}`).join(' ');
   await hosts.on('h1', `skein authority create /root/authority ${managers}`);
   for (const host of hostIds) {
@@ -68,10 +102,12 @@ async function createCluster(operator: Operator): Promise<void> {
       `not all hosts are up: ${states}`,
     );
   });
+  await operator.skein('cluster defaults --services vip --outbound');
+  return { seen: ['with `skein authority create` and copied files'], problems: [] };
 }
 
 /** Resolves when each engine has the network. */
 export async function createNetwork(operator: Operator, name: string): Promise<void> {
-  await operator.skein(`network create ${name} --services vip --outbound`);
-  await soon(() => operator.hosts.onAll(`docker network inspect ${name}`));
+  await operator.skein(`network create ${name}`);
+  await Promise.all(hostIds.map((host) => operator.untilEngineHas(host, name)));
 }

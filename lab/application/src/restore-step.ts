@@ -1,9 +1,10 @@
 // Restores a backup under containers that started or restarted after it.
 
-import { hostIds, type HostId } from './hosts';
 import { createNetwork } from './install';
 import { demandEqual, soon } from './checks';
-import type { Operator, Step } from './step';
+import { nameInSkein, networks, type Operator, type Step } from './step';
+
+const { back } = networks;
 
 /** The running containers on a network of the application, as the engines show them. */
 async function running(operator: Operator, network: string): Promise<string[]> {
@@ -15,7 +16,7 @@ async function running(operator: Operator, network: string): Promise<string[]> {
 
 async function stored(operator: Operator, network: string): Promise<string[]> {
   type Endpoint = { name: string; addresses: string[] };
-  const { endpoints } = JSON.parse(await operator.skein(`endpoint list ${network} --json`)) as {
+  const { endpoints } = JSON.parse(await operator.skein(`endpoint list ${nameInSkein(network)} --json`)) as {
     endpoints: Endpoint[];
   };
   return endpoints
@@ -28,39 +29,33 @@ export const restore: Step = {
   title: 'restore a backup from before some containers started',
   prepare: async (operator) => {
     const { hosts, client } = operator;
-    await operator.run('h1', 'early', '--network back');
+    await operator.run('h1', 'early', `--network ${back}`);
     await operator.skein('cluster backup /root/backup');
     // A container on another host takes the address of one that is in the backup.
-    const address = await operator.addressOf('h1', 'early', 'back');
+    const address = await operator.addressOf('h1', 'early', back);
     await hosts.on('h1', 'docker rm -f early');
-    await soon(() => operator.run('h3', 'heir', `--rm --network back --ip ${address}`));
-    await operator.run('h1', 'late', '--network back');
+    await soon(() => operator.run('h3', 'heir', `--rm --network ${back} --ip ${address}`));
+    await operator.run('h1', 'late', `--network ${back}`);
     const [web] = await operator.replicas('h2');
     await hosts.on('h2', `docker restart ${web}`);
     await createNetwork(operator, 'newer');
     await operator.run('h3', 'unlucky', '--network newer');
-    await hosts.outside(
-      'for host in h2 h3; do cp "$world/h1/root/root/backup" "$world/$host/root/root/"; done',
-    );
     await client.untilServed();
   },
   run: async (operator) => {
     const { hosts } = operator;
-    const before = await running(operator, 'back');
+    const before = await running(operator, back);
     await hosts.onAll('systemctl stop skein@consensus');
     // This agent knows its endpoints only from its file.
     await hosts.on('h2', 'systemctl restart skein-agent');
-    const restoreOn = (host: HostId): string =>
-      `skein cluster restore /root/backup --data-dir /var/lib/skein-consensus --replica-id ${host} --members h1,h2,h3 --epoch 9 --yes`;
-    await Promise.all(hostIds.map((host) => hosts.on(host, restoreOn(host))));
-    await hosts.onAll('systemctl start skein@consensus');
+    await operator.skein('cluster restore /root/backup --yes');
     const said = await operator.untilDoctorSays('unlucky runs without its interface');
-    demandEqual('the endpoints', String(await stored(operator, 'back')), String(before));
-    await operator.run('h2', 'latest', '--network back');
+    demandEqual('the endpoints', String(await stored(operator, back)), String(before));
+    await operator.run('h2', 'latest', `--network ${back}`);
     const [web] = await operator.replicas('h2');
     for (const name of ['heir', 'late', web, 'cache'])
       await hosts.on('h2', `docker exec latest ping -c 1 -W 2 ${name}`);
-    const addresses = (await running(operator, 'back')).map((line) => line.split(' ')[0]);
+    const addresses = (await running(operator, back)).map((line) => line.split(' ')[0]);
     demandEqual('different addresses', String(new Set(addresses).size), String(before.length + 1));
     await hosts.onAll('docker rm -f late latest heir unlucky 2>/dev/null || true');
     return [

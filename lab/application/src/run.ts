@@ -9,6 +9,7 @@ import { execute, succeeded } from './execute';
 import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
 import { install, reachDockerPort } from './install';
+import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
 import { restore } from './restore-step';
 import {
   clientAddress,
@@ -19,12 +20,18 @@ import {
   move,
   redeploy,
 } from './service-steps';
-import { Operator, type Step } from './step';
-import { system } from './systems';
+import { Operator, type Step, type Variant } from './step';
+import { besideSwarm } from './swarm';
+import { system, type Distribution } from './systems';
 
 /** The last one leaves no cluster. */
 const steps = [
+  promote,
+  adopt,
   clientAddress,
+  replaceFirst,
+  removeWorker,
+  besideSwarm,
   redeploy,
   downAndUp,
   move,
@@ -45,6 +52,8 @@ export const stepNames: readonly string[] = steps.map(({ name }) => name);
 
 export interface ApplicationOptions {
   readonly home: string;
+  readonly variant: Variant;
+  readonly distribution: Distribution;
   /** Names of steps. Default: all. */
   readonly only?: readonly string[] | undefined;
   /** Default: a package of this clone. */
@@ -70,36 +79,49 @@ export interface ApplicationReport {
 
 const logLines = 10;
 
+const secondsSince = (startedAt: number): number =>
+  Math.round((performance.now() - startedAt) / 1_000);
+
 export async function runApplication(options: ApplicationOptions): Promise<ApplicationReport> {
-  const { home, only, signal, step: say, detail } = options;
+  const { home, variant, distribution, only, signal, step: say, detail } = options;
   const folder = join(home, '.skein', 'application');
   await demandMachine(signal);
   mkdirSync(folder, { recursive: true });
   const onSlow = (): void =>
     say('make a Debian system with debootstrap; this takes some minutes, once');
-  const hostSystem = await system('host', { folder, signal, onSlow });
-  const image = await system('image', { folder, signal, onSlow });
+  const hostSystem = await system('host', distribution, { folder, signal, onSlow });
+  const image = await system('image', 'debian-12', { folder, signal, onSlow });
   const work = mkdtempSync(join(folder, 'package-'));
   const hosts = new Hosts({ home, folder, system: hostSystem, signal });
   try {
-    say('boot three hosts, install Skein and start the application');
     const build = [process.execPath, join(home, 'tools/debian-package.mjs'), '--quick', work];
     const debianPackage = options.debianPackage ?? succeeded(await execute(build, { signal }));
     await hosts.start();
-    const operator = new Operator(hosts, new Client(hosts, home));
-    const example = join(home, 'examples/shop');
-    await install(operator, { debianPackage, image, example }).catch(async (thrown: unknown) => {
+    const sources = { debianPackage, image, example: join(home, 'examples/shop') };
+    const operator = new Operator(hosts, new Client(hosts, home), variant, sources);
+    const startedAt = performance.now();
+    const { seen, problems } = await install(operator, say).catch(async (thrown: unknown) => {
       for (const line of await logsOf(hosts)) detail(line);
       throw thrown;
     });
-    const reports: StepReport[] = [];
-    for (const step of steps.filter(({ name }) => only?.includes(name) ?? true)) {
+    const reports: StepReport[] = [
+      {
+        ...{ name: 'install', title: 'install', passed: problems.length === 0, seen, problems },
+        ...{ seconds: secondsSince(startedAt), sent: 0, failed: {}, outageMs: 0, slowestMs: 0 },
+      },
+    ];
+    for (const line of problems) detail(line);
+    const isWanted = ({ name, isFor, isNeeded }: Step): boolean =>
+      (isFor?.(variant) ?? true) && (isNeeded ?? only?.includes(name) ?? true);
+    for (const step of steps.filter(isWanted)) {
       say(step.title);
       const report = await runStep(step, operator);
       signal.throwIfAborted();
       for (const line of report.passed ? [] : [...report.problems, ...(await logsOf(hosts))])
         detail(line);
       reports.push(report);
+      // The other steps need three managers.
+      if ([promote, adopt, replaceFirst].includes(step) && report.seen.length === 0) break;
     }
     return { passed: reports.every(({ passed }) => passed), steps: reports };
   } finally {
@@ -128,10 +150,12 @@ async function runStep(step: Step, operator: Operator): Promise<StepReport> {
       await reachDockerPort(operator);
     }
   } catch (thrown) {
+    // The run was canceled, which may have ended the client too.
+    if (thrown instanceof SkeinError) throw thrown;
     note(thrown);
   }
   client.setRate(rates.usual);
-  const seconds = Math.round((performance.now() - startedAt) / 1_000);
+  const seconds = secondsSince(startedAt);
   const requests = await client.since(from);
   problems.push(...problemsOf(requests, step));
   await tidy?.(operator).catch(note);
@@ -150,10 +174,10 @@ function problemsOf({ failed, outageMs, slowestMs }: Requests, { interrupts }: S
 }
 
 async function logsOf(hosts: Hosts): Promise<string[]> {
-  const warnings = `grep -E '"level":"(warn|error|fatal)"|level=error|Failed' | grep -v registry.heartbeat`;
+  const warnings = `grep -E '"level":"(warn|error|fatal)"|level=error|Failed' | grep -vE 'registry.heartbeat|kernel parameter|default vlan|GOMAXPROCS'`;
   const script = `journalctl --no-pager -q -u 'skein*' -u docker --since -3min | ${warnings} | tail -n ${logLines} | cut -c -400`;
   const logs = await Promise.all(hostIds.map((host) => hosts.try(host, script)));
-  return logs.flatMap(({ stdout }) => stdout.split('\n'));
+  return logs.flatMap(({ stdout }) => stdout.split('\n')).filter((line) => line !== '');
 }
 
 async function demandMachine(signal: AbortSignal): Promise<void> {

@@ -4,7 +4,7 @@
 import { demand, demandEqual, soon, within } from './checks';
 import { entryHost, rates } from './client';
 import { hostIds, internetAddress, type HostId } from './hosts';
-import type { Operator, Step } from './step';
+import { nameInSkein, networks, type Operator, type Step } from './step';
 
 const rate = rates.busy;
 const nginx = 'shop_nginx_1';
@@ -19,19 +19,23 @@ interface Service {
 /** The hosts of the backends that get connections. */
 async function servingHosts(operator: Operator, service: string): Promise<string> {
   const { backends } = JSON.parse(
-    await operator.skein(`service show front ${service} --json`),
+    await operator.skein(`service show ${nameInSkein(networks.front)} ${service} --json`),
   ) as Service;
   const serving = backends.filter(({ state }) => state === 'live');
   return String(serving.map(({ host }) => host).toSorted());
 }
 
-function untilServing(operator: Operator, ...hosts: readonly HostId[]): Promise<void> {
+export function untilServing(
+  operator: Operator,
+  service: string,
+  ...hosts: readonly HostId[]
+): Promise<void> {
   return soon(async () =>
-    demandEqual('the replicas that serve', await servingHosts(operator, 'web'), String(hosts)),
+    demandEqual('the replicas that serve', await servingHosts(operator, service), String(hosts)),
   );
 }
 
-function scale(operator: Operator, host: HostId, replicas: number): Promise<string> {
+export function scale(operator: Operator, host: HostId, replicas: number): Promise<string> {
   return operator.compose(host, `up -d --no-recreate --scale web=${replicas} web`);
 }
 
@@ -39,7 +43,7 @@ function scale(operator: Operator, host: HostId, replicas: number): Promise<stri
 async function placeReplicas(operator: Operator): Promise<void> {
   await scale(operator, 'h2', 2);
   await operator.compose('h1', 'rm --stop --force web');
-  await untilServing(operator, 'h2', 'h2');
+  await untilServing(operator, 'web', 'h2', 'h2');
 }
 
 export const clientAddress: Step = {
@@ -55,7 +59,7 @@ export const clientAddress: Step = {
     );
     demandEqual("the number of nginx's upstream addresses", upstreams, '1');
     await client.untilServed();
-    const line = `${internetAddress} through ${await operator.addressOf('h1', nginx, 'front')}`;
+    const line = `${internetAddress} through ${await operator.addressOf('h1', nginx, networks.front)}`;
     for (const replica of await operator.replicas('h2')) {
       const log = await hosts.on('h2', `docker logs --tail 200 ${replica} | sort -u`);
       demandEqual(`the log of ${replica}`, log, line);
@@ -75,7 +79,7 @@ export const redeploy: Step = {
       const [oldest] = await operator.replicas('h2');
       await hosts.on('h2', `docker stop ${oldest}; docker rm ${oldest}`);
       await scale(operator, 'h2', 2);
-      await untilServing(operator, 'h2', 'h2');
+      await untilServing(operator, 'web', 'h2', 'h2');
     }
     return [`${replaced} replicas were replaced`];
   },
@@ -130,7 +134,7 @@ export const killReplica: Step = {
     const inspect = (field: string): string => `docker inspect -f '{{.${field}}}' ${replica}`;
     await hosts.on('h2', `kill -9 $(${inspect('State.Pid')})`);
     await client.untilServed();
-    await untilServing(operator, 'h2', 'h2');
+    await untilServing(operator, 'web', 'h2', 'h2');
     demandEqual('its restarts', await hosts.on('h2', inspect('RestartCount')), '1');
     return ['Docker restarted it, and it serves again'];
   },
@@ -144,7 +148,7 @@ export const cutOff: Step = {
   interrupts: { outageMs: 5_000, slowestMs: 8_000 },
   prepare: async (operator) => {
     await scale(operator, 'h1', 1);
-    await untilServing(operator, 'h1', 'h2', 'h2');
+    await untilServing(operator, 'web', 'h1', 'h2', 'h2');
   },
   run: async (operator) => {
     const { hosts, client } = operator;
@@ -152,11 +156,11 @@ export const cutOff: Step = {
     await hosts.outside('ip link set to-h2 nomaster');
     try {
       await client.untilServed();
-      await untilServing(operator, 'h1');
+      await untilServing(operator, 'web', 'h1');
     } finally {
       await hosts.outside('ip link set to-h2 master br0');
     }
-    await untilServing(operator, 'h1', 'h2', 'h2');
+    await untilServing(operator, 'web', 'h1', 'h2', 'h2');
     return ['its replicas serve again after its return'];
   },
   tidy: placeReplicas,
@@ -180,7 +184,7 @@ export const controlPlane: Step = {
        systemctl daemon-reload`,
     );
     try {
-      await hosts.onAll(`systemctl kill --kill-whom=main --signal=KILL ${units}`);
+      await hosts.onAll(`systemctl kill --kill-who=main --signal=KILL ${units}`);
       await client.untilServed(deadSeconds);
       for (const host of hostIds) {
         const { code } = await hosts.try(host, `systemctl is-active ${units}`);

@@ -5,10 +5,42 @@ import type { Client, Requests } from './client';
 import { succeeded, type Outcome } from './execute';
 import { hostIds, type HostId, type Hosts } from './hosts';
 
+/** The application's networks, as Compose names them in each engine. */
+export const networks = { front: 'shop_front', back: 'shop_back' } as const;
+export const nameInSkein = (network: string): string => network.replace('_', '-');
+/** Published by Docker itself, on h1. */
+export const dockerPort = 8080;
+
+/** Prints a host's links, routes, rules and sysctls, except those of Docker's bridges. */
+export const networkSettings = `{
+  ls /sys/class/net
+  for family in -4 -6; do ip $family rule; ip $family route show table all | grep -v fe80; done
+  iptables -S; ip6tables -S
+  sysctl -a 2>/dev/null | grep -E '^net.(bridge|ipv[46].(ip_forward|icmp|fwmark|conf.(all|default|lo|eth0)))'
+} | grep -vE 'docker0|docker_gwbridge'`;
+
+export interface Variant {
+  /** The hosts are a Docker Swarm before Skein is installed. */
+  readonly swarm: boolean;
+  /** The cluster is set up as in release 0.1.0, and then adopted. */
+  readonly adopt: boolean;
+}
+
+export interface Sources {
+  readonly debianPackage: string;
+  /** Root file system of the application's image. */
+  readonly image: string;
+  readonly example: string;
+}
+
 export interface Step {
   /** For `--only`. */
   readonly name: string;
   readonly title: string;
+  /** Default: every variant. */
+  readonly isFor?: (variant: Variant) => boolean;
+  /** The other steps build on it, so `--only` does not leave it out. */
+  readonly isNeeded?: true;
   /** Requests a second. */
   readonly rate?: number;
   /** Requests may fail during the step: any, or within these limits. They must succeed again after it. */
@@ -25,15 +57,47 @@ export class Operator {
   constructor(
     readonly hosts: Hosts,
     readonly client: Client,
+    readonly variant: Variant,
+    readonly sources: Sources,
   ) {}
 
-  /** Runs `skein ARGUMENTS` with the admin token. */
-  trySkein(args: string, host: HostId = 'h1'): Promise<Outcome> {
-    return this.hosts.try(host, `env $(cat /root/client.env) skein ${args}`);
+  /** Boots a new machine with Docker, the application's files and its image. */
+  async addMachine(host: HostId): Promise<void> {
+    const { debianPackage, example, image } = this.sources;
+    await this.hosts.boot(host);
+    const copy =
+      'cd "$world/$1/root/root"; cp "$2" skein.deb; cp -r "$3" shop; tar -C "$4" -cf shop.tar .';
+    await this.hosts.outside(copy, host, debianPackage, example, image);
+    await this.hosts.on(
+      host,
+      'systemctl start docker; docker import /root/shop.tar shop; rm /root/shop.tar',
+    );
+    // Debian 11 has Compose 1.25, which needs this line.
+    await this.hosts.on(
+      host,
+      `! docker-compose version --short | grep '^1.2[0-6]' || sed -i '1i version: "2.4"' /root/shop/compose.yml`,
+    );
   }
 
-  async skein(args: string): Promise<string> {
-    return succeeded(await this.trySkein(args));
+  async installPackage(host: HostId): Promise<void> {
+    await this.hosts.on(
+      host,
+      `{ ${networkSettings}; } >/root/first-settings; apt-get -qq install /root/skein.deb`,
+    );
+  }
+
+  /** Runs `skein ARGUMENTS` as root. That needs a token only until the cluster is adopted. */
+  trySkein(args: string, host: HostId = 'h1'): Promise<Outcome> {
+    const token = this.variant.adopt ? 'env $(cat /root/client.env 2>/dev/null) ' : '';
+    return this.hosts.try(host, `${token}skein ${args}`);
+  }
+
+  async skein(args: string, host?: HostId): Promise<string> {
+    return succeeded(await this.trySkein(args, host));
+  }
+
+  async untilEngineHas(host: HostId, network: string): Promise<void> {
+    await soon(() => this.hosts.on(host, `docker network inspect ${network}`));
   }
 
   /** Waits until `doctor` finds nothing broken on any host. */
@@ -53,8 +117,10 @@ export class Operator {
   }
 
   /** Changes whenever a host goes down or comes up. */
-  async hostStates(): Promise<string> {
-    const { hosts } = JSON.parse(await this.skein('host list --json')) as { hosts: HostState[] };
+  async hostStates(asked?: HostId): Promise<string> {
+    const { hosts } = JSON.parse(await this.skein('host list --json', asked)) as {
+      hosts: HostState[];
+    };
     return hosts.map(({ id, state, since }) => `${id} ${state} since ${since}`).join(', ');
   }
 
@@ -65,7 +131,7 @@ export class Operator {
 
   /** Runs `docker-compose ARGUMENTS` for the application. */
   compose(host: HostId, args: string): Promise<string> {
-    return this.hosts.on(host, `cd /root/shop; docker-compose ${args}`);
+    return this.hosts.on(host, `cd /root/shop; docker-compose -f compose.yml ${args}`);
   }
 
   /** The names of the running replicas of `web` on a host, the oldest first. */

@@ -2,20 +2,28 @@
 // lab/application.
 
 import { resolve } from 'node:path';
-import { runApplication, stepNames, type ApplicationReport } from '@skein/application';
+import {
+  runApplication,
+  stepNames,
+  type ApplicationReport,
+  type Distribution,
+} from '@skein/application';
 import { SkeinError } from '@skein/errors';
 import { colors, type Output } from '@skein/cli-output';
 import { runProof, type ProofOptions } from './verify-run';
 
-interface Choices {
+export interface ApplicationChoices {
+  readonly swarm?: boolean;
+  readonly adopt?: boolean;
+  readonly distribution?: Distribution;
   readonly only?: readonly string[] | undefined;
   readonly package?: string | undefined;
 }
 
 export async function verifyApplication(
-  options: Omit<ProofOptions, 'seconds'> & Choices,
+  options: Omit<ProofOptions, 'seconds'> & ApplicationChoices,
 ): Promise<void> {
-  const { only } = options;
+  const { only, swarm = false, adopt = false, distribution = 'debian-12' } = options;
   const unknown = only?.find((name) => !stepNames.includes(name));
   if (unknown !== undefined) {
     const message = `Step '${unknown}' not found: the steps are ${stepNames.join(', ')}`;
@@ -25,7 +33,8 @@ export async function verifyApplication(
   return runProof(
     'steps',
     { ...options, seconds: 0 },
-    (run) => runApplication({ ...run, only, debianPackage }),
+    (run) =>
+      runApplication({ ...run, only, debianPackage, distribution, variant: { swarm, adopt } }),
     reportText,
   );
 }

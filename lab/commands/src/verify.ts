@@ -9,6 +9,7 @@ import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
 import { colors, Output } from '@skein/cli-output';
 import { provided } from './provided';
+import type { ApplicationChoices } from './verify-application';
 
 /** The available checks with their test files. */
 const proofs = {
@@ -33,7 +34,7 @@ export function proofsOf(given: readonly string[] | undefined): readonly Proof[]
   return names.filter((name) => given?.includes(name) ?? true);
 }
 
-export interface VerifyOptions {
+export interface VerifyOptions extends ApplicationChoices {
   readonly home: string;
   readonly path: string;
   readonly seconds?: number;
@@ -41,7 +42,6 @@ export interface VerifyOptions {
   readonly seed?: number;
   readonly requests?: number;
   readonly store?: 'etcd';
-  readonly package?: string;
   readonly json?: boolean;
 }
 
@@ -54,19 +54,19 @@ const gatewaySeconds = 60;
 /** The parts that can be verified. */
 export type Verifiable = 'consensus' | 'system' | 'gateway' | 'etcd-api' | 'application';
 
-const optionsOf: Readonly<Record<Verifiable, readonly string[]>> = {
+const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> = {
   consensus: ['seconds', 'only'],
   system: ['seconds', 'seed', 'store'],
   gateway: ['seconds', 'seed'],
   'etcd-api': ['requests', 'seed'],
-  application: ['only', 'package'],
+  application: ['only', 'package', 'swarm', 'adopt', 'distribution'],
 };
 
 /** Throws `invalid_request` for an option that belongs to another part. */
 export async function verify(what: Verifiable, options: VerifyOptions): Promise<void> {
   const { home, path, seed, json = false } = options;
   const taken = optionsOf[what];
-  for (const name of ['seconds', 'only', 'seed', 'requests', 'store', 'package'] as const) {
+  for (const name of Object.values(optionsOf).flat()) {
     if (options[name] === undefined || taken.includes(name)) continue;
     throw new SkeinError('invalid_request', `verify ${what} does not take --${name}`, {
       field: name,

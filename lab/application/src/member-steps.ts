@@ -1,0 +1,129 @@
+// Steps that change which hosts and managers the cluster has.
+
+import { demand, demandEqual, soon, within } from './checks';
+import { leftovers } from './host-steps';
+import { hostIds, type HostId } from './hosts';
+import { joinCommandIn, startFirstHost } from './install';
+import { scale, untilServing } from './service-steps';
+import type { Operator, Step } from './step';
+import { joinSwarm } from './swarm';
+
+/** Each command waits for several services to start. */
+const commandSeconds = 60;
+/** The command line of an administrator, who has a context and not a manager's token. */
+const laptop = 'HOME=/tmp/laptop skein';
+
+async function demandVoters(operator: Operator, voters: readonly HostId[]): Promise<void> {
+  const { members } = JSON.parse(await operator.skein('cluster status --json', 'h2')) as {
+    members: { id: string; role: string }[];
+  };
+  const found = members.map(({ id, role }) => (role === 'learner' ? `${id} (learner)` : id));
+  demandEqual('the voters', String(found.toSorted()), String(voters));
+}
+
+/** Boots a new machine, and joins it with the command that a new token comes with. */
+async function joinNew(operator: Operator, host: HostId, role: 'manager' | 'worker') {
+  await operator.addMachine(host);
+  if (operator.variant.swarm) await joinSwarm(operator, host, role);
+  await operator.installPackage(host);
+  const create = `host token create ${role === 'manager' ? '--manager' : ''}`;
+  const join = joinCommandIn(await operator.skein(create, host === 'h1' ? 'h2' : 'h1'));
+  return within(commandSeconds, `a new ${host} had joined as a ${role}`, () =>
+    operator.hosts.on(host, join),
+  );
+}
+
+export const promote: Step = {
+  name: 'promote',
+  title: 'promote two hosts to managers',
+  isFor: ({ adopt }) => !adopt,
+  isNeeded: true,
+  run: async (operator) => {
+    const before = await operator.hostStates();
+    const seen: string[] = [];
+    for (const host of ['h2', 'h3']) {
+      const work = (): Promise<string> => operator.skein(`host promote ${host}`);
+      seen.push(await within(commandSeconds, `${host} was a manager`, work));
+    }
+    await demandVoters(operator, hostIds);
+    demandEqual('the state of the hosts', await operator.hostStates(), before);
+    return seen;
+  },
+};
+
+export const adopt: Step = {
+  name: 'adopt',
+  title: 'adopt the cluster',
+  isFor: (variant) => variant.adopt,
+  isNeeded: true,
+  run: async (operator) => {
+    const before = await operator.hostStates();
+    await operator.hosts.on('h1', 'skein cluster adopt /root/authority');
+    await operator.hosts.onAll('rm /root/client.env');
+    await soon(() => demandVoters(operator, hostIds));
+    demandEqual('the state of the hosts', await operator.hostStates(), before);
+    return ['no host went down'];
+  },
+};
+
+export const replaceFirst: Step = {
+  name: 'replace',
+  title: 'lose the first host for good, and replace it',
+  // Half of the connections go to its nginx until the others notice, as in the step `cut-off`.
+  interrupts: { outageMs: 5_000, slowestMs: 8_000 },
+  prepare: async (operator) => {
+    const login = await operator.skein('context export laptop');
+    await operator.hosts.on('h3', `printf %s '${login}' | ${laptop} context add shop`);
+    await operator.compose('h2', 'up -d nginx');
+    await untilServing(operator, 'nginx', 'h1', 'h2');
+  },
+  run: async (operator) => {
+    const { hosts } = operator;
+    await hosts.destroy('h1');
+    await soon(async () => {
+      const states = await operator.hostStates('h2');
+      demand(states.includes('h1 down'), `h1 is not down: ${states}`);
+    });
+    await hosts.on('h3', `${laptop} host remove h1 --yes`);
+    await soon(() => demandVoters(operator, ['h2', 'h3']));
+    if (operator.variant.swarm)
+      await hosts.on('h2', 'docker node demote h1; docker node rm --force h1');
+    const joined = await joinNew(operator, 'h1', 'manager');
+    await demandVoters(operator, hostIds);
+    await startFirstHost(operator);
+    await untilServing(operator, 'nginx', 'h1', 'h2');
+    return [joined];
+  },
+  tidy: async (operator) => {
+    await operator.compose('h2', 'rm --stop --force nginx');
+    await operator.client.untilServed();
+  },
+};
+
+export const removeWorker: Step = {
+  name: 'worker',
+  title: 'add a worker with a replica, and remove it',
+  run: async (operator) => {
+    const { hosts, client } = operator;
+    const joined = await joinNew(operator, 'h4', 'worker');
+    await scale(operator, 'h4', 1);
+    await untilServing(operator, 'web', 'h2', 'h2', 'h4');
+    await client.untilServed();
+    await hosts.on('h4', 'docker logs shop_web_1 | grep through; skein status; skein doctor');
+    const secrets = "ls /etc/skein | grep -vxE 'host.json|ca.pem|join.creds|(agent|common).env'";
+    demandEqual("a manager's files on h4", (await hosts.try('h4', secrets)).stdout, '');
+    await operator.compose('h4', 'down');
+    const left = await within(commandSeconds, 'it had left', () =>
+      hosts.on('h4', 'skein leave --yes'),
+    );
+    const states = await operator.hostStates();
+    demand(!states.includes('h4'), `h4 is still a host: ${states}`);
+    await hosts.on('h4', 'apt-get -qq purge skein');
+    demandEqual('left on h4', await hosts.on('h4', leftovers), '');
+    return [joined, left, 'nothing of Skein was left on it'];
+  },
+  tidy: async ({ hosts, variant }) => {
+    if (variant.swarm) await hosts.on('h2', 'docker node rm --force h4');
+    await hosts.destroy('h4');
+  },
+};
