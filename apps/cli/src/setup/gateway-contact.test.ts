@@ -87,9 +87,13 @@ describe('a joining machine', () => {
     const contact = await contactCluster(token);
     const sender = createSocket('udp4');
     try {
-      const send = async () => sender.send(portProbeText, token.port, address);
+      const send = async () => {
+        sender.send(portProbeText, token.port, address);
+        return {};
+      };
       await demandDatagrams(contact, [token.port], send);
-      const lost = demandDatagrams(contact, [token.port], async () => undefined);
+      await demandDatagrams(contact, [token.port], async (unprobedPorts) => ({ unprobedPorts }));
+      const lost = demandDatagrams(contact, [token.port], async () => ({}));
       await expect(lost).rejects.toThrow(`port ${token.port}/udp of this machine`);
     } finally {
       sender.close();

@@ -145,11 +145,11 @@ export function connectionFault(
   }).finally(() => socket.destroy());
 }
 
-/** Throws unless the datagrams arrive that `ask` lets a manager send. Skips ports that are in use, as by another overlay. */
+/** Throws unless the datagrams arrive that `ask` lets a manager send. Skips ports that are in use, as by another overlay, or that it cannot send to. */
 export async function demandDatagrams(
   { manager, ownAddress: address }: Contact,
   ports: readonly number[],
-  ask: (ports: number[]) => Promise<unknown>,
+  ask: (ports: number[]) => Promise<{ readonly unprobedPorts?: number[] | undefined }>,
 ): Promise<void> {
   const missing = new Set<number>();
   const arrived = new AbortController();
@@ -167,7 +167,9 @@ export async function demandDatagrams(
   const open = await Promise.all(sockets);
   try {
     for (let round = 0; round < probeRounds && missing.size > 0; round += 1) {
-      await ask([...missing]);
+      const { unprobedPorts = [] } = await ask([...missing]);
+      for (const port of unprobedPorts) missing.delete(port);
+      if (missing.size === 0) break;
       await delay(probeWaitMs, undefined, { signal: arrived.signal }).catch(() => undefined);
     }
   } finally {

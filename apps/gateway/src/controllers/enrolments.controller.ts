@@ -51,23 +51,23 @@ export class EnrolmentsController {
     const { probePorts = [], ...asked } = body;
     const enrolment = this.file.read();
     const checked = await ask(checkJoinContract, asked);
-    await probe(request.socket, probePorts);
-    return { ...enrolment, ...checked };
+    const unprobedPorts = await probe(request.socket, probePorts);
+    return { ...enrolment, ...checked, unprobedPorts };
   }
 }
 
-/** Only to the address that the request came from, so that nobody can aim the datagrams at another machine. */
+/** Only to the address that the request came from, so that nobody can aim the datagrams at another machine. Returns the ports that it could not send to. */
 async function probe({ remoteAddress = '', localAddress = '' }: Socket, ports: readonly number[]) {
-  if (ports.length === 0) return;
+  if (ports.length === 0) return [];
   const socket = createSocket(localAddress.includes(':') ? 'udp6' : 'udp4');
-  // The caller notices what does not arrive.
-  await new Promise((resolve) => {
-    socket.on('error', resolve).bind({ address: localAddress }, () => {
-      const sent = ports.map(
-        (port) => new Promise((done) => socket.send(portProbeText, port, remoteAddress, done)),
-      );
-      resolve(Promise.all(sent));
-    });
+  const send = (port: number): Promise<number[]> =>
+    new Promise((done) =>
+      socket.send(portProbeText, port, remoteAddress, (error) => done(error ? [port] : [])),
+    );
+  const unsent = await new Promise<readonly (number | number[])[]>((resolve) => {
+    socket.on('error', () => resolve(ports));
+    socket.bind({ address: localAddress }, () => resolve(Promise.all(ports.map(send))));
   });
   socket.close();
+  return unsent.flat();
 }

@@ -38,5 +38,9 @@ export const enrolmentRequestSchema = checkJoinContract.request.extend({
 });
 export const portProbeText = 'skein port probe';
 
-export const enrolmentReplySchema = enrolmentSchema.extend(checkJoinContract.reply.shape);
+export const enrolmentReplySchema = enrolmentSchema.extend({
+  ...checkJoinContract.reply.shape,
+  /** The `probePorts` that the manager could not send to. Skein's own rules forbid the VXLAN port of an address that has been a host's. */
+  unprobedPorts: z.array(portSchema).optional(),
+});
 export type EnrolmentReply = z.output<typeof enrolmentReplySchema>;
