@@ -12,7 +12,10 @@ export interface Installation {
   readonly problems: readonly string[];
 }
 
-export async function install(operator: Operator, say: (text: string) => void): Promise<Installation> {
+export async function install(
+  operator: Operator,
+  say: (text: string) => void,
+): Promise<Installation> {
   const { hosts, client, variant } = operator;
   say('boot three hosts');
   await Promise.all(hostIds.map((host) => operator.addMachine(host)));

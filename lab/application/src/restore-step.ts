@@ -16,7 +16,9 @@ async function running(operator: Operator, network: string): Promise<string[]> {
 
 async function stored(operator: Operator, network: string): Promise<string[]> {
   type Endpoint = { name: string; addresses: string[] };
-  const { endpoints } = JSON.parse(await operator.skein(`endpoint list ${nameInSkein(network)} --json`)) as {
+  const { endpoints } = JSON.parse(
+    await operator.skein(`endpoint list ${nameInSkein(network)} --json`),
+  ) as {
     endpoints: Endpoint[];
   };
   return endpoints
