@@ -104,7 +104,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein host remove': 'test/leases/leases.test.ts',
   },
   'docs/runbooks/restore.md': {
-    systemctl: 'test/deploy/units.test.ts',
+    'skein cluster restore': 'lab/application/src/restore-step.ts',
   },
   'docs/runbooks/rotate-secrets.md': { 'docker-compose': 'test/deploy/compose.test.ts' },
   'docs/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.test.ts' },

@@ -127,9 +127,16 @@ function backups(group: SkeinCommand): void {
     .examples('skein cluster backup', 'skein cluster backup monday.skein-backup --replica m2')
     .runs(() => import('./commands/backup'), 'backup');
   group
+    .command('backup-schedule')
+    .description('show or change how often each manager writes a backup, and how many it keeps')
+    .option('--every <duration>', 'time between backups, such as 6h or 1d')
+    .option('--keep <n>', 'how many each manager keeps; 0 turns them off', count)
+    .examples('skein cluster backup-schedule --every 6h --keep 28')
+    .runs(() => import('./commands/backup'), 'schedule');
+  group
     .command('restore <file>')
     .description(
-      'restore a backup: into the local cluster, which must be stopped, or into the --data-dir of one replica',
+      'restore a backup: on one manager for the whole cluster, into a stopped local cluster, or into the --data-dir of one replica',
     )
     .option('--preview', 'verify the file and show the result without changing anything')
     .option(

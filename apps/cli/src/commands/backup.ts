@@ -1,12 +1,13 @@
-// skein cluster backup: writes the whole store to a temporary file, and renames it after verification.
+// skein cluster backup: writes the whole store to a temporary file, and renames it after verification. Also its schedule.
 
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { SkeinError } from '@skein/errors';
 import type { HttpReply } from '@skein/gateway-client';
 import { stdout } from '@skein/machine';
-import { formatBytes } from '@skein/cli-output';
+import { formatBytes, formatDuration, parseDuration } from '@skein/cli-output';
 import { BackupReader, type Backup } from '../client/backup-reader';
 import type { Session } from '../session';
+import { backupFolder } from '../upkeep/backup-folder';
 
 const stallLimitMs = 60_000;
 
@@ -17,9 +18,9 @@ export async function backup(
 ) {
   const { api, out } = session;
   const control = new AbortController();
-  process.once('SIGINT', () => control.abort(new SkeinError('unavailable', 'Canceled')));
   const query = { replica: options.replica };
   const reply = await api.open('/v1/cluster/backup', query, control.signal, '*/*');
+  process.once('SIGINT', () => control.abort(new SkeinError('unavailable', 'Canceled')));
   if (file === '-') {
     await receive(session, reply.parts, control, (bytes) => stdout.data(bytes));
     return;
@@ -41,6 +42,24 @@ export async function backup(
     await rm(partial, { force: true });
     throw thrown;
   }
+}
+
+export async function schedule({ api, out }: Session, options: { every?: string; keep?: number }) {
+  const { managers } = await api.get('/v1/managers');
+  if (managers.length === 0 || (await api.get('/v1/cluster')).store === 'etcd') {
+    const message = "Only managers of 'skein init' with a store of their own write backups";
+    const hint = "Run 'skein cluster backup' from a timer, or back up the external etcd.";
+    throw new SkeinError('invalid_configuration', message, { facts: { hint } });
+  }
+  const place = '/v1/cluster/backup-schedule';
+  const everyMs = options.every === undefined ? undefined : parseDuration(options.every, 'every');
+  const isChange = (everyMs ?? options.keep) !== undefined;
+  const now = await (isChange ? api.patch(place, { everyMs, keep: options.keep }) : api.get(place));
+  out.show(now, () =>
+    now.keep === 0
+      ? 'Scheduled backups are off.'
+      : `Each manager writes a backup every ${formatDuration(now.everyMs)} to ${backupFolder}, and keeps ${now.keep}.`,
+  );
 }
 
 async function opened(path: string): Promise<FileHandle> {

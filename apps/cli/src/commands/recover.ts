@@ -1,5 +1,7 @@
 // skein cluster recover, unlock, rotate-key: operations on single replicas. They need the gateway and NATS, but no leader.
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type {
   ClusterStatus,
   recoverContract,
@@ -8,6 +10,7 @@ import type {
   unlockContract,
 } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
+import { configFolder, descriptionName } from '@skein/install';
 import { readText } from '@skein/machine';
 import { plainValue } from '@skein/basics';
 import { counted, fields } from '@skein/cli-output';
@@ -54,7 +57,8 @@ export async function recover(session: Session, replica: string, options: Recove
   const confirmed = api.post('/v1/cluster/replicas/{replica}:recover', body, { replica });
   const done = await out.progress(`recovering from ${replica}`, confirmed);
   const cluster = await out.progress('waiting for a leader', leaderOf(session, replica));
-  out.show({ ...done, leaderId: cluster.leaderId }, () => doneText(done, cluster, rivals));
+  const isManaged = existsSync(join(configFolder, descriptionName));
+  out.show({ ...done, leaderId: cluster.leaderId }, () => doneText(done, cluster, rivals, isManaged));
 }
 
 function preview({ api }: Session, replica: string): Promise<Preview> {
@@ -132,11 +136,13 @@ async function leaderOf({ api }: Session, replica: string): Promise<ClusterStatu
   }
 }
 
-function doneText(done: Preview, cluster: ClusterStatus, rivals: Rival[]): string {
+function doneText(done: Preview, cluster: ClusterStatus, rivals: Rival[], isManaged: boolean): string {
   const old = rivals.map(({ replicaId }) => replicaId).join(', ');
   const next =
     old === ''
       ? ''
+      : isManaged
+      ? `\nThe other managers (${old}) follow when they run. Remove those that are lost for good: skein host remove HOST`
       : `
 The other replicas (${old}) belong to the old epoch and are ignored. Stop them, delete their data
 directories, and add new managers with: skein cluster add <name>`;

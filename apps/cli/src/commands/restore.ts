@@ -1,9 +1,10 @@
-// skein cluster restore: creates data directories from a backup, for the local cluster of this clone or for one replica of another cluster.
-// Works only on files of this machine, while the gateway and managers are stopped.
+// skein cluster restore: creates data directories from a backup, for the local cluster of this clone or for one replica of another cluster,
+// while they are stopped. On a manager of `skein init` it restores the whole cluster.
 
 import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
+import { configFolder, descriptionName, readSetup } from '@skein/install';
 import { commandName, readOwnFile } from '@skein/machine';
 import { isAlive, listRuns, runsDir, type LocalLayout } from '@skein/local-cluster';
 import { fields, formatBytes, time, Output } from '@skein/cli-output';
@@ -16,6 +17,7 @@ import {
   type LoadedBackup,
 } from '../local/restore-directory';
 import { demandConsent } from '../session';
+import { demandRootAndSystemd } from '../setup/machine-checks';
 import { keyFrom } from './recover';
 
 export interface RestoreOptions {
@@ -49,6 +51,13 @@ export async function restore(json: boolean, home: string, file: string, options
   const loaded = await loadBackup(file, options.bump, (bytes) => bar.at(bytes, total)).finally(() =>
     bar.end(),
   );
+  const isInstalled = options.dataDir === undefined && existsSync(join(configFolder, descriptionName));
+  // A clone on such a machine may still have a local cluster.
+  if (isInstalled && !existsSync(join(runsDir(home), localName))) {
+    demandRootAndSystemd();
+    const { restoreCluster } = await import('../setup/restore-cluster');
+    return restoreCluster(out, readSetup()!, loaded, options);
+  }
   const target =
     options.dataDir === undefined
       ? localTarget(home)
@@ -195,7 +204,7 @@ export async function epochFor(
   });
 }
 
-function keyBytes(file: string): Uint8Array {
+export function keyBytes(file: string): Uint8Array {
   return new Uint8Array(Buffer.from(keyFrom(file, 'key-file'), 'base64'));
 }
 

@@ -13,12 +13,12 @@ import {
   RaftLogError,
   type LogLocation,
 } from '@skein/raft-sqlite';
-import { Store, StoreSnapshotError } from '@skein/store';
+import { Store, StoreSnapshotError, type StoreCommand } from '@skein/store';
 import { BackupReader, type Backup } from '../client/backup-reader';
 
 const sliceBytes = 256 * 1_024;
 /** File in which a replica stores a key that it created itself. */
-const keyFileName = 'raft-log.key';
+export const keyFileName = 'raft-log.key';
 
 export interface LoadedBackup extends Backup {
   readonly store: Store;
@@ -57,9 +57,9 @@ export async function loadBackup(
 }
 
 /** Makes the registry ask the hosts for their endpoints before it sends them this state. False if the store refuses the write. */
-export function markRestored(store: Store): boolean {
+export function markRestored(store: Store, further: StoreCommand['requests'] = []): boolean {
   // Without a time, so that all replicas get the same state.
-  const command = { at: 0, requests: [restoredMark] };
+  const command = { at: 0, requests: [restoredMark, ...further] };
   return store.apply(store.appliedIndex + 1, command).every(({ ok }) => ok);
 }
 

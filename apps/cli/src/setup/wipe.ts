@@ -5,7 +5,7 @@ import { removeHost, removeUnits, stateDir, systemctl, type HostSetup } from '@s
 import { homeFolder } from '@skein/machine';
 import { cleanUp } from '../commands/agent';
 
-export const managerFolders = ['nats', 'consensus', 'ipam', 'registry', 'gateway'].flatMap(
+export const managerFolders = ['nats', 'consensus', 'ipam', 'registry', 'gateway', 'backups'].flatMap(
   (name) => [`/var/lib/skein-${name}`, `/var/lib/private/skein-${name}`],
 );
 

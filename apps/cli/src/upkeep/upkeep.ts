@@ -20,9 +20,10 @@ import {
 } from '@skein/install';
 import { readJson, stderr } from '@skein/machine';
 import { matchRole } from './match-role';
+import { backUpOnSchedule, rejoinStore } from './store-tasks';
 
 /** They run after the host has got its role. Each decides itself whether it is due. */
-const tasks: readonly ((setup: HostSetup) => Promise<void>)[] = [];
+const tasks: readonly ((setup: HostSetup) => Promise<void>)[] = [rejoinStore, backUpOnSchedule];
 
 const maxFaultLength = 1_000;
 

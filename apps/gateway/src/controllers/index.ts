@@ -3,6 +3,7 @@
 import type { TaggedRoute } from '../http/route';
 import { routesOf } from '../http/route.decorator';
 import { AddressesController } from './addresses.controller';
+import { BackupScheduleController } from './backup-schedule.controller';
 import { ClusterController } from './cluster.controller';
 import { EndpointsController } from './endpoints.controller';
 import { EnrolmentsController } from './enrolments.controller';
@@ -23,6 +24,7 @@ import { TokensController } from './tokens.controller';
 export const apiControllers = [
   NetworksController,
   NetworkDefaultsController,
+  BackupScheduleController,
   AddressesController,
   EndpointsController,
   ServicesController,

@@ -57,3 +57,18 @@ export function backupEnding(trailer: BackupTrailer): Uint8Array {
   ending.set(line, 4);
   return ending;
 }
+
+const hourMs = 3_600_000;
+
+export const backupScheduleSchema = z.object({
+  /** Managers look once an hour whether a backup is due. */
+  everyMs: z
+    .int()
+    .min(hourMs, 'expected at least 1h')
+    .max(366 * 24 * hourMs, 'expected at most 366d'),
+  /** On each manager. 0: none is written, and none is deleted. */
+  keep: z.int().min(0).max(1_000),
+});
+export type BackupSchedule = z.output<typeof backupScheduleSchema>;
+
+export const defaultBackupSchedule: BackupSchedule = { everyMs: 24 * hourMs, keep: 7 };

@@ -77,6 +77,7 @@ export const keys = {
   /** Exists from a restore or a recovery until the store has the endpoints of all hosts. Its value is not read. */
   restored: `${stateRoot}restored`,
   managers: `${stateRoot}managers`,
+  backupSchedule: `${stateRoot}backup-schedule`,
   /** The ids of the networks of Compose that a host's engine has. */
   usedNetworks: (hostId: string) => `${stateRoot}used-networks/${hostId}`,
   allUsedNetworks: `${stateRoot}used-networks/`,

@@ -9,6 +9,7 @@ import type {
   changeMembersContract,
   changeRoleContract,
   clearAlarmContract,
+  BackupSchedule,
   ClusterStatus,
   compactContract,
   createEndpointsContract,
@@ -83,6 +84,7 @@ export interface GetReplies {
   '/v1/addresses/{address}': ReplyOf<typeof addressHistoryContract>;
   '/v1/cluster': ClusterStatus;
   '/v1/cluster/alarms': ReplyOf<typeof alarmsContract>;
+  '/v1/cluster/backup-schedule': BackupSchedule;
   '/v1/cluster/defaults': ReplyOf<typeof networkDefaultsContract>;
   '/v1/cluster/members': Members;
   '/v1/cluster/replicas/{replica}': ClusterStatus;
@@ -156,6 +158,7 @@ export interface PostBodies {
 }
 
 export interface PatchReplies {
+  '/v1/cluster/backup-schedule': BackupSchedule;
   '/v1/cluster/defaults': ReplyOf<typeof networkDefaultsContract>;
   '/v1/networks/{network}': ReplyOf<typeof updateNetworkContract>;
   '/v1/networks/{network}/services/{service}': ServiceView;

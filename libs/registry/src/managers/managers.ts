@@ -182,6 +182,9 @@ export class Managers {
     for (const { id, step } of steps.filter((each) => each.step.kind !== 'wait')) {
       try {
         await this.#take(id, step);
+        // After a recovery. A new revision of the list starts the host's upkeep, which sets its old data aside.
+        const isBack = managers.some((each) => each.id === id && each.state === 'active');
+        if (isBack && step.kind === 'member' && step.action === 'add') await this.#write(managers);
         return logger.info({ manager: id, ...step }, 'managers changed');
       } catch (thrown) {
         const { code, message } = SkeinError.from(thrown);

@@ -1,0 +1,136 @@
+// skein cluster restore on a manager of `skein init`: makes it the only voter, with the data of the backup. The registry then adds the other
+// managers again, whose `skein upkeep` sets their data aside.
+
+import { existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { publicKeyOf } from '@skein/authority';
+import { fields, time, type Output } from '@skein/cli-output';
+import { hostIdentityRecordSchema, keys, SkeinError, type ManagerEntry } from '@skein/contracts';
+import { ensureHost, ensureUnits, stateDir, systemctl, type HostSetup } from '@skein/install';
+import { homeFolder, readValue } from '@skein/machine';
+import { managerGateway } from '../client/address';
+import { Api } from '../client/api';
+import { epochFor, keyBytes, writeTarget, type RestoreOptions } from '../commands/restore';
+import { markRestored, type LoadedBackup } from '../local/restore-directory';
+import { demandConsent } from '../session';
+import { untilReady } from '../upkeep/match-role';
+import { consensusFolder, consensusUnit } from '../upkeep/store-tasks';
+import { savedList } from '../upkeep/upkeep';
+import { findNatsServer } from './manager-programs';
+import { Steps } from './steps';
+
+/** Several times as long as a manager needs. One that is lost never returns. */
+const rejoinWithinMs = 30_000;
+const pollMs = 250;
+
+export async function restoreCluster(
+  out: Output,
+  setup: HostSetup,
+  loaded: LoadedBackup,
+  options: RestoreOptions,
+): Promise<void> {
+  const { hostId } = setup.host;
+  const { managers, newer } = managersAfter(setup, loaded);
+  const others = managers.filter(({ id, state }) => id !== hostId && state === 'active');
+  const plan = {
+    takenAt: loaded.header.takenAt,
+    backupRevision: loaded.revision,
+    revision: loaded.store.status.revision,
+    keys: loaded.store.status.keys,
+    members: [hostId, ...others.map(({ id }) => id)],
+    newer,
+  };
+  const advice = `${newer.join(', ')} joined after the backup: run 'skein leave --force' there, and join again`;
+  const text = fields([
+    ['taken', `${time(plan.takenAt)} at revision ${plan.backupRevision}, checksum verified`],
+    ['keys', plan.keys],
+    ['managers', plan.members.join(', ')],
+    ...(newer.length === 0 ? [] : [['left out', advice] as [string, string]]),
+  ]);
+  if (options.preview === true) return out.show({ ...plan, restored: false }, () => text);
+  const key = options.keyFile === undefined ? undefined : keyBytes(options.keyFile);
+  out.note(text);
+  const question = 'Replace the data of all managers with this backup?';
+  if (!(await demandConsent(question, options.yes))) return;
+
+  const steps = new Steps(out);
+  const list = { type: 'put', key: keys.managers, value: JSON.stringify({ managers }) } as const;
+  if (!markRestored(loaded.store, [list]))
+    steps.warn('The store is full, so containers that started after the backup lose their addresses');
+  const replaced = replaceStore(setup, loaded, options.epoch, key);
+  await steps.run('restoring the store', replaced, () => `Restored the store on ${hostId}`);
+  const missing = await out.progress('waiting for the other managers', untilVoters(others));
+  const back = others.map(({ id }) => id).filter((id) => !missing.includes(id));
+  if (back.length > 0) steps.done(`Copied it to ${back.join(', ')}`);
+  for (const id of missing)
+    steps.warn(`${id} follows when it runs. If it is lost for good: skein host remove ${id}`);
+  out.show({ ...plan, restored: true, missing, warnings: steps.warnings }, () => 'The cluster is restored.');
+}
+
+/** The managers of today, since the backup may name former ones. Those that it does not know as hosts could not register. */
+function managersAfter({ host }: HostSetup, { store }: LoadedBackup) {
+  if (host.role !== 'manager' || host.store !== undefined) {
+    const message =
+      host.store === undefined
+        ? `This host is a worker: restore on ${host.managers.map(({ id }) => id).join(' or ')}`
+        : 'This cluster keeps its data in an external etcd: restore that with etcdutl';
+    throw new SkeinError('invalid_request', message);
+  }
+  const isKnown = ({ id, publicKey }: ManagerEntry): boolean => {
+    const found = store.range({ key: keys.hostIdentity(id) });
+    const kv = found.ok ? found.reply.kvs[0] : undefined;
+    const known = kv && hostIdentityRecordSchema.parse(JSON.parse(kv.value)).publicKey;
+    return known !== undefined && known === (publicKey ?? known);
+  };
+  const saved = savedList().managers;
+  const { hostId: id, address } = host;
+  const own = { ...saved.find((each) => each.id === id), id, address, state: 'active' } as const;
+  if (!isKnown({ ...own, publicKey: publicKeyOf(Buffer.from(readValue(join(stateDir, 'host.nk')))) })) {
+    const message = `The backup is of another cluster, or from before ${id} joined`;
+    throw new SkeinError('invalid_request', message, {
+      field: 'file',
+      facts: { hint: 'Restore it on a manager that was a host at that time.' },
+    });
+  }
+  const others = saved.filter((each) => each.id !== id);
+  const newer = others.filter((each) => !isKnown(each)).map((each) => each.id);
+  return { managers: [own, ...others.filter(isKnown)], newer };
+}
+
+async function replaceStore(
+  setup: HostSetup,
+  loaded: LoadedBackup,
+  wantedEpoch: number | undefined,
+  key: Uint8Array | undefined,
+): Promise<void> {
+  const { hostId: replicaId } = setup.host;
+  const { clusterId } = loaded.header;
+  const target = { clusterId, members: [replicaId], places: [{ replicaId, directory: consensusFolder }] };
+  // The machine may be a new one, with the files of a lost manager.
+  await ensureUnits(homeFolder(), findNatsServer());
+  const hadData = existsSync(consensusFolder);
+  await systemctl('stop', consensusUnit);
+  try {
+    mkdirSync(consensusFolder, { recursive: true, mode: 0o700 });
+    writeTarget(target, loaded, await epochFor(target, loaded, wantedEpoch), key);
+  } catch (thrown) {
+    if (hadData) await systemctl('start', consensusUnit);
+    throw thrown;
+  }
+  await ensureHost(setup);
+  await untilReady();
+}
+
+/** Returns the ids of those that do not vote yet. */
+async function untilVoters(managers: readonly ManagerEntry[]): Promise<string[]> {
+  const api = new Api(managerGateway(), 1);
+  const endMs = performance.now() + rejoinWithinMs;
+  for (;;) {
+    const cluster = await api.get('/v1/cluster').catch(() => undefined);
+    const voters = cluster?.members.filter(({ isLearner }) => isLearner !== true) ?? [];
+    const missing = managers.filter(({ id }) => !voters.some((each) => each.id === id));
+    if (missing.length === 0 || performance.now() > endMs) return missing.map(({ id }) => id);
+    await delay(pollMs);
+  }
+}

@@ -1,0 +1,38 @@
+// The scheduled backups of a manager. Each is named after its time. Files with other names are never deleted.
+
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { BackupSchedule } from '@skein/contracts';
+
+export const backupFolder = '/var/lib/skein-backups';
+
+const namePattern = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)Z\.skein-backup$/;
+/** The hourly timer has a random delay, which must not make a backup an hour late. */
+const earlyMs = 10 * 60_000;
+
+const nameAt = (ms: number): string =>
+  `${new Date(ms).toISOString().slice(0, 16).replace(':', '')}Z.skein-backup`;
+const timeOf = (name: string): number => Date.parse(name.replace(namePattern, '$1:$2Z'));
+
+/** Writes a backup if one is due. Older ones are deleted only after it is complete. */
+export async function keepBackups(
+  folder: string,
+  { everyMs, keep }: BackupSchedule,
+  nowMs: number,
+  write: (path: string) => Promise<void>,
+): Promise<void> {
+  if (keep === 0) return;
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const names = readdirSync(folder);
+  const remove = (name: string): void => rmSync(join(folder, name));
+  // Left by a power cut.
+  names.filter((name) => namePattern.test(name.split(/\.partial$/)[0]!) && !namePattern.test(name)).forEach(remove);
+  // By distance, so that a backup from a clock that was ahead neither delays nor outlives the others.
+  const ageOf = (name: string): number => Math.abs(nowMs - timeOf(name));
+  const kept = names.filter((name) => namePattern.test(name)).sort((a, b) => ageOf(a) - ageOf(b));
+  if (kept[0] === undefined || ageOf(kept[0]) >= everyMs - earlyMs) {
+    await write(join(folder, nameAt(nowMs)));
+    kept.unshift(nameAt(nowMs));
+  }
+  kept.slice(keep).forEach(remove);
+}
