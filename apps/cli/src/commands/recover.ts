@@ -58,7 +58,9 @@ export async function recover(session: Session, replica: string, options: Recove
   const done = await out.progress(`recovering from ${replica}`, confirmed);
   const cluster = await out.progress('waiting for a leader', leaderOf(session, replica));
   const isManaged = existsSync(join(configFolder, descriptionName));
-  out.show({ ...done, leaderId: cluster.leaderId }, () => doneText(done, cluster, rivals, isManaged));
+  out.show({ ...done, leaderId: cluster.leaderId }, () =>
+    doneText(done, cluster, rivals, isManaged),
+  );
 }
 
 function preview({ api }: Session, replica: string): Promise<Preview> {
@@ -136,14 +138,19 @@ async function leaderOf({ api }: Session, replica: string): Promise<ClusterStatu
   }
 }
 
-function doneText(done: Preview, cluster: ClusterStatus, rivals: Rival[], isManaged: boolean): string {
+function doneText(
+  done: Preview,
+  cluster: ClusterStatus,
+  rivals: Rival[],
+  isManaged: boolean,
+): string {
   const old = rivals.map(({ replicaId }) => replicaId).join(', ');
   const next =
     old === ''
       ? ''
       : isManaged
-      ? `\nThe other managers (${old}) follow when they run. Remove those that are lost for good: skein host remove HOST`
-      : `
+        ? `\nThe other managers (${old}) follow when they run. Remove those that are lost for good: skein host remove HOST`
+        : `
 The other replicas (${old}) belong to the old epoch and are ignored. Stop them, delete their data
 directories, and add new managers with: skein cluster add <name>`;
   return `${done.replicaId} is the leader and only voter in epoch ${done.nextEpoch}, term ${cluster.term}, revision ${cluster.revision}.${next}`;

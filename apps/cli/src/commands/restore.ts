@@ -51,7 +51,8 @@ export async function restore(json: boolean, home: string, file: string, options
   const loaded = await loadBackup(file, options.bump, (bytes) => bar.at(bytes, total)).finally(() =>
     bar.end(),
   );
-  const isInstalled = options.dataDir === undefined && existsSync(join(configFolder, descriptionName));
+  const isInstalled =
+    options.dataDir === undefined && existsSync(join(configFolder, descriptionName));
   // A clone on such a machine may still have a local cluster.
   if (isInstalled && !existsSync(join(runsDir(home), localName))) {
     demandRootAndSystemd();

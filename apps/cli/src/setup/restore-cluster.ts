@@ -57,7 +57,9 @@ export async function restoreCluster(
   const steps = new Steps(out);
   const list = { type: 'put', key: keys.managers, value: JSON.stringify({ managers }) } as const;
   if (!markRestored(loaded.store, [list]))
-    steps.warn('The store is full, so containers that started after the backup lose their addresses');
+    steps.warn(
+      'The store is full, so containers that started after the backup lose their addresses',
+    );
   const replaced = replaceStore(setup, loaded, options.epoch, key);
   await steps.run('restoring the store', replaced, () => `Restored the store on ${hostId}`);
   const missing = await out.progress('waiting for the other managers', untilVoters(others));
@@ -65,7 +67,10 @@ export async function restoreCluster(
   if (back.length > 0) steps.done(`Copied it to ${back.join(', ')}`);
   for (const id of missing)
     steps.warn(`${id} follows when it runs. If it is lost for good: skein host remove ${id}`);
-  out.show({ ...plan, restored: true, missing, warnings: steps.warnings }, () => 'The cluster is restored.');
+  out.show(
+    { ...plan, restored: true, missing, warnings: steps.warnings },
+    () => 'The cluster is restored.',
+  );
 }
 
 /** The managers of today, since the backup may name former ones. Those that it does not know as hosts could not register. */
@@ -86,7 +91,9 @@ function managersAfter({ host }: HostSetup, { store }: LoadedBackup) {
   const saved = savedList().managers;
   const { hostId: id, address } = host;
   const own = { ...saved.find((each) => each.id === id), id, address, state: 'active' } as const;
-  if (!isKnown({ ...own, publicKey: publicKeyOf(Buffer.from(readValue(join(stateDir, 'host.nk')))) })) {
+  if (
+    !isKnown({ ...own, publicKey: publicKeyOf(Buffer.from(readValue(join(stateDir, 'host.nk')))) })
+  ) {
     const message = `The backup is of another cluster, or from before ${id} joined`;
     throw new SkeinError('invalid_request', message, {
       field: 'file',
@@ -106,7 +113,11 @@ async function replaceStore(
 ): Promise<void> {
   const { hostId: replicaId } = setup.host;
   const { clusterId } = loaded.header;
-  const target = { clusterId, members: [replicaId], places: [{ replicaId, directory: consensusFolder }] };
+  const target = {
+    clusterId,
+    members: [replicaId],
+    places: [{ replicaId, directory: consensusFolder }],
+  };
   // The machine may be a new one, with the files of a lost manager.
   await ensureUnits(homeFolder(), findNatsServer());
   const hadData = existsSync(consensusFolder);

@@ -5,9 +5,14 @@ import { removeHost, removeUnits, stateDir, systemctl, type HostSetup } from '@s
 import { homeFolder } from '@skein/machine';
 import { cleanUp } from '../commands/agent';
 
-export const managerFolders = ['nats', 'consensus', 'ipam', 'registry', 'gateway', 'backups'].flatMap(
-  (name) => [`/var/lib/skein-${name}`, `/var/lib/private/skein-${name}`],
-);
+export const managerFolders = [
+  'nats',
+  'consensus',
+  'ipam',
+  'registry',
+  'gateway',
+  'backups',
+].flatMap((name) => [`/var/lib/skein-${name}`, `/var/lib/private/skein-${name}`]);
 
 export async function stopHost(): Promise<void> {
   // Each before those that it uses: without them, it would wait for an answer to its last request.

@@ -26,7 +26,9 @@ export async function keepBackups(
   const names = readdirSync(folder);
   const remove = (name: string): void => rmSync(join(folder, name));
   // Left by a power cut.
-  names.filter((name) => namePattern.test(name.split(/\.partial$/)[0]!) && !namePattern.test(name)).forEach(remove);
+  names
+    .filter((name) => namePattern.test(name.split(/\.partial$/)[0]!) && !namePattern.test(name))
+    .forEach(remove);
   // By distance, so that a backup from a clock that was ahead neither delays nor outlives the others.
   const ageOf = (name: string): number => Math.abs(nowMs - timeOf(name));
   const kept = names.filter((name) => namePattern.test(name)).sort((a, b) => ageOf(a) - ageOf(b));

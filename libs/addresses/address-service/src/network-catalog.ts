@@ -6,6 +6,7 @@ import {
   demandRevision,
   demandWithin,
   keys,
+  networkNameIn,
   SkeinError,
   type HostRecord,
   type NetworkRecord,
@@ -81,7 +82,7 @@ export class NetworkCatalog {
     const options = callOptions(context);
     if (/^[A-Za-z0-9_-]+$/.test(reference)) {
       const [named, direct] = await this.read(
-        [keys.networkName(reference.toLowerCase()), keys.network(reference)],
+        [keys.networkName(networkNameIn(reference)), keys.network(reference)],
         options,
       );
       if (direct !== undefined) return versioned(direct);

@@ -29,6 +29,11 @@ export const newNetworkNameSchema = z
     if (reason !== null) context.addIssue(reason);
   });
 
+/** The name that a reference to a network means. Compose writes `shop_default` for `shop-default`. */
+export function networkNameIn(reference: string): string {
+  return reference.toLowerCase().replaceAll('_', '-');
+}
+
 const longestEndpointName = 253;
 
 /** The stored name, alias or service of an endpoint, in lower case. Containers can have such names. */

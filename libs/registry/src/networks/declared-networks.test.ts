@@ -47,6 +47,7 @@ it('a host without permission joins a network, but creates none', async () => {
 it('hosts that declare a network at once share it, and it goes with the last', async () => {
   const [first, second] = await Promise.all([declare('h1'), declare('h2')]);
   expect(second).toEqual(first);
+  expect(world.view.network('Shop_default')).toMatchObject({ id: first.id });
   await use('h1');
   expect(names()).toEqual(['shop-default']);
   await use('h2');

@@ -4,6 +4,7 @@
 import {
   detachmentRecordSchema,
   keys,
+  networkNameIn,
   SkeinError,
   storedEndpointSchema,
   type DetachmentRecord,
@@ -80,7 +81,7 @@ export class FreshView {
 
   /** Finds a network by id, or by name in any letter case. The same applies to hosts and endpoints. */
   network(reference: string): NetworkEntry | undefined {
-    const id = this.#names.network(reference.toLowerCase());
+    const id = this.#names.network(networkNameIn(reference));
     return this.state.network(reference) ?? (id === undefined ? undefined : this.state.network(id));
   }
 
@@ -166,7 +167,7 @@ export class FreshView {
     const known = this.network(reference);
     if (known !== undefined) return known;
     if (isReference(reference)) {
-      await this.refresh(keys.networkName(reference.toLowerCase()), deadline);
+      await this.refresh(keys.networkName(networkNameIn(reference)), deadline);
       await this.refresh(keys.network(reference), deadline);
     }
     const found = this.network(reference);
