@@ -156,7 +156,7 @@ export default tseslint.config(
       '**/*.test.ts',
       '**/backup-*.ts',
       '**/restore-directory.ts',
-      '**/setup/*.ts',
+      '**/{setup,upkeep}/*.ts',
       '**/commands/{agent,docker-swarm,engine-checks}.ts',
     ],
     rules: {

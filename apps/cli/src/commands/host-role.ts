@@ -2,7 +2,8 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { counted } from '@skein/cli-output';
-import { SkeinError, type ManagerView } from '@skein/contracts';
+import type { ManagerView } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { hostAndPort } from '@skein/install';
 import { Api } from '../client/api';
 import type { Session } from '../session';
