@@ -38,6 +38,12 @@ export function registerBenchCommands(program: SkeinCommand): void {
         'addresses: also measure Skein on this external store, for a ratio',
       ).choices(['etcd']),
     )
+    .addOption(
+      new Option(
+        '--build <folder>',
+        'addresses: also measure Skein from this clone, which must be set up, for a ratio',
+      ).conflicts('store'),
+    )
     .option('--quick', 'make a short run as a check')
     .option('--only <groups>', 'of puts,gets,… or attaches,keyed,batches,…: see below', commas)
     .option('--rounds <n>', 'rounds of each measurement', count)

@@ -22,6 +22,10 @@ export async function bench(
     const message = `skein bench ${what} does not compare external stores`;
     throw new SkeinError('invalid_request', message, { field: 'store' });
   }
+  if (options['build'] !== undefined && what !== 'addresses') {
+    const message = `skein bench ${what} does not compare builds`;
+    throw new SkeinError('invalid_request', message, { field: 'build' });
+  }
   for (const field of what === 'all' ? [] : ['from', 'write']) {
     if (options[field] === undefined) continue;
     throw new SkeinError('invalid_request', `Only skein bench all takes --${field}`, { field });

@@ -11,7 +11,7 @@ export async function benchStack(
   what: 'addresses' | 'resync',
   options: BenchOptions,
 ): Promise<void> {
-  const { home, json, store, quick = false, profile } = options;
+  const { home, json, store, build, quick = false, profile } = options;
   const path = store === undefined ? options.path : await pathWithEtcd(options.path, home);
   const out = new Output(json);
   const parts = {
@@ -27,6 +27,7 @@ export async function benchStack(
       : await benchAddresses({
           ...parts,
           store,
+          build: build === undefined ? undefined : resolve(build),
           plan: {
             rounds,
             // Ten processes compile frequently used code at first, which takes a seventh of the CPU time in the first seconds.
@@ -40,10 +41,11 @@ export async function benchStack(
 
 function reportText(report: StackReport, out: Output): string {
   const { machine, hosts, store, rows, costs, failures } = report;
-  const onStore = store === null ? [] : [`on ${store}`, 'ratio'];
+  const peer = store ?? report.build;
+  const ofPeer = peer === undefined ? [] : [`on ${peer}`, 'ratio'];
   const figures = out.table(
-    ['what', 'measure', 'skein', ...onStore, 'goal', ''],
-    rows.map((row, at) => cells(row, rows[at - 1], store !== null)),
+    ['what', 'measure', 'skein', ...ofPeer, 'goal', ''],
+    rows.map((row, at) => cells(row, rows[at - 1], peer !== undefined)),
     'nothing was measured',
   );
   const names = [...new Set(costs.flatMap(({ us }) => Object.keys(us)))].sort();

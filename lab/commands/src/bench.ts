@@ -20,6 +20,7 @@ export interface BenchOptions {
   readonly json: boolean;
   readonly vs?: string;
   readonly store?: 'etcd';
+  readonly build?: string;
   readonly quick?: boolean;
   readonly only?: readonly string[];
   readonly rounds?: number;

@@ -67,8 +67,8 @@ export class AddressBench {
     return this.stage;
   }
 
-  /** Measures all rounds in a new cluster, since all agents keep checking the endpoints of earlier figures. */
-  async measure(figure: Measurement, signal: AbortSignal): Promise<void> {
+  /** Runs `measure` in a new cluster, since all agents keep checking the endpoints of earlier figures. */
+  async inNewCluster(signal: AbortSignal, measure: () => Promise<void>): Promise<void> {
     this.made.length = 0;
     this.networks = { plain: 0, large: 0 };
     const stack = await BenchStack.start({ ...this.options, hosts: hosts.length }, signal);
@@ -77,11 +77,7 @@ export class AddressBench {
       try {
         this.stage = { stack, messenger };
         this.idleCost ??= await this.idle();
-        for (let round = 1; round <= this.plan.rounds; round += 1) {
-          signal.throwIfAborted();
-          await figure.prepare?.(this);
-          await this.measureRound(figure, round);
-        }
+        await measure();
       } finally {
         await messenger.drain();
       }
@@ -149,7 +145,8 @@ export class AddressBench {
     return name;
   }
 
-  private async measureRound(figure: Measurement, round: number): Promise<void> {
+  async measureRound(figure: Measurement, round: number): Promise<void> {
+    await figure.prepare?.(this);
     const { result, times } = await this.stack.timesOf(() => figure.run(this));
     const sample = {
       rate: result.ratePerSecond,
@@ -164,9 +161,7 @@ export class AddressBench {
     const faults = [...result.faults].map(([code, times]) => `${code} ${times}`).join(', ');
     const failed = `${result.failures} failed${faults === '' ? '' : ` (${faults})`}`;
     const trouble = `${failed}, ${result.behind} behind`;
-    const { store, progress } = this.options;
-    const on = store === undefined ? '' : ` on ${store}`;
-    progress(`${figure.title}${on}, round ${round}: ${numbers}, ${trouble}`);
+    this.options.progress(`${figure.title}, round ${round}: ${numbers}, ${trouble}`);
   }
 
   private countTimes(figure: string, made: number, times: ProcessTimes): void {

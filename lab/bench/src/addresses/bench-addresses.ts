@@ -1,12 +1,13 @@
 // `bench addresses`: measures attaches through REST and address allocations through NATS on a whole cluster with agents and kernels, and
-// the processor time of each process. The benchmark's own processor time is listed too, since it shares the machine. With `store`, every
-// measurement is repeated on a cluster that runs on an external etcd.
+// the processor time of each process. The benchmark's own processor time is listed too, since it shares the machine. With `store` or
+// `build`, a second cluster takes turns with the first in each round, since the machine's speed varies more than the two differ.
 
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import { findProgram } from '@skein/local-cluster';
 import { rowsOf, type FigureRow } from '../figure';
 import { describeMachine, type Machine } from '../machine';
+import { ofPairs } from '../ratio';
 import { interruptible } from '../stack/bench-stack';
 import { AddressBench, hosts, type AddressPlan, type CostRow } from './address-bench';
 import { addressFigures, addressGroups, measuresOf } from './address-figures';
@@ -16,6 +17,8 @@ export interface AddressBenchOptions {
   readonly path: string;
   readonly plan: AddressPlan;
   readonly store?: 'etcd' | undefined;
+  /** Another clone that is set up, such as that of the last release. */
+  readonly build?: string | undefined;
   readonly profileDir?: string | undefined;
   readonly progress: (text: string) => void;
 }
@@ -26,6 +29,8 @@ export interface StackReport {
   readonly hosts: number;
   /** `etcd`: `peer` in the rows is Skein on an external etcd. */
   readonly store: 'etcd' | null;
+  /** If present, `peer` in the rows is Skein from this folder. */
+  readonly build?: string;
   readonly rows: readonly FigureRow[];
   readonly costs: readonly CostRow[];
   readonly failures: number;
@@ -33,7 +38,7 @@ export interface StackReport {
 }
 
 export async function benchAddresses(options: AddressBenchOptions): Promise<StackReport> {
-  const { plan, store, profileDir, ...parts } = options;
+  const { plan, store, build, profileDir, ...parts } = options;
   const { home, path } = parts;
   demandKnown(plan.only);
   const figures = addressFigures.filter(
@@ -44,35 +49,46 @@ export async function benchAddresses(options: AddressBenchOptions): Promise<Stac
     const etcd = store === undefined ? null : findProgram('etcd', home, path);
     const machine = describeMachine({ folder: home, natsServer, etcd });
     const own = new AddressBench(plan, { ...parts, profileDir });
-    const onStore =
-      store === undefined
+    const peerName = store ?? build;
+    const peer =
+      peerName === undefined
         ? undefined
         : new AddressBench(plan, {
-            ...{ ...parts, store },
-            profileDir: profileDir === undefined ? undefined : join(profileDir, store),
+            ...{ path, store, home: build ?? home },
+            progress: (text) => parts.progress(`${peerName}: ${text}`),
+            profileDir: profileDir === undefined ? undefined : join(profileDir, store ?? 'build'),
           });
     for (const figure of figures) {
-      await own.measure(figure, signal);
-      if (figure.isLarge !== true) await onStore?.measure(figure, signal);
+      const inTurns = async (...benches: AddressBench[]): Promise<void> => {
+        for (let round = 1; round <= plan.rounds; round += 1) {
+          signal.throwIfAborted();
+          for (const bench of round % 2 === 0 ? benches.toReversed() : benches)
+            await bench.measureRound(figure, round);
+        }
+      };
+      await own.inNewCluster(signal, () =>
+        peer === undefined || (store !== undefined && figure.isLarge === true)
+          ? inTurns(own)
+          : peer.inNewCluster(signal, () => inTurns(own, peer)),
+      );
     }
-    const rows = figures.flatMap((each) =>
-      rowsOf({ figure: each.figure, title: each.title }, measuresOf(each), {
-        skein: own.samplesOf(each),
-        peer: onStore?.samplesOf(each) ?? [],
-      }),
-    );
-    const costsOnStore = onStore?.costs(figures) ?? [];
+    const rows = figures.flatMap((each) => {
+      const samples = { skein: own.samplesOf(each), peer: peer?.samplesOf(each) ?? [] };
+      return rowsOf({ figure: each.figure, title: each.title }, measuresOf(each), samples, ofPairs);
+    });
+    const costsOfPeer = peer?.costs(figures) ?? [];
     return {
       what: 'addresses',
       machine,
       hosts: hosts.length,
       store: store ?? null,
+      ...(build === undefined ? {} : { build }),
       rows,
       costs: [
         ...own.costs(figures),
-        ...costsOnStore.map((cost) => ({ ...cost, figure: `${cost.figure}, on ${store}` })),
+        ...costsOfPeer.map((cost) => ({ ...cost, figure: `${cost.figure}, on ${peerName}` })),
       ],
-      failures: own.failures + (onStore?.failures ?? 0),
+      failures: own.failures + (peer?.failures ?? 0),
       missed: rows.filter(({ met }) => met === false).length,
     };
   });

@@ -34,6 +34,8 @@ export interface ServicesReport {
 }
 
 const port = '5202';
+/** Enough to keep the processors busy. A single client mostly waits for them to wake up. */
+const busyClients = 8;
 const declaringClients = 32;
 const inside = (container: string): Place => ({ at: 'container', container });
 
@@ -133,22 +135,35 @@ class ServicesBench {
       port,
     ];
     for (const { server } of [balanced, direct])
-      await listening(this.#places.start(server, program).stdout);
-    return this.#compare(
-      { figure: 'connections', title: 'new connections, one at a time; peer: HAProxy' },
-      { name: 'rate', unit: 'per second', goal: { of: 'ratio', atLeast: 2 } },
-      { skein: balanced, peer: await this.#proxy(direct) },
-      async ({ client, address }) => ({
-        rate: Number(await this.#places.run(client, [...program, address, String(seconds)])),
-      }),
-    );
+      await listening(this.#places.start(server, [...program, String(busyClients)]).stdout);
+    const ways = { skein: balanced, peer: await this.#proxy(direct) };
+    const rate = { name: 'rate', unit: 'per second' };
+    const run = (clients: number) => async (way: Way) => {
+      const command = [...program, String(clients), way.address, String(seconds)];
+      return { rate: Number(await this.#places.run(way.client, command)) };
+    };
+    const title = (how: string): string => `new connections, ${how}; peer: HAProxy`;
+    return [
+      ...(await this.#compare(
+        { figure: 'connections', title: title(`${busyClients} at a time`) },
+        { ...rate, goal: { of: 'ratio', atLeast: 2 } },
+        ways,
+        run(busyClients),
+      )),
+      ...(await this.#compare(
+        { figure: 'single-connections', title: title('one at a time') },
+        rate,
+        ways,
+        run(1),
+      )),
+    ];
   }
 
   /** HAProxy runs in a container on the client's host. Null if it is not installed. */
   async #proxy(direct: Way): Promise<Way | null> {
     const address = await this.#attach('plain', await this.#container('h1', 'proxy'));
     const config = [
-      ...['global', 'maxconn 100', 'nbthread 1'],
+      ...['global', 'maxconn 100'],
       ...['defaults', 'mode tcp', 'timeout connect 5s', 'timeout client 5s', 'timeout server 5s'],
       ...['listen web', `bind :${port}`, `server one ${direct.address}:${port}`],
     ];
