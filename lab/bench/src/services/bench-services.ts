@@ -133,13 +133,14 @@ class ServicesBench {
       process.execPath,
       join(home, 'lab/bench/src/services/connection-program.mjs'),
       port,
+      String(busyClients),
     ];
     for (const { server } of [balanced, direct])
-      await listening(this.#places.start(server, [...program, String(busyClients)]).stdout);
+      await listening(this.#places.start(server, program).stdout);
     const ways = { skein: balanced, peer: await this.#proxy(direct) };
     const rate = { name: 'rate', unit: 'per second' };
-    const run = (clients: number) => async (way: Way) => {
-      const command = [...program, String(clients), way.address, String(seconds)];
+    const run = async (way: Way): Promise<Sample> => {
+      const command = [...program, way.address, String(seconds)];
       return { rate: Number(await this.#places.run(way.client, command)) };
     };
     const title = (how: string): string => `new connections, ${how}; peer: HAProxy`;
@@ -148,13 +149,14 @@ class ServicesBench {
         { figure: 'connections', title: title(`${busyClients} at a time`) },
         { ...rate, goal: { of: 'ratio', atLeast: 2 } },
         ways,
-        run(busyClients),
+        run,
       )),
+      // No balancer can be faster than none.
       ...(await this.#compare(
-        { figure: 'single-connections', title: title('one at a time') },
+        { figure: 'direct-connections', title: title('without a service address') },
         rate,
-        ways,
-        run(1),
+        { ...ways, skein: direct },
+        run,
       )),
     ];
   }
