@@ -25,6 +25,7 @@ import { keepHealthFile } from './health-file';
 import { startMetrics } from './metrics';
 import { createLogger, type ServiceLogger } from './logging';
 import { stopOnSignals } from './shutdown';
+import { collectStartGarbage } from './start-garbage';
 import { startModule, type RunningApplication } from './start-module';
 import { startTraces } from './traces';
 
@@ -132,6 +133,7 @@ export async function runProcess(configure: Service['configure']): Promise<void>
     process.exit(1);
   }
   announceReady(logger, common);
+  collectStartGarbage();
 }
 
 function configureOrExit(configure: Service['configure']): ProcessParts {
