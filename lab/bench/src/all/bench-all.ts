@@ -114,7 +114,7 @@ async function measure(
       return { rows: rows.map((row) => comparedWith("docker's bridge", row, ofBridge)), engine };
     }
     case 'runtimes': {
-      const { rows, lacking } = await benchRuntimes({ ...common, rounds: quick ? 1 : 10 });
+      const { rows, lacking } = await benchRuntimes({ ...common, rounds: quick ? 1 : 20 });
       return { rows, reason: lacking['Podman'] };
     }
     case 'tcp': {
