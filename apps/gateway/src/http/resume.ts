@@ -1,7 +1,7 @@
 // Resumes a request that has claimed its idempotency key but has no answer, for example because its gateway crashed. All attempts use the
 // ids of the first one. So a route can find its effect in the store's history, even if it has been undone since.
 
-import { createHash, randomBytes } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import {
   historyContract,
   SkeinError,
@@ -79,7 +79,8 @@ export class Resumption<Reply> {
 
 /** An id that is valid in keys, subjects and names. Random without an execution. */
 export function idOf(execution: Execution | undefined, index: number): string {
-  if (execution === undefined) return randomBytes(10).toString('hex');
+  // Unlike `randomBytes`, `randomUUID` gets its bytes in bulk. Its first and last group are fully random.
+  if (execution === undefined) return randomUUID().replace(/-.*-/, '');
   return createHash('sha256').update(`${execution.owner} ${index}`).digest('hex').slice(0, 20);
 }
 

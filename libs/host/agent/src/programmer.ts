@@ -61,7 +61,7 @@ const maxFaults = 2_000;
 /** After this many checks whose result could not be used, pushes wait for the next one. */
 const maxDiscardedLooks = 3;
 /** A push this recent is probably followed by another, which would outdate a check. So that check is not even made. */
-const recentPushMs = 50;
+const recentPushMs = 500;
 
 /** The first push usually arrives just before the answer to the registration, and waits this long for it. */
 const registrationWaitMs = 500;

@@ -53,6 +53,8 @@ const steps: readonly Step[] = [
   'remove translation',
 ];
 
+const positions = new Map(steps.map((step, at) => [step, at]));
+
 /** Compares only the keys of `found`, so its cost depends on their number and not on the size of `wanted`. */
 export function diff(wanted: ObjectsByKey, found: FoundByKey): Change[] {
   const namespace = found.get(namespaceKey);
@@ -66,12 +68,14 @@ export function diff(wanted: ObjectsByKey, found: FoundByKey): Change[] {
     } else if (known === undefined) {
       changes.set(key, { action: 'put', object, reason: `${key} missing` });
     } else {
-      const { resets, ...difference } = differenceOf(object, known) ?? { reason: null };
-      if (difference.reason === null) continue;
-      changes.set(key, { action: 'put', object, found: known, ...difference });
+      const difference = differenceOf(object, known);
+      if (difference === null) continue;
+      const { resets, ...why } = difference;
+      changes.set(key, { action: 'put', object, found: known, ...why });
       if (resets === true) reset.add(key);
     }
   }
+  if (changes.size === 0) return [];
   if (reset.size > 0) putAgain(wanted, reset, changes);
   return withCauses(inOrder(changes));
 }
@@ -101,12 +105,14 @@ function putAgain(wanted: ObjectsByKey, reset: Set<string>, changes: Map<string,
 }
 
 function inOrder(changes: Iterable<[string, Change]>): [string, Change][] {
-  const byStep = new Map(steps.map((step): [Step, [string, Change][]] => [step, []]));
+  // An array with holes, which `flat` skips.
+  const byStep: [string, Change][][] = [];
   for (const entry of changes) {
-    const [, { action, object }] = entry;
-    byStep.get(`${action} ${object.kind}`)?.push(entry);
+    const { action, object } = entry[1];
+    const position = positions.get(`${action} ${object.kind}`);
+    if (position !== undefined) (byStep[position] ??= []).push(entry);
   }
-  return [...byStep.values()].flat();
+  return byStep.flat();
 }
 
 /** Marks the changes that follow from others. Leaves out optional objects that are missing, with all that needs them. */

@@ -30,6 +30,7 @@ const NLA_F_NESTED = 0x8000;
 const NLA_TYPE_MASK = 0x3fff;
 export const headerBytes = 16;
 
+const hexDigits = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 const isLittleEndian = endianness() === 'LE';
 const aligned = (size: number): number => (size + 3) & ~3;
 
@@ -160,6 +161,6 @@ export class Attributes {
   }
 
   mac(type: number): string | undefined {
-    return this.bytes(type)?.toString('hex').match(/../g)?.join(':');
+    return this.bytes(type)?.reduce((text, byte) => `${text}${text && ':'}${hexDigits[byte]}`, '');
   }
 }

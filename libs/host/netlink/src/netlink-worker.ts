@@ -1,7 +1,7 @@
 // The thread in which all reading and changing of the kernel happens, since those calls block. It answers `NetlinkKernel`.
 
 import { parentPort, workerData } from 'node:worker_threads';
-import { hostNetns, type KernelObject, type ReadRequest } from '@skein/kernel';
+import { hostNetns, type Change, type KernelObject, type ReadRequest } from '@skein/kernel';
 import { ChangeRun, type Machine } from './change-run';
 import { refusedClaims } from './claims';
 import { Firewalls } from './firewalls';
@@ -65,7 +65,7 @@ async function answer(call: Call): Promise<unknown> {
     case 'read':
       return read(machine, call.request);
     case 'apply':
-      return new ChangeRun(machine).apply(call.changes);
+      return new ChangeRun(machine).apply(JSON.parse(call.changes) as Change[]);
     case 'close':
       return process.exit();
   }
@@ -73,7 +73,7 @@ async function answer(call: Call): Promise<unknown> {
 
 parentPort?.on('message', ({ id, call }: { id: number; call: Call }) => {
   answer(call).then(
-    (result) => parentPort?.postMessage({ id, result } satisfies Answer),
+    (result) => parentPort?.postMessage({ id, result: JSON.stringify(result) } satisfies Answer),
     (thrown: Error) => parentPort?.postMessage({ id, error: thrown.message } satisfies Answer),
   );
 });
