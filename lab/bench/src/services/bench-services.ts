@@ -138,7 +138,7 @@ class ServicesBench {
     for (const { server } of [balanced, direct])
       await listening(this.#places.start(server, program).stdout);
     const ways = { skein: balanced, peer: await this.#proxy(direct) };
-    const rate = { name: 'rate', unit: 'per second' };
+    const rate: Measure = { name: 'rate', unit: 'per second' };
     const run = async (way: Way): Promise<Sample> => {
       const command = [...program, way.address, String(seconds)];
       return { rate: Number(await this.#places.run(way.client, command)) };
