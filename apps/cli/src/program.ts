@@ -32,7 +32,7 @@ export async function makeProgram(wanted?: string): Promise<SkeinCommand> {
     .helpCommand(false)
     .addHelpText(
       'after',
-      '\nThe address and token of the gateway come from SKEIN_URL and SKEIN_TOKEN, or from .skein/client.json in this folder or a parent folder.',
+      '\nRoot on a manager and users of a local cluster need no token. Elsewhere, use\n`skein context`, or set SKEIN_URL and SKEIN_TOKEN.',
     );
   const { registerLocalCommands } = await import('./local/commands');
   const groups = [

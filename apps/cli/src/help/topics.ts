@@ -59,13 +59,14 @@ export const helpTopics: readonly HelpTopic[] = [
       'A service is a name for several endpoints: it resolves to the addresses of all that can serve. So does an alias that several containers share.',
     ],
     commands: ['service create web api', 'service list web', 'service show web api'],
-    page: 'docs/docker.md',
+    page: 'docs/services.md',
   },
   {
     name: 'docker',
     summary: 'Skein networks for Docker containers',
     text: [
       "Skein is a network plugin for Docker. After `skein init` or `skein join` on a host, each Skein network is available to the host's Docker engine under its name: docker run --network web …",
+      'In a Compose file, give the network `driver: skein`. Hosts that run the same project then share it.',
     ],
     commands: ['network create web', 'endpoint list web'],
     page: 'docs/docker.md',
@@ -74,7 +75,7 @@ export const helpTopics: readonly HelpTopic[] = [
     name: 'hosts',
     summary: 'add, drain and remove hosts',
     text: [
-      'An agent on each host configures its kernel. A new host joins with a join token.',
+      'An agent on each host configures its kernel. A new host joins with `skein join` and a join token.',
       'A host that stays silent counts as down. Its containers keep their addresses until it returns or is removed. In a network created with --on-host-loss fence, they become free after about 10 seconds.',
     ],
     commands: [
@@ -91,14 +92,14 @@ export const helpTopics: readonly HelpTopic[] = [
     text: [
       'Managers store the state of the cluster. Three managers tolerate the loss of one, five the loss of two. Without a majority nothing can be changed, but containers keep talking to each other.',
     ],
-    commands: ['cluster status', 'cluster transfer', 'doctor'],
-    page: 'docs/concepts.md',
+    commands: ['cluster status', 'host promote h2', 'host demote h1', 'doctor'],
+    page: 'docs/runbooks/replace-a-manager.md',
   },
   {
     name: 'tokens',
     summary: 'sign in, and limit what a program may do',
     text: [
-      'Each request to the gateway needs a token. SKEIN_URL and SKEIN_TOKEN say which cluster and token the command line uses; a local cluster needs neither.',
+      'Each request to the gateway needs a token. SKEIN_URL and SKEIN_TOKEN say which cluster and token the command line uses; root on a manager and a local cluster need neither.',
       'The role of a token is viewer (read), operator (also change networks and endpoints) or admin (everything). Join tokens for new hosts are different: see the topic hosts.',
     ],
     commands: ['token create ci --role operator --ttl 90d', 'token list', 'token revoke k7q2mzra'],
@@ -117,7 +118,7 @@ export const helpTopics: readonly HelpTopic[] = [
     name: 'upgrade',
     summary: 'install a new release without an interruption',
     text: [
-      'Different releases work together, so upgrade one process at a time, in this order: managers (the leader last), ipam, registry, gateway, agents. Containers keep their connections. Create a backup first.',
+      'Different releases work together, so install the new package on one manager after the other, then on the workers. Containers keep their connections. Create a backup first.',
     ],
     commands: ['cluster backup before-upgrade.skein-backup', 'cluster status', 'doctor'],
     page: 'docs/runbooks/upgrade.md',
