@@ -98,7 +98,7 @@ function quotaText(quotaBytes: number | undefined): string {
 
 function Elections({ elections }: { readonly elections: readonly Election[] }) {
   return (
-    <ol className="elections" aria-live="polite">
+    <ol className="elections" aria-live="polite" tabIndex={0} aria-label="Elections">
       {elections.map(({ term, leaderId, at, withoutLeaderMs, isFirstSeen }) => (
         <li key={term} data-term={term}>
           <span className="term">{term}</span>
