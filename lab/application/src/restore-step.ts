@@ -1,5 +1,6 @@
 // Restores a backup under containers that started or restarted after it.
 
+import { succeeded } from './execute';
 import { createNetwork } from './install';
 import { demandEqual, soon } from './checks';
 import { nameInSkein, networks, type Operator, type Step } from './step';
@@ -47,10 +48,13 @@ export const restore: Step = {
   run: async (operator) => {
     const { hosts } = operator;
     const before = await running(operator, back);
-    await hosts.onAll('systemctl stop skein@consensus');
-    // This agent knows its endpoints only from its file.
-    await hosts.on('h2', 'systemctl restart skein-agent');
-    await operator.skein('cluster restore /root/backup --yes');
+    // This agent starts after the store was replaced, and knows its endpoints only from its file.
+    await hosts.on('h2', 'systemctl stop skein-agent');
+    const restored = operator.trySkein('cluster restore /root/backup --yes');
+    const isReplaced = soon(() => hosts.on('h1', 'skein network show newer 2>&1 | grep not_found'));
+    await Promise.race([restored, isReplaced.catch(() => undefined)]);
+    await hosts.on('h2', 'systemctl start skein-agent');
+    succeeded(await restored);
     const said = await operator.untilDoctorSays('unlucky runs without its interface');
     demandEqual('the endpoints', String(await stored(operator, back)), String(before));
     await operator.run('h2', 'latest', `--network ${back}`);
