@@ -62,7 +62,12 @@ export function registerProofCommands(program: SkeinCommand): void {
       'application: install this Debian package; default: one of this clone',
     )
     .option('--swarm', 'application: on hosts that are already a Docker Swarm')
-    .option('--adopt', 'application: set up with `authority create`, then adopt the cluster')
+    .addOption(
+      new Option(
+        '--adopt',
+        'application: set up with `authority create`, then adopt the cluster',
+      ).conflicts('swarm'),
+    )
     .addOption(
       new Option('--distribution <name>', 'application: of the hosts; default debian-12').choices([
         'debian-12',

@@ -147,7 +147,8 @@ async function runStep(step: Step, operator: Operator): Promise<StepReport> {
     client.setRate(rates.usual);
     if (step !== uninstall) {
       await operator.untilHealthy();
-      await reachDockerPort(operator);
+      // The new host has no containers yet.
+      if (step !== replaceFirst) await reachDockerPort(operator);
     }
   } catch (thrown) {
     // The run was canceled, which may have ended the client too.
@@ -174,9 +175,13 @@ function problemsOf({ failed, outageMs, slowestMs }: Requests, { interrupts }: S
 }
 
 async function logsOf(hosts: Hosts): Promise<string[]> {
-  const warnings = `grep -E '"level":"(warn|error|fatal)"|level=error|Failed' | grep -vE 'registry.heartbeat|kernel parameter|default vlan|GOMAXPROCS'`;
+  const warnings = `grep -E '"level":"(warn|error|fatal)"|level=error|Failed' | grep -vE 'registry.heartbeat|kernel parameter|default vlan|/archive|GOMAXPROCS'`;
   const script = `journalctl --no-pager -q -u 'skein*' -u docker --since -3min | ${warnings} | tail -n ${logLines} | cut -c -400`;
-  const logs = await Promise.all(hostIds.map((host) => hosts.try(host, script)));
+  const ofNginx = 'docker logs --since 3m shop_nginx_1 2>&1 | grep -F [error] | tail -n 3';
+  const logs = await Promise.all([
+    ...hostIds.map((host) => hosts.try(host, script)),
+    hosts.try('h1', ofNginx),
+  ]);
   return logs.flatMap(({ stdout }) => stdout.split('\n')).filter((line) => line !== '');
 }
 
