@@ -21,6 +21,7 @@ import {
   usageContract,
   type NetworkRecord,
   type NetworkView,
+  networkNameIn,
 } from '@skein/contracts';
 import * as z from 'zod';
 import { renameField } from '../http/rename-field';
@@ -245,7 +246,7 @@ export class NetworksController {
         { key: keys.networks, prefix: true },
         async (network, revision) => {
           const isNamed =
-            params.network === network.id || params.network.toLowerCase() === network.name;
+            params.network === network.id || networkNameIn(params.network) === network.name;
           if (!isNamed || !isSameCidr(network.subnets.at(-1)?.cidr, body.cidr)) return undefined;
           // The subnet's gateway address was written with it, and names the request.
           const span = { key: keys.addresses(network.id), prefix: true, limit: 1 };
