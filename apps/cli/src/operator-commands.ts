@@ -2,7 +2,7 @@
 
 import { commandName, homeFolder } from '@skein/machine';
 import { Argument, Option } from 'commander';
-import type { RestoreOptions } from './commands/restore';
+import type { RestoreOptions } from './commands/restore-target';
 import { count, repeat, seconds, type Options } from './command-options';
 import { withNetworkOptions } from './network-options';
 import type { SkeinCommand } from './skein-command';

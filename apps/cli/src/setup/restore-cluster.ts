@@ -11,18 +11,20 @@ import { ensureHost, ensureUnits, stateDir, systemctl, type HostSetup } from '@s
 import { homeFolder, readValue } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
-import { epochFor, keyBytes, writeTarget, type RestoreOptions } from '../commands/restore';
+import { epochFor, keyBytes, writeTarget, type RestoreOptions } from '../commands/restore-target';
 import { markRestored, type LoadedBackup } from '../local/restore-directory';
 import { demandConsent } from '../session';
-import { untilReady } from '../upkeep/match-role';
 import { consensusFolder, consensusUnit } from '../upkeep/store-tasks';
 import { savedList } from '../upkeep/upkeep';
 import { findNatsServer } from './manager-programs';
 import { Steps } from './steps';
+import { untilAnswered } from './until-answered';
 
 /** Several times as long as a manager needs. One that is lost never returns. */
 const rejoinWithinMs = 30_000;
 const pollMs = 250;
+/** A machine without data does not know of recoveries since the backup. This is more than 16 of them add to the epoch. */
+const unknownEpochs = 17 * 2 ** 20;
 
 export async function restoreCluster(
   out: Output,
@@ -61,8 +63,12 @@ export async function restoreCluster(
       'The store is full, so containers that started after the backup lose their addresses',
     );
   const replaced = replaceStore(setup, loaded, options.epoch, key);
-  await steps.run('restoring the store', replaced, () => `Restored the store on ${hostId}`);
-  const missing = await out.progress('waiting for the other managers', untilVoters(others));
+  const epoch = await steps.run(
+    'restoring the store',
+    replaced,
+    () => `Restored the store on ${hostId}`,
+  );
+  const missing = await out.progress('waiting for the other managers', untilVoters(others, epoch));
   const back = others.map(({ id }) => id).filter((id) => !missing.includes(id));
   if (back.length > 0) steps.done(`Copied it to ${back.join(', ')}`);
   for (const id of missing)
@@ -110,7 +116,7 @@ async function replaceStore(
   loaded: LoadedBackup,
   wantedEpoch: number | undefined,
   key: Uint8Array | undefined,
-): Promise<void> {
+): Promise<number> {
   const { hostId: replicaId } = setup.host;
   const { clusterId } = loaded.header;
   const target = {
@@ -122,23 +128,35 @@ async function replaceStore(
   await ensureUnits(homeFolder(), findNatsServer());
   const hadData = existsSync(consensusFolder);
   await systemctl('stop', consensusUnit);
+  let epoch: number;
   try {
     mkdirSync(consensusFolder, { recursive: true, mode: 0o700 });
-    writeTarget(target, loaded, await epochFor(target, loaded, wantedEpoch), key);
+    epoch = await epochFor(target, loaded, wantedEpoch);
+    if (!hadData && wantedEpoch === undefined) epoch += unknownEpochs;
+    writeTarget(target, loaded, epoch, key);
   } catch (thrown) {
     if (hadData) await systemctl('start', consensusUnit);
     throw thrown;
   }
   await ensureHost(setup);
-  await untilReady();
+  await untilAnswered(() => statusIn(epoch));
+  return epoch;
+}
+
+/** The other managers keep answering with the former data until they hear of the new epoch. */
+async function statusIn(epoch: number) {
+  const cluster = await new Api(managerGateway(), 1).get('/v1/cluster');
+  if (cluster.epoch === epoch && cluster.leaderId !== null) return cluster;
+  const hint =
+    'See journalctl -u skein@consensus. If other managers have a higher epoch, repeat with --epoch.';
+  throw new SkeinError('unavailable', 'The restored store does not answer', { facts: { hint } });
 }
 
 /** Returns the ids of those that do not vote yet. */
-async function untilVoters(managers: readonly ManagerEntry[]): Promise<string[]> {
-  const api = new Api(managerGateway(), 1);
+async function untilVoters(managers: readonly ManagerEntry[], epoch: number): Promise<string[]> {
   const endMs = performance.now() + rejoinWithinMs;
   for (;;) {
-    const cluster = await api.get('/v1/cluster').catch(() => undefined);
+    const cluster = await statusIn(epoch).catch(() => undefined);
     const voters = cluster?.members.filter(({ isLearner }) => isLearner !== true) ?? [];
     const missing = managers.filter(({ id }) => !voters.some((each) => each.id === id));
     if (missing.length === 0 || performance.now() > endMs) return missing.map(({ id }) => id);

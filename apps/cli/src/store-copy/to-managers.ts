@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { contentOf, differences, storeWith } from '@skein/store-etcd';
 import { writeBackup } from '../client/backup-writer';
-import { epochFor, writeTarget } from '../commands/restore';
+import { epochFor, writeTarget } from '../commands/restore-target';
 import { loadBackup, type LoadedBackup } from '../local/restore-directory';
 import { demandConsent, type Session } from '../session';
 import { closeEtcd, openEtcd, type EtcdPlace, type LocalMove } from './etcd-place';
