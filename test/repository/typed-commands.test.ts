@@ -5,6 +5,7 @@ import { describe, expect, it } from '@jest/globals';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command as Parser } from 'commander';
+import { refuseByThrowing } from '../../apps/cli/src/output/usage';
 import { makeProgram } from '../../apps/cli/src/program';
 import { blocksOf, wordsOf } from '../docs/code-blocks';
 
@@ -113,6 +114,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 const program = await makeProgram();
+refuseByThrowing(program, true);
 const settings = readFileSync(join(root, 'docs/configuration.md'), 'utf8');
 
 /** A command in the middle of a sentence, often without its arguments. */
