@@ -250,6 +250,10 @@ function hosts(program: SkeinCommand): void {
     .command('list')
     .alias('ls')
     .description('list hosts')
+    .addHelpText(
+      'after',
+      '\nColumns:\n  programmed  the last revision of the store that the host has applied\n  repairs     how often it has undone changes of other programs in its kernel',
+    )
     .examples('skein host list')
     .lists(load, 'list');
   host
