@@ -11,13 +11,13 @@ export const nameInSkein = (network: string): string => network.replace('_', '-'
 /** Published by Docker itself, on h1. */
 export const dockerPort = 8080;
 
-/** Prints a host's links, routes, rules and sysctls, except those of Docker's bridges. */
+/** Prints a host's links, routes, rules and sysctls, except those of Docker's bridges and their ports. */
 export const networkSettings = `{
   ls /sys/class/net
   for family in -4 -6; do ip $family rule; ip $family route show table all | grep -v fe80; done
   iptables -S; ip6tables -S
   sysctl -a 2>/dev/null | grep -E '^net.(bridge|ipv[46].(ip_forward|icmp|fwmark|conf.(all|default|lo|eth0)))'
-} | grep -vE 'docker0|docker_gwbridge'`;
+} | grep -vE 'docker0|docker_gwbridge|veth[0-9a-f]{7}'`;
 
 export interface Variant {
   /** The hosts are a Docker Swarm before Skein is installed. */
