@@ -13,6 +13,7 @@ import {
   domainOf,
   fenced,
   FreshView,
+  Managers,
   networkCommands,
   ActiveReplica,
   startDomain,
@@ -130,6 +131,9 @@ export class RegistryReplica {
       altered.fence,
     );
     this.current.domain = domain;
+    // Not started: simulated managers are set up by hand, so there is no list of them.
+    const parts = { store, view, fence, time, logger: silentLogger };
+    this.current.managers = new Managers({ ...parts, consensus: undefined });
     this.isServing = true;
     const end = startDomain(domain);
     if (!options.isSweeping) domain.addressRelease.stop();
