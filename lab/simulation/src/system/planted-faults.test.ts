@@ -24,8 +24,8 @@ async function findsWithin(
 describe('planted faults of the whole system', () => {
   // These seeds show the faults, until the simulation changes. If the test is slow, look for new ones with `simulate system --plant`.
   it.each([
-    ['ipam-not-fenced', 9],
-    ['registry-not-fenced', 23],
+    ['ipam-not-fenced', 15],
+    ['registry-not-fenced', 16],
   ] as const)(
     'finds %s',
     async (planted, firstSeed) => expect(await findsWithin(planted, firstSeed)).toBe('P2'),
