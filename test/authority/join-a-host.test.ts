@@ -216,7 +216,12 @@ describe('a machine with the token of `skein join`', () => {
     const contact = await contactCluster(token, host.vtep);
     const enrol = (more = {}) =>
       contact.api.post('/v1/enrolments', { ...host, token: token.joinToken, ...more });
-    expect(await enrol()).toEqual({ ...enrolment, peers: expect.any(Array), overlaps: [] });
+    expect(await enrol()).toEqual({
+      ...enrolment,
+      peers: expect.any(Array),
+      overlaps: [],
+      unprobedPorts: [],
+    });
     await demandDatagrams(contact, [await freePort()], (probePorts) => enrol({ probePorts }));
     await expect(enrol({ manager: true })).rejects.toMatchObject({ code: 'forbidden' });
     await expect(enrol({ vtep: '127.0.0.2' })).rejects.toMatchObject({ code: 'host_conflict' });
