@@ -249,6 +249,8 @@ function oddPath(draft: Draft, random: Random): Spoilt {
 }
 
 function token(draft: Draft, random: Random): Spoilt {
+  // A route without a role takes no bearer token, so it has no wrong one to refuse.
+  if (draft.operation.role === '') return { caller: 'none' };
   const below = roles.slice(0, Math.max(0, roles.indexOf(draft.operation.role)));
   if (below.length > 0 && random.chance(0.5))
     return { caller: random.pick(below) as Caller, demand: [403] };
