@@ -83,6 +83,8 @@ describeWherePossible(
       const { page } = browser;
       await expectSoon(({ isCut }) => !isCut);
       const canvas = page.locator('.graph .canvas');
+      // Scrolls its middle into the window, where the mouse can reach it.
+      await canvas.evaluate((element) => element.scrollIntoView({ block: 'center' }));
       const { x = 0, y = 0, width = 0, height = 0 } = (await canvas.boundingBox()) ?? {};
       const [middle, center] = [x + width / 2, y + height / 2];
       const frames = () =>
