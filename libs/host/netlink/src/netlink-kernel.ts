@@ -6,7 +6,7 @@ import { Worker } from 'node:worker_threads';
 import type { Change, Kernel, KernelFault, KernelObject, ReadRequest } from '@skein/kernel';
 import { NamespaceFiles, type KernelSettings } from './namespace-files';
 
-/** Lists of changes and results travel as JSON, which takes half the time of the copy that `postMessage` would make. */
+/** Lists of changes and results travel as JSON. */
 export type Call =
   | { readonly verb: 'read'; readonly request: ReadRequest }
   | { readonly verb: 'apply'; readonly changes: string }
