@@ -22,6 +22,7 @@ import {
   tablePrefixIn,
   type GuardedNetwork,
   type OverlaySettings,
+  type TunnelPlan,
 } from '@skein/vxlan';
 import { DriftSchedule } from './drift-schedule';
 import { agentFaults, isReported, type FailedChange } from './faults';
@@ -70,6 +71,8 @@ const resolverWaitMs = 250;
 export class Reconciler {
   /** The balancer avoids their backends, from the next whole share on. */
   lostHosts: ReadonlySet<string> = new Set();
+  /** Takes effect with the next share or changes, or with `programTunnel`. */
+  tunnelPlan: TunnelPlan | undefined;
   #downHosts: ReadonlySet<string> = new Set();
   /** The endpoints with port mappings, and by service id the faults that they cause. */
   #mapping: readonly ShareEndpoint[] = [];
@@ -114,6 +117,7 @@ export class Reconciler {
     this.#mapping = share.endpoints.filter((each) => mappedPortsOf(each).length > 0);
     this.#portFaults.clear();
     const services = share.services?.map((each) => this.#usable(each));
+    this.#desired.setTunnel(this.tunnelPlan);
     this.#desired.setShare({ ...share, services });
     names.withdraw(share);
     this.#observe(await this.#readAll(wasInStep ? this.#failed.keys() : this.#namespaces()));
@@ -132,6 +136,7 @@ export class Reconciler {
     const { names } = this.#options;
     for (const { before } of services) if (before !== undefined) this.#portFaults.delete(before.id);
     this.#isInStep = false;
+    this.#desired.setTunnel(this.tunnelPlan);
     this.#desired.changeEndpoints(changed);
     this.#desired.changeServices(
       services.map(({ before, after }) => ({
@@ -148,6 +153,11 @@ export class Reconciler {
     names.announceEndpoints(changed.flatMap(({ after }) => after ?? []));
     await this.#openResolvers(changes);
     return true;
+  }
+
+  /** Programs `tunnelPlan` when the share is the same as before. False: a whole share is needed first. */
+  programTunnel(): Promise<boolean> {
+    return this.programChanges({ endpoints: [], services: [] });
   }
 
   /** Reads the namespaces that may have drifted. Changes nothing. Null if there is nothing to read. */

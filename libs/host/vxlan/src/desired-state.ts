@@ -15,6 +15,7 @@ import type {
   OverlayShare,
   SharePart,
 } from './share';
+import type { TunnelPlan } from './tunnel-plan';
 import { hasUplink } from './uplink-plan';
 
 /** An endpoint before and after a change. Absent where it did not exist. */
@@ -41,6 +42,7 @@ export class DesiredState {
   readonly kernel = new KernelState();
   #settings: OverlaySettings;
   #hosts: ReadonlyMap<string, OverlayHost> = new Map();
+  #plan: TunnelPlan | undefined;
   #vnis: readonly number[] = [];
   /** All by id. */
   readonly #networks = new Map<string, KnownNetwork>();
@@ -94,6 +96,11 @@ export class DesiredState {
     for (const service of services) {
       if (!this.#services.has(service.id)) this.#addService(service);
     }
+  }
+
+  /** Only the peers that differ from the last plan are derived again, with their rows. */
+  setTunnel(plan: TunnelPlan | undefined): void {
+    if (plan !== this.#plan) this.#plan = plan;
   }
 
   /** Returns whether it differs from the one before. */

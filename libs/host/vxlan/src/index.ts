@@ -9,11 +9,22 @@ export { guardedNetworks, guardRenewal, type GuardedNetwork } from './features/f
 export { receivedIn, strangersIn } from './features/member-filter';
 export { probeDevice, probeOf, probePort, probePrefix, type Probe } from './features/probes';
 export { spoofedIn } from './features/source-filter';
-export { bridgeName, serviceMac, sourceName, vethName, vxlanName } from './names';
+export {
+  bridgeName,
+  nestedDevice,
+  outerDevice,
+  serviceMac,
+  sourceName,
+  tunnelNetns,
+  tunnelVxlanName,
+  vethName,
+  vxlanName,
+} from './names';
 export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
 export type { OverlayEndpoint, OverlayService, OverlaySettings, OverlayShare } from './share';
 export { bigTcpBytes, trialsOf } from './trials';
+export type { OwnKey, PeerKey, PlannedPeer, Slot, TunnelPlan } from './tunnel-plan';
 export {
   familyOfAddress,
   hasOutbound,

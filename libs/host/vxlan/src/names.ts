@@ -1,8 +1,17 @@
 // Interface names and MAC addresses, derived from ids so that they are the same after a restart, and on all hosts
 // where that matters.
 
+import type { Slot } from './tunnel-plan';
+
 export const bridgeName = 'br0';
+/** A network's VXLAN devices: one sends in the underlay, the other in the tunnel namespace. */
 export const vxlanName = 'vxlan0';
+export const tunnelVxlanName = 'vxlan1';
+
+export const tunnelNetns = (netnsPrefix: string): string => `${netnsPrefix}tunnel`;
+/** The WireGuard device of a slot whose socket is in the underlay, and the one whose packets go inside it through a relay. */
+export const outerDevice = (slot: Slot): string => `wg${slot}`;
+export const nestedDevice = (slot: Slot): string => `wgr${slot}`;
 
 /** The MAC of all service addresses. `16` is locally administered and used for nothing else. */
 export const serviceMac = '16:53:4b:00:00:01';
