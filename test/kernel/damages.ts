@@ -43,6 +43,10 @@ export function damagesOf(object: KernelObject): Damages {
         suppression: `${set} type bridge_slave neigh_suppress ${object.suppressesNeighbors ? 'off' : 'on'}`,
       };
     }
+    case 'peer': {
+      const set = `wg set ${object.device} peer ${object.publicKey}`;
+      return { deleted: `${set} remove` };
+    }
     case 'interface': {
       const isProbe = object.sandbox === object.netns;
       if (object.sandbox === hostNetns) {

@@ -3,7 +3,14 @@
 
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
-import { commandOf, keyOf, type Chain, type Change, type KernelObject } from '@skein/kernel';
+import {
+  commandOf,
+  keyOf,
+  type Chain,
+  type Change,
+  type ForwardingRow,
+  type KernelObject,
+} from '@skein/kernel';
 import { hostRoutes, interfacesOf, NetlinkKernel, underlayLinkOf } from '@skein/netlink';
 
 const sh = (script: string): string =>
@@ -207,7 +214,7 @@ async function failures() {
 async function manyRows() {
   const hex = (number: number): string => number.toString(16).padStart(2, '0');
   const rows = Array.from({ length: 20_000 }, (_, at) => ({
-    ...remoteRow,
+    ...(remoteRow as ForwardingRow),
     mac: `02:01:00:00:${hex(at >> 8)}:${hex(at & 255)}`,
   }));
   const faults = await create(rows);

@@ -39,6 +39,7 @@ export class ReconciledHost {
     const recording: Kernel = {
       namespaces: () => kernel.namespaces(),
       read: (request) => kernel.read(request),
+      peers: (netns) => kernel.peers(netns),
       apply: (changes) => {
         this.#made = this.#made.concat(changes);
         return kernel.apply(changes);

@@ -7,7 +7,9 @@ import {
   Failures,
   hostNetns,
   isFirewall,
+  isTunnelNetns,
   keyOf,
+  needsEndpoint,
   needsOf,
   type Change,
   type Kernel,
@@ -15,6 +17,8 @@ import {
   type KernelObject,
   type Kind,
   type ObjectOf,
+  type Peer,
+  type PeerStatus,
 } from '@skein/kernel';
 import { DesiredState, ownershipOf, type OverlaySettings, type OverlayShare } from '@skein/vxlan';
 import type { Random } from '../random';
@@ -38,6 +42,8 @@ const refusal = (message: string): Refusal => ({ code: 'program_failed', message
 export class SimulatedKernel {
   /** Paths of the sandboxes that exist. */
   readonly sandboxes = new Set<string>();
+  /** What WireGuard tells about a peer. Only the owner of the kernel knows the other hosts, and may replace it. */
+  statusOf = (_peer: Peer): PeerStatus => ({ hasSession: false, receivedBytes: 0, sentBytes: 0 });
   /** By namespace, then by key. */
   private readonly namespaces = new Map<string, Map<string, KernelObject>>([
     [hostNetns, new Map()],
@@ -56,7 +62,9 @@ export class SimulatedKernel {
 
   /** The namespaces of networks. */
   get networks(): string[] {
-    return [...this.namespaces.keys()].filter((netns) => netns !== hostNetns);
+    return [...this.namespaces.keys()].filter(
+      (netns) => netns !== hostNetns && !isTunnelNetns(netns),
+    );
   }
 
   objectsIn(netns: string): KernelObject[] {
@@ -80,10 +88,15 @@ export class SimulatedKernel {
   portFor(time: Time): Kernel {
     const takes = (mostMs: number): Promise<void> => elapsed(time, this.random.next() * mostMs);
     return {
-      namespaces: () => Promise.resolve(this.networks),
+      namespaces: () =>
+        Promise.resolve([...this.namespaces.keys()].filter((each) => each !== hostNetns)),
       read: async ({ netns }) => {
         await takes(this.conditions.readMs);
-        return this.objectsIn(netns);
+        return this.foundIn(netns);
+      },
+      peers: async (netns) => {
+        await takes(this.conditions.readMs);
+        return this.foundIn(netns).filter((each) => each.kind === 'peer');
       },
       apply: async (changes) => {
         const faults: KernelFault[] = [];
@@ -128,7 +141,7 @@ export class SimulatedKernel {
     );
     desired.setShare({ ...share, endpoints });
     for (const netns of this.namespaces.keys()) {
-      desired.kernel.observe(netns, this.objectsIn(netns), ownershipOf(settings.netnsPrefix));
+      desired.kernel.observe(netns, this.foundIn(netns), ownershipOf(settings.netnsPrefix));
     }
     return [...desired.kernel.takeChanges().values()].flat();
   }
@@ -169,8 +182,22 @@ export class SimulatedKernel {
     const key = keyOf(object);
     if (this.namespaces.get(netns)?.delete(key) !== true) return;
     this.announce(netns);
-    if (kind === 'namespace') return void this.namespaces.delete(netns);
+    if (kind === 'namespace') {
+      this.namespaces.delete(netns);
+      const links = isTunnelNetns(netns)
+        ? this.networks.flatMap((each) => this.all(each, 'link'))
+        : [];
+      for (const link of links)
+        if (link.type === 'vxlan' && link.underlay === netns) this.remove(link);
+      return;
+    }
     for (const other of this.objectsIn(netns)) if (needsOf(other).includes(key)) this.remove(other);
+  }
+
+  private foundIn(netns: string): KernelObject[] {
+    return this.objectsIn(netns).map((each) =>
+      each.kind === 'peer' ? { ...each, status: this.statusOf(each) } : each,
+    );
   }
 
   private announce(netns: string): void {
@@ -192,6 +219,12 @@ export class SimulatedKernel {
       (known === undefined) !== (found === undefined || replaces === true)
     ) {
       return refusal(known === undefined ? 'no such device' : 'it exists');
+    }
+    const underlay = 'underlay' in object ? object.underlay : undefined;
+    if (underlay !== undefined && !this.namespaces.has(underlay)) return refusal(`no ${underlay}`);
+    if (object.kind === 'peer' && !needsEndpoint(object, found as Peer | undefined)) {
+      this.store({ ...object, endpoint: (known as Peer | undefined)?.endpoint });
+      return null;
     }
     const sandbox =
       object.kind === 'interface'

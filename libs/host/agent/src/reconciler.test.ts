@@ -29,7 +29,7 @@ let calls: string[];
 function startAgent(): void {
   const port = machine.portFor(atOnce);
   const kernel: Kernel = {
-    namespaces: () => port.namespaces(),
+    ...port,
     read: (request) => (reads.push(request.netns), port.read(request)),
     apply: async (changes) => {
       calls.push('apply');

@@ -1,5 +1,6 @@
 // A change as the shell commands that would make it, for the debug log. The nft commands are the very text that the adapter runs.
 
+import { needsEndpoint, staleDevices } from './difference';
 import type { Change } from './kernel';
 import { keyOf } from './keys';
 import { nftScript } from './nft-script';
@@ -14,6 +15,7 @@ import {
   type Destination,
   type ForwardingRow,
   type Link,
+  type Peer,
   type PeerInterface,
 } from './objects';
 
@@ -36,9 +38,11 @@ export function commandOf(change: Change): string {
       return isPut ? linkCommands(object, change).join('; ') : `${ip} link del dev ${object.name}`;
     case 'port': {
       const set = `${ip} link set dev ${object.device}`;
-      const flags = `learning ${onOff(object.isLearning)} flood ${onOff(object.isFlooding)} neigh_suppress ${onOff(object.suppressesNeighbors)}${object.isHairpin ? ' hairpin on' : ''}`;
+      const flags = `learning ${onOff(object.isLearning)} flood ${onOff(object.isFlooding)} neigh_suppress ${onOff(object.suppressesNeighbors)}${object.isHairpin ? ' hairpin on' : ''}${object.isIsolated ? ' isolated on' : ''}`;
       return `${set} master ${object.bridge}; ${set} type bridge_slave ${flags}; ${set} ${upDown(object.isUp)}`;
     }
+    case 'peer':
+      return `${inside(netns)}wg set ${object.device} peer ${object.publicKey} ${isPut ? peerWords(object, change) : 'remove'}`;
     case 'interface':
       return interfaceCommands(object).join('; ');
     case 'address':
@@ -129,6 +133,13 @@ function forwardingCommand({ family, devices }: Forwarding, isPut: boolean): str
   return `sysctl -w ${settings.map((setting) => `net/${family}/conf/${setting}`).join(' ')}`;
 }
 
+function peerWords(peer: Peer, { found }: Change): string {
+  const endpoint = needsEndpoint(peer, found as Peer | undefined)
+    ? ` endpoint ${peer.endpoint}`
+    : '';
+  return `allowed-ips '${peer.allowed.join(',')}' persistent-keepalive ${peer.keepaliveSeconds ?? 'off'}${endpoint}`;
+}
+
 function linkCommands(link: Link, { found, replaces }: Change): string[] {
   const [ip, device] = [`ip -n ${link.netns} link`, `dev ${link.name}`];
   const isNew = replaces === true || found === undefined;
@@ -143,6 +154,7 @@ function linkCommands(link: Link, { found, replaces }: Change): string[] {
     ...(isNew ? [creationOf(link)] : []),
     `${ip} set ${device} ${sizes(link)} group ${linkGroup} addrgenmode none`,
     ...(hasOtherMac ? [`${ip} set ${device} address ${link.mac}`] : []),
+    ...(link.type === 'wireguard' ? [`${ip} set ${device} up`] : []),
     ...('isUp' in link ? [`${ip} set ${device} ${upDown(link.isUp === true)}`] : []),
   ];
 }
@@ -152,8 +164,12 @@ function creationOf(link: Link): string {
   const add = `ip -n ${netns} link add name ${name}`;
   if (link.type === 'bridge') return `${add} address ${link.mac} type bridge`;
   if (link.type === 'vxlan') {
-    const tunnel = `id ${link.vni} local ${link.local} dstport ${link.udpPort} ${link.isLearning ? '' : 'no'}learning`;
-    return `ip link add name ${name} netns ${netns} type vxlan ${tunnel}`;
+    const tunnel = `id ${link.vni}${link.local ? ` local ${link.local}` : ''} dstport ${link.udpPort} ${link.isLearning ? '' : 'no'}learning`;
+    return `${inside(link.underlay ?? hostNetns)}ip link add name ${name} netns ${netns} type vxlan ${tunnel}`;
+  }
+  if (link.type === 'wireguard') {
+    const set = `wg set ${name} listen-port ${link.port} private-key <that of ${link.publicKey}>`;
+    return `${inside(link.underlay ?? hostNetns)}ip link add name ${name} netns ${netns} type wireguard; ${inside(netns)}${set}`;
   }
   if (link.type === 'other' || link.peer === undefined) return add;
   const { peer } = link;
@@ -187,5 +203,8 @@ function rowCommands(row: ForwardingRow, { action, found, replaces }: Change): s
       ? []
       : [`replace ${mac} dev ${tunnel.device} self static ${target(tunnel.destination)}`]),
     ...(port === null ? [] : [`replace ${mac} dev ${port} master static`]),
+    ...staleDevices(row, found as ForwardingRow | undefined)
+      .filter((device) => !replaces || device !== (found as ForwardingRow).tunnel?.device)
+      .map((device) => `del ${mac} dev ${device} self`),
   ];
 }

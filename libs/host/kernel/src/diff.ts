@@ -37,6 +37,7 @@ const steps: readonly Step[] = [
   // After the firewall, since they may turn on forwarding.
   'put sysctl',
   'put forwarding',
+  'put peer',
   'put interface',
   'put route',
   'put rule',
@@ -47,6 +48,7 @@ const steps: readonly Step[] = [
   'remove flood',
   'remove fdb',
   'remove neighbor',
+  'remove peer',
   'remove claim',
   // Last, so that the next packet of a deleted connection finds its new way.
   'put translation',

@@ -7,6 +7,7 @@ import type {
   ForwardingRow,
   KernelObject,
   Link,
+  Peer,
   PeerInterface,
   Port,
   Translation,
@@ -19,6 +20,8 @@ export interface Difference {
   readonly replaces?: true;
   /** Correcting it deletes objects that need it. */
   readonly resets?: true;
+  /** Correcting it does not count as a repair. */
+  readonly follows?: true;
 }
 
 /** Null if the found object is as wanted. */
@@ -34,9 +37,12 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
       return ofLink(wanted, like(wanted));
     case 'port': {
       const flags = ['isLearning', 'isFlooding', 'suppressesNeighbors', 'isUp'] as const;
-      const [one, other] = [wanted, like(wanted)].map((port) => ({ isHairpin: false, ...port }));
-      return inFields(one as Port, other as Port, ['bridge', ...flags, 'isHairpin']);
+      const defaults = { isHairpin: false, isIsolated: false };
+      const [one, other] = [wanted, like(wanted)].map((port) => ({ ...defaults, ...port }));
+      return inFields(one as Port, other as Port, ['bridge', ...flags, 'isHairpin', 'isIsolated']);
     }
+    case 'peer':
+      return ofPeer(wanted, like(wanted));
     case 'interface':
       return ofInterface(wanted, like(wanted));
     case 'neighbor':
@@ -89,7 +95,12 @@ function replacing(difference: Difference | null): Difference | null {
 
 function ofLink(wanted: Link, found: Link): Difference | null {
   if (wanted.type === 'vxlan' && found.type === 'vxlan') {
-    const fixed = inFields(wanted, found, ['vni', 'local', 'udpPort', 'isLearning']);
+    const fixed = inFields(wanted, found, ['vni', 'underlay', 'local', 'udpPort', 'isLearning']);
+    return replacing(fixed) ?? ofSizes(wanted, found);
+  }
+  if (wanted.type === 'wireguard' && found.type === 'wireguard') {
+    // A device that was down has lost its routes and sessions, and the program may have lost its port.
+    const fixed = inFields(wanted, found, ['publicKey', 'port', 'isDown']);
     return replacing(fixed) ?? ofSizes(wanted, found);
   }
   if (wanted.type === 'bridge' && found.type === 'bridge') {
@@ -105,6 +116,26 @@ function ofLink(wanted: Link, found: Link): Difference | null {
     return ofSizes(wanted, found) ?? (wanted.isUp ? inFields(wanted, found, ['isUp']) : null);
   }
   return replacing(inFields(wanted, found, ['type']));
+}
+
+function ofPeer(wanted: Peer, found: Peer): Difference | null {
+  const [allowed, foundAllowed] = [new Set(wanted.allowed), new Set(found.allowed)];
+  const missing = wanted.allowed.find((each) => !foundAllowed.has(each));
+  if (missing !== undefined) return { reason: `allowed address ${missing} missing` };
+  const left = found.allowed.find((each) => !allowed.has(each));
+  if (left !== undefined) return { reason: `allowed address ${left} is not wanted` };
+  const [seconds, foundSeconds] = [wanted.keepaliveSeconds ?? 0, found.keepaliveSeconds ?? 0];
+  if (seconds !== foundSeconds) return unequal('keepalive', seconds, foundSeconds);
+  if (!needsEndpoint(wanted, found)) return null;
+  return { ...unequal('endpoint', wanted.endpoint, found.endpoint), follows: true };
+}
+
+/**
+ * The endpoint is written when another one is wanted than before. One that was read from the kernel stays while it has a session: the peer
+ * has roamed there, and may be reachable nowhere else.
+ */
+export function needsEndpoint({ endpoint }: Peer, found: Peer | undefined): boolean {
+  return endpoint !== undefined && endpoint !== found?.endpoint && !found?.status?.hasSession;
 }
 
 function ofSizes<T extends Link | PeerInterface>(wanted: T, found: T): Difference | null {
@@ -137,11 +168,20 @@ function ofForwarding(wanted: Forwarding, found: Forwarding): Difference | null 
 
 function ofRow(wanted: ForwardingRow, found: ForwardingRow): Difference | null {
   const [vtep, foundVtep] = [wanted.tunnel?.destination, found.tunnel?.destination];
-  if (vtep === foundVtep) return inFields(wanted, found, ['port']);
+  if (vtep === foundVtep) {
+    const [other] = staleDevices(wanted, found);
+    return inFields(wanted, found, ['port']) ?? (other ? { reason: `row on ${other}` } : null);
+  }
   // The kernel replaces a single VTEP in place. For a nexthop group it reports success without a change.
   const isInPlace = foundVtep === undefined || (vtep !== undefined && !foundVtep.includes(' '));
   const difference = unequal('vtep', vtep, foundVtep);
   return isInPlace ? difference : { ...difference, replaces: true };
+}
+
+/** The VXLAN devices that have a row for the MAC, other than the wanted one. */
+export function staleDevices(wanted: ForwardingRow, found: ForwardingRow | undefined): string[] {
+  const devices = [found?.tunnel?.device ?? [], found?.otherDevices ?? []].flat();
+  return devices.filter((device) => device !== wanted.tunnel?.device);
 }
 
 function ofTranslation(wanted: Translation, found: Translation): Difference | null {

@@ -27,10 +27,12 @@ export class Failures {
     const { netns } = object;
     if (needsOf(object).some((key) => this.#keys.has(`${netns} ${key}`))) return true;
     // Invariant: no port forwards frames without its filter, or without the guard of its network.
-    // Neither does a link to the host, nor the host itself.
-    const isOfHost =
-      object.kind === 'forwarding' || (object.kind === 'interface' && object.sandbox === hostNetns);
-    const devices = object.kind === 'port' ? [object.device, allPorts] : isOfHost ? [allPorts] : [];
+    // Neither does a link to the host, nor the host itself, nor a peer of the tunnel.
+    const needsAll =
+      object.kind === 'forwarding' ||
+      object.kind === 'peer' ||
+      (object.kind === 'interface' && object.sandbox === hostNetns);
+    const devices = object.kind === 'port' ? [object.device, allPorts] : needsAll ? [allPorts] : [];
     return devices.some((device) => this.#unfiltered.has(`${netns} ${device}`));
   }
 }

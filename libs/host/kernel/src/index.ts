@@ -1,6 +1,7 @@
 // A kernel's network state as data, and the changes between two such states. Pure, and the same for all features.
 
 export { commandOf } from './command-of';
+export { needsEndpoint, staleDevices } from './difference';
 export { nftScript } from './nft-script';
 export { Failures } from './failures';
 export type * from './kernel';

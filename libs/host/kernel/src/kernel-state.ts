@@ -3,7 +3,7 @@
 import type { ObjectsByKey } from './diff';
 import type { Change, ReadRequest } from './kernel';
 import { NamespaceState, type Ownership } from './namespace-state';
-import { hostNetns, type Claim, type KernelObject, type Sysctl } from './objects';
+import { hostNetns, isTunnelNetns, type Claim, type KernelObject, type Sysctl } from './objects';
 
 export class KernelState {
   readonly #namespaces = new Map<string, NamespaceState>();
@@ -33,14 +33,18 @@ export class KernelState {
     const sysctls: Sysctl[] = [];
     const claims: Claim[] = [];
     const sandboxes = new Map<string, string>();
+    const underlays = new Map<string, string>();
     for (const object of this.wantedIn(netns).values()) {
+      if (object.kind === 'link' && object.type === 'vxlan' && object.underlay !== undefined) {
+        underlays.set(object.name, object.underlay);
+      }
       if (object.kind === 'sysctl') sysctls.push(object);
       if (object.kind === 'claim') claims.push(object);
       if (object.kind === 'interface' && object.sandbox !== null) {
         sandboxes.set(object.device, object.sandbox);
       }
     }
-    return { netns, tablePrefix, sysctls, claims, sandboxes };
+    return { netns, tablePrefix, sysctls, claims, sandboxes, underlays };
   }
 
   observe(netns: string, objects: readonly KernelObject[], ownership: Ownership): void {
@@ -49,11 +53,11 @@ export class KernelState {
 
   /**
    * The changes of each touched namespace. Removed namespaces come first, since they free their VNI. Then comes the host's, so that frames
-   * of a new member are accepted before it gets any.
+   * of a new member are accepted before it gets any, and then the tunnel's, which is the underlay of networks.
    */
   takeChanges(): Map<string, Change[]> {
     const rank = (netns: string): number =>
-      netns === hostNetns ? 1 : this.wantedIn(netns).size === 0 ? 0 : 2;
+      netns === hostNetns ? 1 : this.wantedIn(netns).size === 0 ? 0 : isTunnelNetns(netns) ? 2 : 3;
     const touched = [...this.#touched].sort((one, other) => rank(one) - rank(other));
     this.#touched.clear();
     return new Map(touched.map((netns) => [netns, this.#namespaces.get(netns)?.changes() ?? []]));

@@ -1,6 +1,6 @@
 // The port to a kernel. libs/host/netlink implements it for Linux, and the simulation in memory. Neither knows what objects are for.
 
-import type { Claim, KernelObject, Sysctl } from './objects';
+import type { Claim, KernelObject, Peer, Sysctl } from './objects';
 
 /** Repeating a change does no harm, and neither does removing an object that is gone. */
 export interface Change {
@@ -34,13 +34,17 @@ export interface ReadRequest {
   readonly claims?: readonly Claim[];
   /** Where to look for the other ends of veths, by name of the veth. */
   readonly sandboxes: ReadonlyMap<string, string>;
+  /** The expected `underlay` of the VXLAN devices that have one, by their name. */
+  readonly underlays?: ReadonlyMap<string, string>;
 }
 
 export interface Kernel {
-  /** The names of the networks' namespaces, including those of which only the file is left. */
+  /** The names of the networks' and the tunnel's namespaces, including those of which only the file is left. */
   namespaces(): Promise<string[]>;
   /** The objects of one namespace; none if it does not exist. Of the host's own namespace, only the firewall and forwarding. */
   read(request: ReadRequest): Promise<KernelObject[]>;
+  /** Only the peers of a namespace's WireGuard devices, with their status. Much cheaper than `read`. */
+  peers(netns: string): Promise<Peer[]>;
   /**
    * Makes the changes in order, and returns those that were not made. The changes of a namespace stand together, and so do those of its
    * firewall, which are one transaction.

@@ -15,6 +15,8 @@ export function keyOf(object: KernelObject): string {
     case 'port':
     case 'interface':
       return `${object.kind} ${object.device}`;
+    case 'peer':
+      return `peer ${object.publicKey} on ${object.device}`;
     case 'address':
     case 'neighbor':
       return `${object.kind} ${object.address} on ${object.device}`;
@@ -69,6 +71,7 @@ export function needsOf(object: KernelObject): string[] {
       return [namespaceKey];
     case 'port':
       return [`link ${object.device}`, `link ${object.bridge}`];
+    case 'peer':
     case 'interface':
     case 'address':
     case 'neighbor':

@@ -3,7 +3,10 @@
 
 /** The `netns` of objects in the host's own namespace. Other values: the name of a network's namespace, or the path of a sandbox. */
 export const hostNetns = 'host';
-/** Where the other end of a veth was found if the expected namespace exists but does not have it. */
+/** The namespace with the host's WireGuard devices. */
+export const tunnelNetns = (netnsPrefix: string): string => `${netnsPrefix}tunnel`;
+export const isTunnelNetns = (netns: string): boolean => netns.endsWith(tunnelNetns(''));
+/** Where the other end of a veth, or an underlay, was found if it is not in the expected namespace. */
 export const otherNetns = 'another namespace';
 
 interface Base {
@@ -76,13 +79,28 @@ export interface Bridge extends LinkBase {
   readonly isUp: boolean;
 }
 
-/** Created from the host's namespace, whose underlay it then uses. It stays down until it is a port. */
+/** It stays down until it is a port. */
 export interface Vxlan extends LinkBase {
   readonly type: 'vxlan';
   readonly vni: number;
-  readonly local: string;
+  /** The namespace of its UDP socket, with which the kernel deletes it. Absent: the host's. */
+  readonly underlay?: string;
+  /** Absent: the route chooses the source, which is IPv4. */
+  readonly local?: string;
   readonly udpPort: number;
   readonly isLearning: boolean;
+}
+
+/** A device of the kernel's module, or else of the program wireguard-go. Its name has at most four characters. It is always up. */
+export interface Wireguard extends LinkBase {
+  readonly type: 'wireguard';
+  /** In base64, as all keys. The adapter looks up the private key, which is in no object. */
+  readonly publicKey: string;
+  readonly port: number;
+  /** The namespace of its UDP socket. Absent: the host's. The kernel does not tell it, so it is never compared. */
+  readonly underlay?: string;
+  /** Only in found state. */
+  readonly isDown?: true;
 }
 
 export interface Veth extends LinkBase {
@@ -108,7 +126,33 @@ export interface OtherLink extends LinkBase {
   readonly type: 'other';
 }
 
-export type Link = Bridge | Vxlan | Veth | OtherLink;
+export type Link = Bridge | Vxlan | Wireguard | Veth | OtherLink;
+
+/** A peer of a WireGuard device. It is added only after the firewall of its namespace is written. */
+export interface Peer extends Base {
+  readonly kind: 'peer';
+  readonly device: string;
+  readonly publicKey: string;
+  /** With prefix length, in any order. An address belongs to one peer of a device. */
+  readonly allowed: readonly string[];
+  /** `192.0.2.1:51830` or `[2001:db8::1]:51830`. WireGuard changes it when the peer roams: see `needsEndpoint`. */
+  readonly endpoint?: string;
+  readonly keepaliveSeconds?: number;
+  /** Only in found state. */
+  readonly status?: PeerStatus;
+}
+
+export interface PeerStatus {
+  /** By the wall clock. Absent: there was none. */
+  readonly lastHandshakeMs?: number;
+  /** The last handshake is younger than `sessionMs`. */
+  readonly hasSession: boolean;
+  readonly receivedBytes: number;
+  readonly sentBytes: number;
+}
+
+/** WireGuard uses the keys of a handshake for this long. While there is traffic, it repeats the handshake every two minutes. */
+export const sessionMs = 180_000;
 
 /** A link as a port of a bridge. It is up only after the firewall of its namespace is written. */
 export interface Port extends Base {
@@ -121,6 +165,8 @@ export interface Port extends Base {
   readonly suppressesNeighbors: boolean;
   /** Frames may leave by the port on which they came. Default: false. */
   readonly isHairpin?: boolean;
+  /** No frame passes between two such ports. Default: false. */
+  readonly isIsolated?: boolean;
 }
 
 /**
@@ -204,6 +250,8 @@ export interface ForwardingRow extends Base {
   readonly port: string | null;
   /** The row of the VXLAN device. Absent: it has none. */
   readonly tunnel?: TunnelRow;
+  /** Only in found state: further VXLAN devices with a row. */
+  readonly otherDevices?: readonly string[];
 }
 
 export interface TunnelRow {
@@ -327,6 +375,7 @@ export type KernelObject =
   | Sysctl
   | Forwarding
   | Link
+  | Peer
   | Port
   | PeerInterface
   | Address

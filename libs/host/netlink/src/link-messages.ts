@@ -39,7 +39,7 @@ const IFLA = {
 const packetLimits = [41, 58, 63, 64];
 const IFLA_INFO = { KIND: 1, DATA: 2, SLAVE_KIND: 4, SLAVE_DATA: 5 };
 const IFLA_VXLAN = { ID: 1, LOCAL: 4, LEARNING: 7, PORT: 15, LOCAL6: 17 };
-const IFLA_BRPORT = { MODE: 4, LEARNING: 8, UNICAST_FLOOD: 9, NEIGH_SUPPRESS: 32 };
+const IFLA_BRPORT = { MODE: 4, LEARNING: 8, UNICAST_FLOOD: 9, NEIGH_SUPPRESS: 32, ISOLATED: 33 };
 const VETH_INFO_PEER = 1;
 const IFLA_INET6_ADDR_GEN_MODE = 8;
 const IN6_ADDR_GEN_MODE_NONE = 1;
@@ -62,14 +62,17 @@ export interface FoundLink {
   /** The most that its driver can segment, by size and by number of segments. 0 before Linux 5.19. */
   readonly tsoMaxBytes: number;
   readonly isUp: boolean;
-  /** Of a veth: the index of its other end, and the id of that end's namespace unless it is the same. */
+  /** Of a veth: the index of its other end, and the id of that end's namespace unless it is the same. Of a VXLAN device: that of its underlay. */
   readonly peerIndex: number;
   readonly peerNamespaceId: number | undefined;
   readonly vxlan?: Pick<Vxlan, 'vni' | 'local' | 'udpPort' | 'isLearning'>;
   /** Of the bridge or bond that it belongs to. */
   readonly masterIndex: number | undefined;
   readonly bridgeIndex?: number;
-  readonly port: Pick<Port, 'isLearning' | 'isFlooding' | 'suppressesNeighbors' | 'isHairpin'>;
+  readonly port: Pick<
+    Port,
+    'isLearning' | 'isFlooding' | 'suppressesNeighbors' | 'isHairpin' | 'isIsolated'
+  >;
 }
 
 /** What a request changes. Absent: it stays as it is. */
@@ -116,6 +119,7 @@ export function setPortFlags({
   isFlooding,
   suppressesNeighbors,
   isHairpin = false,
+  isIsolated = false,
 }: Port): Request {
   const flags = nested(
     IFLA_INFO.SLAVE_DATA,
@@ -123,6 +127,7 @@ export function setPortFlags({
     u8(IFLA_BRPORT.UNICAST_FLOOD, isFlooding),
     u8(IFLA_BRPORT.NEIGH_SUPPRESS, suppressesNeighbors),
     u8(IFLA_BRPORT.MODE, isHairpin),
+    u8(IFLA_BRPORT.ISOLATED, isIsolated),
   );
   return setLink(device, {}, nested(IFLA.LINKINFO, flags));
 }
@@ -145,7 +150,9 @@ export function addVxlan(
     [...partsOf(name, { mtu }), u32(IFLA.NET_NS_FD, into)],
     'vxlan',
     u32(IFLA_VXLAN.ID, vni),
-    ipAttribute(local.includes(':') ? IFLA_VXLAN.LOCAL6 : IFLA_VXLAN.LOCAL, local),
+    ...(local === undefined
+      ? []
+      : [ipAttribute(local.includes(':') ? IFLA_VXLAN.LOCAL6 : IFLA_VXLAN.LOCAL, local)]),
     be16(IFLA_VXLAN.PORT, udpPort),
     u8(IFLA_VXLAN.LEARNING, isLearning),
   );
@@ -206,6 +213,7 @@ export function parseLink(body: Buffer): FoundLink {
       isFlooding: port.number(IFLA_BRPORT.UNICAST_FLOOD) === 1,
       suppressesNeighbors: port.number(IFLA_BRPORT.NEIGH_SUPPRESS) === 1,
       ...(port.number(IFLA_BRPORT.MODE) === 1 && { isHairpin: true }),
+      ...(port.number(IFLA_BRPORT.ISOLATED) === 1 && { isIsolated: true }),
     },
   };
 }
@@ -213,7 +221,7 @@ export function parseLink(body: Buffer): FoundLink {
 function parseVxlan(data: Attributes): FoundLink['vxlan'] {
   return {
     vni: data.number(IFLA_VXLAN.ID) ?? 0,
-    local: data.ip(IFLA_VXLAN.LOCAL) ?? data.ip(IFLA_VXLAN.LOCAL6) ?? '',
+    local: data.ip(IFLA_VXLAN.LOCAL) ?? data.ip(IFLA_VXLAN.LOCAL6),
     udpPort: data.bytes(IFLA_VXLAN.PORT)?.readUInt16BE() ?? 0,
     isLearning: data.number(IFLA_VXLAN.LEARNING) === 1,
   };

@@ -1,8 +1,8 @@
-// The files of the networks' namespaces, in the same form as `ip netns` uses: one file for each namespace, which is mounted on it.
+// The files of the networks' and the tunnel's namespaces, in the same form as `ip netns` uses: one file for each namespace, which is mounted on it.
 
 import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hostNetns } from '@skein/kernel';
+import { hostNetns, tunnelNetns } from '@skein/kernel';
 import { check, inNewNamespace, ownNamespace, type Libc } from './libc';
 
 export interface KernelSettings {
@@ -22,7 +22,7 @@ export class NamespaceFiles {
   constructor({ netnsDir, netnsPrefix: prefix }: KernelSettings) {
     if (!/^[a-z][a-z0-9-]{0,31}$/.test(prefix)) throw new Error(`'${prefix}' is not a prefix`);
     this.#directory = netnsDir;
-    this.#pattern = new RegExp(`^${prefix}[0-9]{1,8}$`);
+    this.#pattern = new RegExp(`^${prefix}([0-9]{1,8}|${tunnelNetns('')})$`);
   }
 
   pathOf(name: string): string {

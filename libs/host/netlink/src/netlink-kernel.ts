@@ -3,14 +3,23 @@
 
 import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
-import type { Change, Kernel, KernelFault, KernelObject, ReadRequest } from '@skein/kernel';
+import type { Change, Kernel, KernelFault, KernelObject, Peer, ReadRequest } from '@skein/kernel';
 import { NamespaceFiles, type KernelSettings } from './namespace-files';
 
 /** Lists of changes and results travel as JSON. */
 export type Call =
   | { readonly verb: 'read'; readonly request: ReadRequest }
-  | { readonly verb: 'apply'; readonly changes: string }
+  | { readonly verb: 'peers'; readonly netns: string }
+  | { readonly verb: 'apply'; readonly changes: string; readonly privateKeys: PrivateKeys }
   | { readonly verb: 'close' };
+
+/** By public key. */
+export type PrivateKeys = ReadonlyMap<string, string | undefined>;
+
+export interface NetlinkSettings extends KernelSettings {
+  /** For WireGuard devices. Both keys are in base64. */
+  readonly privateKeyOf?: (publicKey: string) => string | undefined;
+}
 
 export interface Answer {
   readonly id: number;
@@ -21,12 +30,14 @@ export interface Answer {
 export class NetlinkKernel implements Kernel {
   readonly #settings: KernelSettings;
   readonly #files: NamespaceFiles;
+  readonly #privateKeyOf: NetlinkSettings['privateKeyOf'];
   readonly #waiting = new Map<number, (answer: Answer) => void>();
   #worker: Worker | undefined;
   #lastId = 0;
   #isClosed = false;
 
-  constructor({ netnsDir, netnsPrefix }: KernelSettings) {
+  constructor({ netnsDir, netnsPrefix, privateKeyOf }: NetlinkSettings) {
+    this.#privateKeyOf = privateKeyOf;
     this.#settings = { netnsDir, netnsPrefix };
     this.#files = new NamespaceFiles(this.#settings);
   }
@@ -44,10 +55,19 @@ export class NetlinkKernel implements Kernel {
     return this.#call({ verb: 'read', request });
   }
 
+  peers(netns: string): Promise<Peer[]> {
+    return this.#call({ verb: 'peers', netns });
+  }
+
   async apply(changes: readonly Change[]): Promise<KernelFault[]> {
     if (changes.length === 0) return [];
     try {
-      return await this.#call({ verb: 'apply', changes: JSON.stringify(changes) });
+      const privateKeys = new Map<string, string | undefined>();
+      for (const { object } of changes) {
+        if (object.kind !== 'link' || object.type !== 'wireguard') continue;
+        privateKeys.set(object.publicKey, this.#privateKeyOf?.(object.publicKey));
+      }
+      return await this.#call({ verb: 'apply', changes: JSON.stringify(changes), privateKeys });
     } catch (thrown) {
       const { message } = thrown as Error;
       return changes.map((_, at) => ({ at, code: 'program_failed', message }));

@@ -64,6 +64,8 @@ async function answer(call: Call): Promise<unknown> {
   switch (call.verb) {
     case 'read':
       return read(machine, call.request);
+    case 'peers':
+      return [];
     case 'apply':
       return new ChangeRun(machine).apply(JSON.parse(call.changes) as Change[]);
     case 'close':

@@ -84,10 +84,14 @@ export class OpenNamespace {
 
   /** The other end of a veth of this namespace, if `other` has it. Indexes alone don't tell: each namespace counts from 1. */
   peerOf(veth: FoundLink, other: OpenNamespace): FoundLink | undefined {
-    const id = other.inode === this.inode ? undefined : this.#idOf(other);
-    if (veth.type !== 'veth' || veth.peerNamespaceId !== id) return undefined;
+    if (veth.type !== 'veth' || !this.leadsTo(veth, other)) return undefined;
     const peer = other.link(veth.peerIndex);
     return peer?.type === 'veth' && peer.peerIndex === veth.index ? peer : undefined;
+  }
+
+  /** Whether `other` has the other end of a veth of this namespace, or the underlay of a VXLAN device. */
+  leadsTo(link: FoundLink, other: OpenNamespace): boolean {
+    return link.peerNamespaceId === (other.inode === this.inode ? undefined : this.#idOf(other));
   }
 
   #idOf(other: OpenNamespace): number | undefined {

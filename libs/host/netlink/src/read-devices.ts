@@ -7,6 +7,7 @@ import {
   type KernelObject,
   type Link,
   type ReadRequest,
+  type Vxlan,
 } from '@skein/kernel';
 import { getAddresses, parseAddress } from './address-messages';
 import { loopbackIndex, type FoundLink } from './link-messages';
@@ -19,7 +20,7 @@ export type Open = (netns: string) => OpenNamespace | undefined;
 
 export async function readDevices(
   namespace: OpenNamespace,
-  { netns, sysctls, sandboxes }: ReadRequest,
+  { netns, sysctls, sandboxes, underlays }: ReadRequest,
   open: Open,
 ): Promise<KernelObject[]> {
   const objects: KernelObject[] = [{ kind: 'namespace', netns }];
@@ -39,7 +40,9 @@ export async function readDevices(
   const names = new Map(links.map(({ index, name }) => [index, name]));
   for (const link of links) {
     const sandbox = link.type === 'veth' ? sandboxes.get(link.name) : undefined;
-    if (sandbox === undefined) objects.push(linkOf(netns, link));
+    const underlay = link.type === 'vxlan' ? underlays?.get(link.name) : undefined;
+    if (underlay !== undefined) objects.push(readVxlan(namespace, netns, link, underlay, open));
+    else if (sandbox === undefined) objects.push(linkOf(netns, link));
     else objects.push(...(await readVeth(namespace, netns, link, sandbox, open)));
     const bridge = names.get(link.bridgeIndex ?? 0);
     if (bridge === undefined) continue;
@@ -72,6 +75,23 @@ function linkOf(netns: string, link: FoundLink): Link {
   if (type === 'bridge') return { ...base, type, mac, isUp };
   if (vxlan !== undefined) return { ...base, type: 'vxlan', ...vxlan };
   return type === 'veth' ? { ...base, type, isUp } : { ...base, type: 'other' };
+}
+
+/** A namespace whose file was replaced may live on, and with it the devices that use it. */
+function readVxlan(
+  namespace: OpenNamespace,
+  netns: string,
+  link: FoundLink,
+  underlay: string,
+  open: Open,
+): Vxlan {
+  const other = open(underlay);
+  try {
+    const isThere = other !== undefined && namespace.leadsTo(link, other);
+    return { ...(linkOf(netns, link) as Vxlan), underlay: isThere ? underlay : otherNetns };
+  } finally {
+    other?.close();
+  }
 }
 
 async function readVeth(
@@ -125,7 +145,7 @@ async function readVeth(
   }
 }
 
-/** Joins the bridge's row and the VXLAN device's rows of each MAC. */
+/** Joins the bridge's row and the VXLAN devices' rows of each MAC. */
 async function readRows(
   { socket }: OpenNamespace,
   netns: string,
@@ -139,7 +159,9 @@ async function readRows(
     const row = rows.get(mac) ?? { kind: 'fdb', netns, mac, port: null };
     if (destination === undefined) rows.set(mac, { ...row, port: device });
     else if (mac === floodMac) floods.push({ kind: 'flood', netns, device, destination });
-    else {
+    else if (row.tunnel !== undefined && row.tunnel.device !== device) {
+      rows.set(mac, { ...row, otherDevices: [...(row.otherDevices ?? []), device] });
+    } else {
       const earlier = row.tunnel?.destination ?? destination;
       // A list that changes while it is read may have a row twice.
       const all = earlier === destination ? destination : `${earlier}, ${destination}`;

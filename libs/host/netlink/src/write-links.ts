@@ -9,6 +9,7 @@ import {
   type PeerInterface,
   type Port,
   type Veth,
+  type Vxlan,
 } from '@skein/kernel';
 import { putAddress } from './address-messages';
 import type { Request } from './codec';
@@ -79,11 +80,22 @@ function createLink(namespace: OpenNamespace, link: Link, open: Open): void {
     case 'bridge':
       return namespace.socket.run(addBridge(link.name, link.mac));
     case 'vxlan':
-      return within(open, hostNetns, (host) => host.socket.run(addVxlan(link, namespace.file)));
+      return createVxlan(namespace, link, open);
     case 'veth':
       return createVeth(namespace, link, open);
+    case 'wireguard':
     case 'other':
       throw new Error(`${link.name} has a type that Skein does not create`);
+  }
+}
+
+function createVxlan(namespace: OpenNamespace, link: Vxlan, open: Open): void {
+  const underlay = open(link.underlay ?? hostNetns);
+  if (underlay === undefined) throw new Error(`The namespace ${link.underlay} does not exist`);
+  try {
+    underlay.socket.run(addVxlan(link, namespace.file));
+  } finally {
+    underlay.close();
   }
 }
 

@@ -1,6 +1,12 @@
 // The requests for addresses, routes, routing rules, neighbor entries and forwarding rows. They need no answer, so many are sent at once.
 
-import { isMarked, type Change, type ForwardingRow, type ObjectOf } from '@skein/kernel';
+import {
+  isMarked,
+  staleDevices,
+  type Change,
+  type ForwardingRow,
+  type ObjectOf,
+} from '@skein/kernel';
 import { deleteAddress, putAddress } from './address-messages';
 import type { Request } from './codec';
 import { addRoute, addRule, deleteRoute, deleteRule } from './route-messages';
@@ -42,16 +48,25 @@ export function rowRequests(change: Change, indexOf: IndexOf): Request[] {
       // A tunnel's row stays if the MAC moves to a local port, and one with a nexthop group can't be changed in place.
       const old = change.replaces ? ((change.found ?? row) as ForwardingRow) : undefined;
       const removals = old === undefined ? [] : removalsOf({ ...old, port: null }, indexOf);
-      return [...removals, ...forwardingPuts(row, existing)];
+      const stale = staleDevices(row, change.found as ForwardingRow | undefined);
+      return [
+        ...removals,
+        ...forwardingPuts(row, existing, stale.length > 0),
+        ...stale
+          .flatMap((device) => indexOf(device) ?? [])
+          .map((at) => deleteRow(at, NTF.SELF, row.mac)),
+      ];
     }
   }
 }
 
+/** One request writes the bridge's row first. So a MAC that `isMoving` from another VXLAN device takes two, and loses no frame. */
 function forwardingPuts(
   { mac, port, tunnel }: ForwardingRow,
   indexOf: (device: string) => number,
+  isMoving: boolean,
 ): Request[] {
-  if (tunnel?.device === port) {
+  if (tunnel?.device === port && !isMoving) {
     return [putRow(indexOf(port), NTF.SELF | NTF.MASTER, mac, tunnel.destination)];
   }
   return [
@@ -85,7 +100,9 @@ function removalsOf(row: Row, indexOf: IndexOf): Request[] {
     case 'fdb':
       return [
         ...on(row.port, (index) => deleteRow(index, NTF.MASTER, row.mac)),
-        ...on(row.tunnel?.device, (index) => deleteRow(index, NTF.SELF, row.mac)),
+        ...[row.tunnel?.device, ...(row.otherDevices ?? [])].flatMap((device) =>
+          on(device, (index) => deleteRow(index, NTF.SELF, row.mac)),
+        ),
       ];
   }
 }
