@@ -15,6 +15,7 @@ interface NetworkOption {
 }
 
 const networkOptions: Record<keyof HostOptions, NetworkOption> = {
+  encrypted: { flag: 'encrypted', help: 'encrypt traffic between hosts with WireGuard' },
   multicast: {
     flag: 'multicast',
     help: 'forward broadcast and multicast between hosts',

@@ -1,10 +1,10 @@
 // The checks of `skein doctor` about the underlay of hosts: whether it limits the MTU of a network, and whether it could use BIG TCP.
 
 import type { HostView, NetworkView } from '@skein/contracts';
-import { overlayMtuOf } from '@skein/share';
+import { mtuIn } from '@skein/share';
 import type { Finding } from './finding';
 
-type Network = Pick<NetworkView, 'name' | 'mtu' | 'hosts'>;
+type Network = Pick<NetworkView, 'name' | 'mtu' | 'hosts'> & Parameters<typeof mtuIn>[0];
 type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu'>;
 
 const maxNamedHosts = 5;
@@ -17,10 +17,11 @@ export function mtuFindings(networks: readonly Network[], hosts: readonly Host[]
   });
 }
 
-function mtuFinding({ name, mtu }: Network, hosts: readonly Host[]): Finding | undefined {
-  const sizes = hosts.map(overlayMtuOf);
+function mtuFinding(network: Network, hosts: readonly Host[]): Finding | undefined {
+  const { name, mtu } = network;
+  const sizes = hosts.map((host) => mtuIn(network, host));
   const [least, most] = [Math.min(...sizes), Math.max(...sizes)];
-  const tight = hosts.filter((host) => overlayMtuOf(host) < (mtu ?? most));
+  const tight = hosts.filter((host) => mtuIn(network, host) < (mtu ?? most));
   if (tight.length === 0) return undefined;
   const underlay = `the underlay of ${listed(tight)}`;
   const check = `network ${name}`;

@@ -14,7 +14,7 @@ import {
   type NetworkRecord,
 } from '@skein/contracts';
 import { unwrittenSince, type Plan } from '@skein/ipam';
-import { overlayMtuOf } from '@skein/share';
+import { mtuIn, usesTunnel } from '@skein/share';
 import { parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
 
 export interface Reading {
@@ -68,11 +68,14 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
       refusal: (hosts) => featureMissing(after, need, hosts, field),
     }));
   const { name, mtu } = after;
-  if (mtu !== undefined && mtu > (before.mtu ?? 0)) {
+  if (
+    mtu !== undefined &&
+    (mtu > (before.mtu ?? 0) || (usesTunnel(after) && !usesTunnel(before)))
+  ) {
     demands.push({
-      failsOn: (host) => overlayMtuOf(host) < mtu,
+      failsOn: (host) => mtuIn(after, host) < mtu,
       refusal: (hosts) => {
-        const most = Math.min(...hosts.map(overlayMtuOf));
+        const most = Math.min(...hosts.map((host) => mtuIn(after, host)));
         const message = `An MTU of ${mtu} is too large for the underlay of ${hostNames(hosts)}: network ${name} can have ${most} at most`;
         return refusal('invalid_request', message, 'mtu', hosts);
       },

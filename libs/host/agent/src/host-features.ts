@@ -45,6 +45,7 @@ export function hostFeatures(facts: HostFacts): Feature[] {
   const has: Partial<Record<Feature, boolean>> = {
     'big-tcp': limitOf(facts, 'gsoMaxBytes') !== null,
     'big-tcp-capable': limitOf(facts, 'tsoMaxBytes') !== null,
+    encryption: false,
     fencing: facts.canFence,
     ipv6: facts.hasIpv6,
     outbound: facts.canMasquerade,

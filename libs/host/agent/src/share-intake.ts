@@ -141,6 +141,7 @@ export class ShareIntake {
       }
     };
     revert('hosts', back.put.hosts, (id) => this.#kept.host(id));
+    revert('peers', (back.put.peers = []), (id) => this.#kept.peer(id));
     revert('networks', back.put.networks, (id) => this.#kept.network(id));
     revert('endpoints', back.put.endpoints, (id) => this.#kept.endpoint(id));
     revert('services', (back.put.services = []), (id) => this.#kept.service(id));
@@ -198,8 +199,10 @@ function isOlder(one: Part, other: Part): boolean {
 function joined(parts: readonly Part[], { fencing, base, revision, digest }: Part): Push {
   const all = parts.map((part) => part.delta);
   const services = all.flatMap((delta) => delta.put.services ?? []);
+  const peers = all.flatMap((delta) => delta.put.peers ?? []);
   const put = {
     hosts: all.flatMap((delta) => delta.put.hosts),
+    ...(peers.length === 0 ? {} : { peers }),
     networks: all.flatMap((delta) => delta.put.networks),
     endpoints: all.flatMap((delta) => delta.put.endpoints),
     ...(services.length === 0 ? {} : { services }),
@@ -208,6 +211,7 @@ function joined(parts: readonly Part[], { fencing, base, revision, digest }: Par
   if (base === undefined) return { kind: 'snapshot', ...head, share: put };
   const removed: ShareDelta['removed'] = {
     hosts: all.flatMap((delta) => delta.removed.hosts),
+    peers: all.flatMap((delta) => delta.removed.peers ?? []),
     networks: all.flatMap((delta) => delta.removed.networks),
     endpoints: all.flatMap((delta) => delta.removed.endpoints),
     services: all.flatMap((delta) => delta.removed.services ?? []),

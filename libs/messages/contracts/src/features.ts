@@ -2,12 +2,12 @@
 // an option that it does not enforce. Therefore a network takes endpoints only on hosts that report the features of its options.
 
 import { SkeinError } from '@skein/errors';
-import type { HostOptions } from '@skein/share';
+import { usesTunnel, type HostOptions } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
 
 type NetworkOptions = Pick<
   NetworkRecord,
-  keyof HostOptions | 'subnets' | 'isFencePending' | 'routes'
+  keyof HostOptions | 'subnets' | 'isFencePending' | 'encryptionStage' | 'routes'
 >;
 type Network = NetworkOptions & Pick<NetworkRecord, 'name'>;
 type Host = Pick<HostRecord, 'id' | 'name' | 'features'>;
@@ -22,6 +22,12 @@ export interface FeatureNeed {
 }
 
 export const featureNeeds = [
+  {
+    feature: 'encryption',
+    option: '--encrypted',
+    isNeededBy: (network) => usesTunnel(network),
+    remedy: 'upgrade the agent; it needs the kernel module wireguard, or the package wireguard-go',
+  },
   {
     feature: 'fencing',
     option: '--on-host-loss fence',

@@ -51,7 +51,6 @@ export const networkSpecSchema = z.strictObject({
   allowOverlap: z.boolean().optional(),
   attachable: z.boolean().default(true),
   internal: z.boolean().default(false),
-  encrypted: z.boolean().default(false),
   ...sharedOptionsShape,
   mtu: z.int().min(576).max(65_485).optional(),
   vni: z.int().min(1).max(0xffffff).optional(),

@@ -4,6 +4,7 @@
 
 import * as z from 'zod';
 import { serviceOptionsSchema, sharedOptionsShape, sharedPortSchema } from '@skein/share';
+import { encryptionStageSchema, tunnelPeerSchema } from '@skein/share';
 import {
   addressSchema,
   cidrSchema,
@@ -32,6 +33,8 @@ export const shareNetworkSchema = z.object({
   ...sharedOptionsShape,
   routes: z.array(z.object({ prefix: cidrSchema, gateway: addressSchema })).optional(),
   hasFloatingAddresses: z.literal(true).optional(),
+  encryptionStage: encryptionStageSchema.optional(),
+  timesDecrypted: z.int().optional(),
   /** The hosts that accept a published port of this network. */
   entryHosts: z.array(idSchema).optional(),
 });
@@ -141,6 +144,7 @@ function whole<Schema extends z.ZodObject>(schema: Schema): Schema {
 
 export const shareSchema = z.object({
   hosts: z.array(shareHostSchema),
+  peers: z.array(whole(tunnelPeerSchema)).optional(),
   networks: z.array(whole(shareNetworkSchema)),
   endpoints: z.array(z.custom<ShareEndpoint>(isShareEndpoint, 'expected an endpoint')),
   services: z.array(whole(shareServiceSchema)).optional(),
@@ -152,6 +156,7 @@ export const shareDeltaSchema = z.object({
   put: shareSchema,
   removed: z.object({
     hosts: z.array(idSchema),
+    peers: z.array(idSchema).optional(),
     networks: z.array(idSchema),
     endpoints: z.array(idSchema),
     services: z.array(z.string()).optional(),

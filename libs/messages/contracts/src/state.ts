@@ -6,8 +6,10 @@ import * as z from 'zod';
 import {
   sharedPortSchema,
   hostOptionsSchema,
+  publicKeySchema,
   publishedPortSchema,
   serviceOptionsSchema,
+  storedStageSchema,
 } from '@skein/share';
 import {
   addressSchema,
@@ -186,12 +188,17 @@ export const networkRecordSchema = z.object({
   subnets: z.array(subnetRecordSchema).min(1),
   attachable: z.boolean(),
   internal: z.boolean(),
-  encrypted: z.boolean(),
   ...hostOptionsSchema.shape,
   /** For each prefix, the name of the endpoint or the floating address through which containers send it. */
   routes: z.record(cidrSchema, z.string()).optional(),
   /** Hosts fence already, but `onHostLoss` is `keep` until all have confirmed that. */
   isFencePending: z.literal(true).optional(),
+  /** How far the hosts are on the way to `encrypted`. Absent: they have arrived. */
+  encryptionStage: storedStageSchema.optional(),
+  /** From then on no host has sent or accepted a clear frame (P9). Without `revision`: since its creation. */
+  encryptedSince: z.object({ at: timeSchema, revision: revisionSchema.optional() }).optional(),
+  /** How often encryption was turned off. */
+  timesDecrypted: z.int().min(1).optional(),
   /** The requested overlay MTU. Absent: derived from the hosts' underlay MTU. */
   mtu: z.int().min(576).max(65_485).optional(),
   labels: labelsSchema,
@@ -217,6 +224,23 @@ export type SubnetTable = z.output<typeof subnetTableSchema>;
 /** Any names, since a newer agent may know more features than the registry. */
 export const featuresSchema = z.array(z.string().regex(/^[a-z][a-z0-9-]{0,31}$/)).max(64);
 
+export const tunnelKeySchema = z.object({
+  publicKey: publicKeySchema,
+  slot: z.literal([0, 1]),
+  /** When the registry accepted it. */
+  since: timeSchema,
+});
+
+export const hostTunnelSchema = z.object({
+  /** The UDP port of slot 0. Slot 1 has the next one. */
+  port: z.int().min(1).max(65_534),
+  /** Oldest first. Two while the host rotates. */
+  keys: z.array(tunnelKeySchema).min(1).max(2),
+  /** The host must make a new key. */
+  isRotationDue: z.literal(true).optional(),
+});
+export type HostTunnel = z.output<typeof hostTunnelSchema>;
+
 export const hostRecordSchema = z.object({
   /** The host's stable id, also a token of its subjects. */
   id: idSchema,
@@ -238,6 +262,8 @@ export const hostRecordSchema = z.object({
   routes: z.array(cidrSchema).max(256).optional(),
   /** What its release and its kernel can do. Absent: not reported; see `featuresOf`. */
   features: featuresSchema.optional(),
+  /** Absent until it first needs the tunnel. */
+  tunnel: hostTunnelSchema.optional(),
   /** It accepts no new endpoints. */
   isDraining: z.literal(true).optional(),
   /** How often it went down recently. Decreases while it stays up. */

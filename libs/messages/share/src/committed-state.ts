@@ -9,9 +9,11 @@ import { emptyDelta, emptyShare, splitServiceId } from './facts';
 import { HostState } from './host-state';
 import { entryNetwork, sharedEndpoint, sharedHost } from './items';
 import { NetworkState, ownHashes } from './network-state';
+import { PeerShares } from './peer-shares';
 import { ServiceShares } from './service-shares';
 import type { ServiceState } from './service-state';
 import { TouchedByHost, type Touched } from './touched';
+import { usesTunnel } from './tunnel';
 
 /** The new state of a record. Null: it was deleted. A service and its ports have the id that `serviceId` gives. */
 export type StateChange<
@@ -37,12 +39,14 @@ export class CommittedState<
   readonly #networks = new Map<string, NetworkState<Network, Endpoint, Service, Ports>>();
   readonly #hosts = new Map<string, HostState<Host>>();
   readonly #endpoints = new Map<string, Endpoint>();
+  readonly peers = new PeerShares((id) => this.host(id));
   readonly #services = new ServiceShares({
+    peers: this.peers,
     hostIds: () => this.#hosts.keys(),
     host: (id) => this.#hostState(id),
     network: (id) => this.#networkState(id),
   });
-  /** States that may be empty at the end of this step. */
+  /** States that may be empty at the end of this step, or have other peers. */
   readonly #left = { hosts: new Set<string>(), networks: new Set<string>() };
 
   network(id: string): Network | undefined {
@@ -161,6 +165,11 @@ export class CommittedState<
       this.#refreshNetwork(id, touched);
       networks.add(id);
     }
+    for (const id of networks) {
+      const { record = {}, participants } = this.#networkState(id);
+      const members = usesTunnel(record) ? [...participants.keys()] : [];
+      this.peers.setGroup(`network ${id}`, members, members, touched);
+    }
     for (const id of networks) if (this.#networks.get(id)?.isEmpty) this.#networks.delete(id);
     for (const id of hosts) if (this.#hosts.get(id)?.isEmpty) this.#hosts.delete(id);
     networks.clear();
@@ -172,6 +181,7 @@ export class CommittedState<
     if (own === undefined) return emptyShare();
     const all = new TouchedByHost();
     all.touchAll(hostId, 'hosts', [hostId, ...own.met.keys()]);
+    all.touchAll(hostId, 'peers', this.peers.peersOf(hostId));
     for (const id of own.networks) this.#touchNetwork(hostId, id, all);
     all.touchAll(hostId, 'networks', own.entries.keys());
     for (const { id, accepted } of own.entries.size === 0 ? [] : this.#services.published) {
@@ -192,6 +202,11 @@ export class CommittedState<
       const record = id === hostId || own.met.has(id) ? this.host(id) : undefined;
       if (record === undefined) removed.hosts.push(id);
       else put.hosts.push(sharedHost(record));
+    }
+    for (const id of touched.peers) {
+      const item = this.peers.itemFor(hostId, id);
+      if (item === undefined) (removed.peers ??= []).push(id);
+      else (put.peers ??= []).push(item);
     }
     for (const id of touched.networks) {
       const item = this.#networkFor(own, id);
@@ -215,7 +230,7 @@ export class CommittedState<
   /** Same result as `digestOf(shareOf(hostId))`, without reading its endpoints, services and hosts. */
   digestOf(hostId: string): string {
     const own = this.#hosts.get(hostId) ?? new HostState<Host>(hostId);
-    const hashes = [own.hash, own.metHash, own.sandboxesHash];
+    const hashes = [own.hash, own.metHash, own.sandboxesHash, this.peers.hashOf(hostId)];
     if (!own.isEarly) hashes.push(own.laterHash);
     for (const networkId of own.networks) {
       const { hash, laterHash } = this.#networkState(networkId);
@@ -269,6 +284,7 @@ export class CommittedState<
     if (host.isEarly !== isEarly)
       for (const each of host.networks) this.#touchNetwork(id, each, touched);
     this.#services.hostChanged(id);
+    this.peers.hostChanged(id, touched);
     this.#left.hosts.add(id);
   }
 
@@ -362,6 +378,7 @@ export class CommittedState<
       host[verb](this.#hostState(other), touched);
       this.#hostState(other)[verb](host, touched);
     }
+    this.#left.networks.add(networkId);
     for (const other of network.entryHosts) host[verb](this.#hostState(other), touched);
     this.#refreshNetwork(networkId, touched);
   }

@@ -6,6 +6,7 @@
 
 import type { Share, SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
 import type { SharedPort } from './published-port';
+import type { TunnelPeer } from './tunnel';
 
 /** JSON with sorted keys and without undefined members: equal values give equal text. */
 export function canonicalJson(value: unknown): string {
@@ -74,6 +75,10 @@ function avalanche(lane: number): number {
 
 export function hashHost(host: SharedHost): Hash {
   return hashText(`host${canonicalJson(host)}`);
+}
+
+export function hashPeer(peer: TunnelPeer): Hash {
+  return hashText(`peer${canonicalJson(peer)}`);
 }
 
 /** The fields that the first releases know or ignore. Never add one. */
@@ -169,6 +174,7 @@ export function endpointJson(endpoint: SharedEndpoint): string {
 export function digestOf(share: Share): string {
   let sum = zeroHash;
   for (const host of share.hosts) sum = addHash(sum, hashHost(host));
+  for (const peer of share.peers ?? []) sum = addHash(sum, hashPeer(peer));
   for (const network of share.networks) sum = addHash(sum, hashNetwork(network));
   for (const endpoint of share.endpoints) sum = addHash(sum, hashEndpoint(endpoint));
   for (const service of share.services ?? []) sum = addHash(sum, hashService(service));

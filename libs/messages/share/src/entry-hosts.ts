@@ -2,6 +2,7 @@
 
 import type { HostFact, NetworkFact } from './facts';
 import type { PublishedPort, SharedPort } from './published-port';
+import { usesTunnel } from './tunnel';
 
 /** Whether the port is meant for this host. */
 export function selects({ hosts = {} }: PublishedPort, { labels }: HostFact): boolean {
@@ -13,11 +14,11 @@ export function selects({ hosts = {} }: PublishedPort, { labels }: HostFact): bo
 /** The features that a host needs to accept ports of the network, and lacks. */
 export function lackedForPorts(
   { features = [] }: HostFact,
-  { subnets }: NetworkFact,
-): ('ports' | 'ipv6')[] {
-  const needed: ('ports' | 'ipv6')[] = subnets.some(({ cidr }) => cidr.includes(':'))
-    ? ['ports', 'ipv6']
-    : ['ports'];
+  network: NetworkFact,
+): ('ports' | 'ipv6' | 'encryption')[] {
+  const needed: ReturnType<typeof lackedForPorts> = ['ports'];
+  if (network.subnets.some(({ cidr }) => cidr.includes(':'))) needed.push('ipv6');
+  if (usesTunnel(network)) needed.push('encryption');
   return needed.filter((feature) => !features.includes(feature));
 }
 

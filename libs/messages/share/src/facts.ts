@@ -4,6 +4,7 @@
 import type { HostOptions } from './host-options';
 import type { PublishedPort, SharedPort } from './published-port';
 import type { ServiceOptions } from './service-options';
+import type { EncryptionStage, StoredStage, TunnelFact, TunnelPeer } from './tunnel';
 
 export type AddressFamily = 'ipv4' | 'ipv6';
 
@@ -29,6 +30,8 @@ export interface NetworkFact extends Readonly<HostOptions> {
   /** For each prefix, the name of an endpoint or a floating address. */
   readonly routes?: Readonly<Record<string, string>> | undefined;
   readonly isFencePending?: true | undefined;
+  readonly encryptionStage?: StoredStage | undefined;
+  readonly timesDecrypted?: number | undefined;
   /** The configured MTU. Absent: derived from the underlay. */
   readonly mtu?: number | undefined;
 }
@@ -42,6 +45,7 @@ export interface HostFact {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Absent: its agent reports none. */
   readonly features?: readonly string[] | undefined;
+  readonly tunnel?: TunnelFact | undefined;
 }
 
 export type UnreadyFact = 'starting' | 'unhealthy' | 'paused' | 'stopping' | 'stopped';
@@ -114,6 +118,10 @@ export interface SharedNetwork extends HostOptions {
   /** Those whose endpoint is attached. */
   routes?: SharedRoute[] | undefined;
   hasFloatingAddresses?: true | undefined;
+  /** While encryption is turned on or off. `encrypted` is absent then. */
+  encryptionStage?: EncryptionStage | undefined;
+  /** How often encryption was turned off. A host leaves it only when this has grown (P9). */
+  timesDecrypted?: number | undefined;
   id: string;
   name: string;
   vni: number;
@@ -174,6 +182,8 @@ export interface SharedService {
 
 export interface Share {
   hosts: SharedHost[];
+  /** Its peers in the tunnel, and the host itself. Absent: none. */
+  peers?: TunnelPeer[] | undefined;
   networks: SharedNetwork[];
   endpoints: SharedEndpoint[];
   /** Absent: none. */
@@ -184,6 +194,7 @@ export interface ShareDelta {
   put: Share;
   removed: {
     hosts: string[];
+    peers?: string[] | undefined;
     networks: string[];
     endpoints: string[];
     services?: string[] | undefined;

@@ -17,6 +17,8 @@ export const hostOptionsSchema = z.object({
   hostAccess: z.boolean().optional(),
   /** A container may ask for further source addresses with a label. */
   allowsAddressLabels: z.boolean().optional(),
+  /** Frames between hosts travel in WireGuard. */
+  encrypted: z.boolean().default(false),
 });
 
 type Shape = typeof hostOptionsSchema.shape;

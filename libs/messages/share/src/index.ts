@@ -17,10 +17,12 @@ export {
 } from './host-options';
 export {
   defaultOverlayMtu,
+  mtuIn,
   networkMtu,
   overheadBytes,
   overlayMtuOf,
   sharedNamesOf,
+  tunnelMtuOf,
   usedAddressesOf,
 } from './items';
 export * from './port-text';
@@ -29,6 +31,7 @@ export * from './reserved-range';
 export * from './service-check';
 export * from './service-labels';
 export * from './service-options';
+export * from './tunnel';
 export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
 export { KeptShare } from './kept-share';
 export { isUntouched, mergeTouched, nothingTouched, type Touched } from './touched';

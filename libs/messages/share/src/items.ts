@@ -14,6 +14,7 @@ import type {
 } from './facts';
 import { withLabels } from './given-names';
 import { sharedOptionsOf } from './host-options';
+import { sharedEncryption, tunnelOverheadBytes, usesTunnel } from './tunnel';
 
 /** Bytes that VXLAN adds to an IP packet: inner Ethernet 14, VXLAN 8, UDP 8 and the outer IP header. */
 export const overheadBytes = { ipv4: 50, ipv6: 70 } as const;
@@ -21,9 +22,22 @@ export const overheadBytes = { ipv4: 50, ipv6: 70 } as const;
 /** The overlay's MTU while no host takes part, based on an IPv4 underlay of 1500. */
 export const defaultOverlayMtu = 1_450;
 
+type Underlay = Pick<HostFact, 'underlayMtu' | 'vtep'>;
+const familyOf = ({ vtep }: Underlay) => (vtep.includes(':') ? 'ipv6' : 'ipv4');
+
 /** Largest packet that a host can send in the overlay. */
-export function overlayMtuOf(host: Pick<HostFact, 'underlayMtu' | 'vtep'>): number {
-  return host.underlayMtu - (host.vtep.includes(':') ? overheadBytes.ipv6 : overheadBytes.ipv4);
+export function overlayMtuOf(host: Underlay): number {
+  return host.underlayMtu - overheadBytes[familyOf(host)];
+}
+
+/** Of its WireGuard devices. */
+export function tunnelMtuOf(host: Underlay): number {
+  return host.underlayMtu - tunnelOverheadBytes[familyOf(host)];
+}
+
+/** Largest packet that a host can send in this network. Inside the tunnel, VXLAN always uses IPv4. */
+export function mtuIn(network: Parameters<typeof usesTunnel>[0], host: Underlay): number {
+  return usesTunnel(network) ? tunnelMtuOf(host) - overheadBytes.ipv4 : overlayMtuOf(host);
 }
 
 /**
@@ -36,8 +50,9 @@ const leastIpv6Mtu = 1_280;
 export function networkMtu(network: NetworkFact, hosts: Iterable<HostFact>): number {
   if (network.mtu !== undefined) return network.mtu;
   let smallest = Infinity;
-  for (const host of hosts) smallest = Math.min(smallest, overlayMtuOf(host));
-  if (smallest === Infinity) return defaultOverlayMtu;
+  for (const host of hosts) smallest = Math.min(smallest, mtuIn(network, host));
+  if (smallest === Infinity)
+    return defaultOverlayMtu - (usesTunnel(network) ? tunnelOverheadBytes.ipv4 : 0);
   const hasIpv6 = network.subnets.some(({ cidr }) => cidr.includes(':'));
   return hasIpv6 ? Math.max(smallest, leastIpv6Mtu) : smallest;
 }
@@ -55,7 +70,8 @@ export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork 
     mtu,
     internal,
     subnets,
-    ...sharedOptionsOf(network),
+    ...sharedOptionsOf({ ...network, encrypted: false }),
+    ...sharedEncryption(network),
     ...(network.isFencePending && { onHostLoss: 'fence' as const }),
   };
 }
@@ -64,7 +80,17 @@ export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork 
 export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetwork {
   const { id, name, vni, mtu, internal, subnets, services } = network;
   const options = services === undefined ? {} : { services };
-  return { id, name, vni, mtu, internal, subnets, ...options, entryHosts: [hostId] };
+  return {
+    id,
+    name,
+    vni,
+    mtu,
+    internal,
+    subnets,
+    ...options,
+    ...sharedEncryption(network),
+    entryHosts: [hostId],
+  };
 }
 
 export function sharedBackend(endpoint: EndpointFact, state: BackendState): SharedBackend {

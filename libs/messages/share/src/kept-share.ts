@@ -6,6 +6,7 @@ import {
   hashEndpoint,
   hashHost,
   hashNetwork,
+  hashPeer,
   hashService,
   hashToHex,
   subtractHash,
@@ -14,6 +15,7 @@ import {
 } from './digest';
 import { emptyShare, type Share, type ShareDelta } from './facts';
 import type { SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
+import type { TunnelPeer } from './tunnel';
 
 interface Kept<Item> {
   readonly item: Item;
@@ -22,6 +24,7 @@ interface Kept<Item> {
 
 export class KeptShare {
   readonly #hosts = new Map<string, Kept<SharedHost>>();
+  readonly #peers = new Map<string, Kept<TunnelPeer>>();
   readonly #networks = new Map<string, Kept<SharedNetwork>>();
   readonly #endpoints = new Map<string, Kept<SharedEndpoint>>();
   readonly #services = new Map<string, Kept<SharedService>>();
@@ -48,6 +51,10 @@ export class KeptShare {
     return this.#hosts.get(id)?.item;
   }
 
+  peer(id: string): TunnelPeer | undefined {
+    return this.#peers.get(id)?.item;
+  }
+
   network(id: string): SharedNetwork | undefined {
     return this.#networks.get(id)?.item;
   }
@@ -62,6 +69,7 @@ export class KeptShare {
 
   replace(share: Share): void {
     this.#hosts.clear();
+    this.#peers.clear();
     this.#networks.clear();
     this.#endpoints.clear();
     this.#services.clear();
@@ -73,6 +81,7 @@ export class KeptShare {
 
   apply(delta: ShareDelta): void {
     for (const id of delta.removed.hosts) this.#drop(this.#hosts, id);
+    for (const id of delta.removed.peers ?? []) this.#drop(this.#peers, id);
     for (const id of delta.removed.networks) this.#drop(this.#networks, id);
     for (const id of delta.removed.endpoints) this.#dropEndpoint(id);
     for (const id of delta.removed.services ?? []) this.#drop(this.#services, id);
@@ -83,6 +92,7 @@ export class KeptShare {
     const services = [...this.#services.values()].map((kept) => kept.item);
     return {
       hosts: [...this.#hosts.values()].map((kept) => kept.item),
+      ...(this.#peers.size > 0 && { peers: [...this.#peers.values()].map((kept) => kept.item) }),
       networks: [...this.#networks.values()].map((kept) => kept.item),
       endpoints: [...this.#endpoints.values()].map((kept) => kept.item),
       ...(services.length === 0 ? {} : { services }),
@@ -91,6 +101,7 @@ export class KeptShare {
 
   #put(share: Share): void {
     for (const item of share.hosts) this.#keep(this.#hosts, item, hashHost(item));
+    for (const item of share.peers ?? []) this.#keep(this.#peers, item, hashPeer(item));
     for (const item of share.networks) this.#keep(this.#networks, item, hashNetwork(item));
     for (const item of share.services ?? []) this.#keep(this.#services, item, hashService(item));
     for (const item of share.endpoints) {

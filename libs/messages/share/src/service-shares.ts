@@ -7,12 +7,15 @@ import { acceptedPorts } from './entry-hosts';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
 import type { HostState } from './host-state';
 import type { NetworkState } from './network-state';
+import type { PeerShares } from './peer-shares';
 import type { ServiceState } from './service-state';
 import type { TouchedByHost } from './touched';
+import { usesTunnel } from './tunnel';
 
 type AnyService = ServiceState<EndpointFact, ServiceFact, PortsFact>;
 
 interface States {
+  readonly peers: PeerShares;
   readonly hostIds: () => Iterable<string>;
   readonly host: (id: string) => HostState<HostFact>;
   readonly network: (id: string) => NetworkState<NetworkFact, EndpointFact, ServiceFact, PortsFact>;
@@ -58,12 +61,15 @@ export class ServiceShares {
     const networks = new Set<string>();
     for (const service of this.#stale) this.#refresh(service, touched);
     const accept = (service: AnyService, hostId: string): void => {
+      const { size } = service.accepted;
       if (this.#accept(service, hostId, touched)) networks.add(service.networkId);
+      if (service.accepted.size !== size) this.#stalePorts.add(service);
     };
     for (const service of this.#stalePorts) {
       for (const hostId of this.#states.hostIds()) accept(service, hostId);
     }
     for (const hostId of this.#staleHosts) for (const each of this.published) accept(each, hostId);
+    for (const each of [...this.#stale, ...this.#stalePorts]) this.#pair(each, touched);
     for (const { isEmpty, networkId, name } of this.#stale) {
       if (!isEmpty) continue;
       this.#states.network(networkId).services.delete(name);
@@ -71,6 +77,14 @@ export class ServiceShares {
     }
     for (const stale of [this.#stale, this.#stalePorts, this.#staleHosts]) stale.clear();
     return networks;
+  }
+
+  /** In an encrypted network, its entry hosts and the hosts of its backends are peers. */
+  #pair(service: AnyService, touched?: TouchedByHost): void {
+    const { id, networkId, accepted, backendHosts } = service;
+    const isNeeded = accepted.size > 0 && usesTunnel(this.#states.network(networkId).record ?? {});
+    const [entries, backends] = isNeeded ? [accepted.keys(), backendHosts] : [[], []];
+    this.#states.peers.setGroup(`service ${id}`, entries, backends, touched);
   }
 
   #refresh(service: AnyService, touched?: TouchedByHost): void {

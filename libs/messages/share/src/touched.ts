@@ -2,23 +2,31 @@
 
 export interface Touched {
   readonly hosts: Set<string>;
+  readonly peers: Set<string>;
   readonly networks: Set<string>;
   readonly endpoints: Set<string>;
   readonly services: Set<string>;
 }
 
 export function nothingTouched(): Touched {
-  return { hosts: new Set(), networks: new Set(), endpoints: new Set(), services: new Set() };
+  return {
+    hosts: new Set(),
+    peers: new Set(),
+    networks: new Set(),
+    endpoints: new Set(),
+    services: new Set(),
+  };
 }
 
 export function isUntouched(touched: Touched): boolean {
-  const { hosts, networks, endpoints, services } = touched;
-  return hosts.size + networks.size + endpoints.size + services.size === 0;
+  const { hosts, peers, networks, endpoints, services } = touched;
+  return hosts.size + peers.size + networks.size + endpoints.size + services.size === 0;
 }
 
 /** Adds `from` to `into`. */
 export function mergeTouched(into: Touched, from: Touched): void {
   for (const id of from.hosts) into.hosts.add(id);
+  for (const id of from.peers) into.peers.add(id);
   for (const id of from.networks) into.networks.add(id);
   for (const id of from.endpoints) into.endpoints.add(id);
   for (const id of from.services) into.services.add(id);

@@ -11,16 +11,19 @@ export function diff(before: Share, after: Share): ShareDelta {
     const kept = new Set(after[kind]?.map(({ id }) => id));
     return (before[kind] ?? []).map(({ id }) => id).filter((id) => !kept.has(id));
   };
+  const hasPeers = (before.peers ?? after.peers) !== undefined;
   const hasServices = (before.services ?? after.services) !== undefined;
   return {
     put: {
       hosts: changed(before.hosts, after.hosts),
+      ...(hasPeers && { peers: changed(before.peers ?? [], after.peers ?? []) }),
       networks: changed(before.networks, after.networks),
       endpoints: changed(before.endpoints, after.endpoints),
       ...(hasServices && { services: changed(before.services ?? [], after.services ?? []) }),
     },
     removed: {
       hosts: removed('hosts'),
+      ...(hasPeers && { peers: removed('peers') }),
       networks: removed('networks'),
       endpoints: removed('endpoints'),
       ...(hasServices && { services: removed('services') }),

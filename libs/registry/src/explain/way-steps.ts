@@ -2,14 +2,14 @@
 
 import type { TriedWay } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
-import { overlayMtuOf } from '@skein/share';
+import { mtuIn } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
 import { step, unknownStep, type HostEnd, type Step } from './step';
 
 /** `mtu` is the network's MTU as its hosts receive it. */
 export function mtuStep(network: NetworkEntry, mtu: number, ends: readonly HostEnd[]): Step {
   const hosts = ends.flatMap(({ host }) => host ?? []);
-  const carried = hosts.map((host) => ({ host: host.id, carriesMtu: overlayMtuOf(host) }));
+  const carried = hosts.map((host) => ({ host: host.id, carriesMtu: mtuIn(network, host) }));
   const tight = carried.find(({ carriesMtu }) => carriesMtu < mtu);
   const facts = { networkId: network.id, mtu, isGiven: network.mtu !== undefined, hosts: carried };
   if (tight !== undefined) {

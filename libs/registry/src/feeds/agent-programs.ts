@@ -133,6 +133,9 @@ function* itemsOf(push: ProgramRequest): Generator<Item> {
   const { put, removed }: Delta =
     push.kind === 'snapshot' ? { ...emptyDelta(), put: push.share } : push.delta;
   for (const item of put.hosts) yield { item, addTo: (delta) => delta.put.hosts.push(item) };
+  for (const item of put.peers ?? []) {
+    yield { item, addTo: (delta) => (delta.put.peers ??= []).push(item) };
+  }
   for (const item of put.networks) yield { item, addTo: (delta) => delta.put.networks.push(item) };
   for (const item of put.endpoints) {
     yield { item, addTo: (delta) => delta.put.endpoints.push(item) };
@@ -140,7 +143,7 @@ function* itemsOf(push: ProgramRequest): Generator<Item> {
   for (const item of put.services ?? []) {
     yield { item, addTo: (delta) => (delta.put.services ??= []).push(item) };
   }
-  for (const kind of ['hosts', 'networks', 'endpoints', 'services'] as const) {
+  for (const kind of ['hosts', 'peers', 'networks', 'endpoints', 'services'] as const) {
     for (const item of removed[kind] ?? []) {
       yield { item, addTo: (delta) => (delta.removed[kind] ??= []).push(item) };
     }

@@ -42,11 +42,12 @@ export function registered(
 }
 
 /** Not the features: an agent that reports none may be an older one than before. */
-function carriedOver({ isDraining, flaps, routes }: HostEntry): Partial<HostRecord> {
+function carriedOver({ isDraining, flaps, routes, tunnel }: HostEntry): Partial<HostRecord> {
   return {
     ...(isDraining === undefined ? {} : { isDraining }),
     ...(flaps === undefined ? {} : { flaps }),
     ...(routes === undefined ? {} : { routes }),
+    ...(tunnel === undefined ? {} : { tunnel }),
   };
 }
 
