@@ -37,6 +37,12 @@ const networkOptions: Record<keyof HostOptions, NetworkOption> = {
     flag: 'allows-address-labels',
     help: 'let containers ask for further addresses with the label skein.allow-address',
   },
+  policy: {
+    flag: 'policy',
+    help: 'accept, count or refuse the connections that no rule allows',
+    values: ['allow', 'audit', 'deny'],
+  },
+  flows: { flag: 'flows', help: 'count who connects to whom' },
 };
 
 export function oneOf(values: readonly string[]): (text: string) => string {

@@ -50,6 +50,8 @@ export function hostFeatures(facts: HostFacts): Feature[] {
     ipv6: facts.hasIpv6,
     outbound: facts.canMasquerade,
     'host-access': facts.canReturn,
+    flows: false,
+    policy: false,
     ports: facts.canPublish && facts.canReturn,
     services: facts.canBalance,
   };

@@ -7,6 +7,7 @@ import type {
   Share,
   ShareDelta,
   ShareEndpoint,
+  ShareRule,
   ShareService,
 } from '@skein/contracts';
 import { emptyDelta, KeptShare } from '@skein/share';
@@ -18,16 +19,19 @@ interface ItemChange<Item> {
 }
 export type EndpointChange = ItemChange<ShareEndpoint>;
 export type ServiceChange = ItemChange<ShareService>;
+export type RuleChange = ItemChange<ShareRule>;
 
 export interface ShareChanges {
   readonly endpoints: readonly EndpointChange[];
   readonly services: readonly ServiceChange[];
+  readonly rules?: readonly RuleChange[];
 }
 
 /** By id: each changed item as it was before its first change. */
 interface Replaced {
   readonly endpoints: Map<string, ShareEndpoint | undefined>;
   readonly services: Map<string, ShareService | undefined>;
+  readonly rules: Map<string, ShareRule | undefined>;
 }
 
 export type ProgramRequest = ParsedRequestOf<typeof programContract>;
@@ -43,7 +47,7 @@ export class ShareIntake {
    */
   #fencing = 0;
   #share: Share | null = null;
-  /** Since the last call of `changes`. Null if not only endpoints and services have changed. */
+  /** Since the last call of `changes`. Null if not only endpoints, services and rules have changed. */
   #changed: Replaced | null = null;
 
   /** Revision of the last accepted push. 0 before the first. */
@@ -66,12 +70,12 @@ export class ShareIntake {
   }
 
   /**
-   * The changes since the last call, if only endpoints and services have changed and each host still has endpoints in
+   * The changes since the last call, if only endpoints, services and rules have changed and each host still has endpoints in
    * the same networks. Otherwise null.
    */
   changes(): ShareChanges | null {
     const changed = this.#changed;
-    this.#changed = { endpoints: new Map(), services: new Map() };
+    this.#changed = { endpoints: new Map(), services: new Map(), rules: new Map() };
     if (changed === null) return null;
     const kept = this.#kept;
     return {
@@ -80,6 +84,7 @@ export class ShareIntake {
         after: kept.endpoint(id),
       })),
       services: [...changed.services].map(([id, before]) => ({ before, after: kept.service(id) })),
+      rules: [...changed.rules].map(([id, before]) => ({ before, after: kept.rule(id) })),
     };
   }
 
@@ -124,6 +129,7 @@ export class ShareIntake {
     if (this.#changed === null) return;
     noteFirst(this.#changed.endpoints, put.endpoints, removed.endpoints);
     noteFirst(this.#changed.services, put.services, removed.services);
+    noteFirst(this.#changed.rules, put.rules, removed.rules);
   }
 
   /** The delta that reverts this one. */
@@ -145,6 +151,7 @@ export class ShareIntake {
     revert('networks', back.put.networks, (id) => this.#kept.network(id));
     revert('endpoints', back.put.endpoints, (id) => this.#kept.endpoint(id));
     revert('services', (back.put.services = []), (id) => this.#kept.service(id));
+    revert('rules', (back.put.rules = []), (id) => this.#kept.rule(id));
     return back;
   }
 }
@@ -200,12 +207,14 @@ function joined(parts: readonly Part[], { fencing, base, revision, digest }: Par
   const all = parts.map((part) => part.delta);
   const services = all.flatMap((delta) => delta.put.services ?? []);
   const peers = all.flatMap((delta) => delta.put.peers ?? []);
+  const rules = all.flatMap((delta) => delta.put.rules ?? []);
   const put = {
     hosts: all.flatMap((delta) => delta.put.hosts),
     ...(peers.length === 0 ? {} : { peers }),
     networks: all.flatMap((delta) => delta.put.networks),
     endpoints: all.flatMap((delta) => delta.put.endpoints),
     ...(services.length === 0 ? {} : { services }),
+    ...(rules.length === 0 ? {} : { rules }),
   };
   const head = { ...(fencing === undefined ? {} : { fencing }), revision, digest };
   if (base === undefined) return { kind: 'snapshot', ...head, share: put };
@@ -215,6 +224,7 @@ function joined(parts: readonly Part[], { fencing, base, revision, digest }: Par
     networks: all.flatMap((delta) => delta.removed.networks),
     endpoints: all.flatMap((delta) => delta.removed.endpoints),
     services: all.flatMap((delta) => delta.removed.services ?? []),
+    rules: all.flatMap((delta) => delta.removed.rules ?? []),
   };
   return { kind: 'delta', ...head, base, delta: { put, removed } };
 }

@@ -2,7 +2,7 @@
 // an option that it does not enforce. Therefore a network takes endpoints only on hosts that report the features of its options.
 
 import { SkeinError } from '@skein/errors';
-import { usesTunnel, type HostOptions } from '@skein/share';
+import { hasPolicy, usesTunnel, type HostOptions } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
 
 type NetworkOptions = Pick<
@@ -77,6 +77,18 @@ export const featureNeeds = [
     option: 'further addresses and routes',
     isNeededBy: ({ allowsAddressLabels, routes }) => allowsAddressLabels === true || !!routes,
     remedy: 'upgrade the agent',
+  },
+  {
+    feature: 'policy',
+    option: '--policy audit or deny',
+    isNeededBy: hasPolicy,
+    remedy: 'upgrade the agent; the kernel needs the module br_netfilter, and connection tracking',
+  },
+  {
+    feature: 'flows',
+    option: '--flows',
+    isNeededBy: ({ flows }) => flows === true,
+    remedy: 'upgrade the agent; the kernel needs the module br_netfilter, and connection tracking',
   },
 ] as const satisfies readonly FeatureNeed[];
 

@@ -4,7 +4,7 @@
 
 import * as z from 'zod';
 import { serviceOptionsSchema, sharedOptionsShape, sharedPortSchema } from '@skein/share';
-import { encryptionStageSchema, tunnelPeerSchema } from '@skein/share';
+import { encryptionStageSchema, policyRuleSchema, tunnelPeerSchema } from '@skein/share';
 import {
   addressSchema,
   cidrSchema,
@@ -66,6 +66,8 @@ export const shareEndpointSchema = z.object({
    * whether it can serve.
    */
   unready: unreadySchema.optional(),
+  /** The keys of the rules' selectors that match it. */
+  selectors: z.array(z.string()).optional(),
   /** Only for the endpoint's own host. */
   sandbox: sandboxSchema.optional(),
   /** Only for the endpoint's own host. */
@@ -132,10 +134,15 @@ export const shareServiceSchema = z.object({
       mac: macSchema,
       addresses: z.array(addressSchema),
       state: z.enum(['serving', 'draining', 'gone']),
+      selectors: z.array(z.string()).optional(),
     }),
   ),
 });
 export type ShareService = z.output<typeof shareServiceSchema>;
+
+/** `id`: `networkId/name`. */
+export const shareRuleSchema = policyRuleSchema.extend({ id: z.string(), networkId: idSchema });
+export type ShareRule = z.output<typeof shareRuleSchema>;
 
 /** Keeps the fields of later releases, since the digest covers them. */
 function whole<Schema extends z.ZodObject>(schema: Schema): Schema {
@@ -148,6 +155,7 @@ export const shareSchema = z.object({
   networks: z.array(whole(shareNetworkSchema)),
   endpoints: z.array(z.custom<ShareEndpoint>(isShareEndpoint, 'expected an endpoint')),
   services: z.array(whole(shareServiceSchema)).optional(),
+  rules: z.array(whole(shareRuleSchema)).optional(),
 });
 export type Share = z.output<typeof shareSchema>;
 
@@ -160,6 +168,7 @@ export const shareDeltaSchema = z.object({
     networks: z.array(idSchema),
     endpoints: z.array(idSchema),
     services: z.array(z.string()).optional(),
+    rules: z.array(z.string()).optional(),
   }),
 });
 export type ShareDelta = z.output<typeof shareDeltaSchema>;

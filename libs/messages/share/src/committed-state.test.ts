@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { endpoint, host, ids, network, ports, service, sorted } from '../test/changes';
+import { endpoint, host, ids, network, policy, ports, service, sorted } from '../test/changes';
 import { applyDelta } from '../test/delta';
 import {
   CommittedState,
@@ -13,6 +13,7 @@ import {
   type EndpointFact,
   type HostFact,
   type NetworkFact,
+  type Selector,
   type Share,
   type StateChange,
 } from './index';
@@ -187,6 +188,15 @@ const port = fc.record({
   targetPort: fc.constant(80),
   hosts: maybe({ role: 'edge' }),
 });
+const rule = fc.record({
+  name: fc.constantFrom('r1', 'r2', 'r3'),
+  from: fc.constantFrom<Selector>({ outside: 'any' }, { any: true }, { service: 'web' }),
+  to: fc.constantFrom<Selector>(
+    { name: 'a' },
+    { service: 'db' },
+    { labels: { 'skein.service.check': '' } },
+  ),
+});
 const changes: fc.Arbitrary<StateChange> = fc.oneof(
   names.map((id) => network(id)),
   fc
@@ -194,6 +204,7 @@ const changes: fc.Arbitrary<StateChange> = fc.oneof(
       id: names,
       mtu: maybe(1300, 1400),
       services: maybe('vip' as const),
+      policy: maybe('deny' as const),
       internal: fc.boolean(),
     })
     .map(({ id, ...fields }) => network(id, fields)),
@@ -204,7 +215,7 @@ const changes: fc.Arbitrary<StateChange> = fc.oneof(
       state: fc.constantFrom('up' as const, 'down' as const),
       underlayMtu: fc.constantFrom(1400, 1500),
       labels: maybe({ role: 'edge' }),
-      features: fc.constantFrom(undefined, [], ['ports'], ['ports']),
+      features: fc.constantFrom(undefined, [], ['ports'], ['ports', 'policy']),
     })
     .map(({ id, ...fields }) => host(id, fields)),
   removal('host', hostNames),
@@ -221,6 +232,10 @@ const changes: fc.Arbitrary<StateChange> = fc.oneof(
   removal('service', serviceIds),
   fc.tuple(serviceIds, fc.array(port, { maxLength: 2 })).map(([id, all]) => ports(id, ...all)),
   removal('ports', serviceIds),
+  fc
+    .tuple(names, fc.uniqueArray(rule, { selector: ({ name }) => name }))
+    .map(([id, rules]) => policy(id, ...rules)),
+  removal('policy', names),
 );
 
 describe('random histories', () => {
@@ -232,8 +247,9 @@ describe('random histories', () => {
         (later) => {
           const first = [
             network('n1'),
-            network('n2'),
-            ...all.map((id) => host(id, { features: ['ports'] })),
+            network('n2', { policy: 'deny' }),
+            ports('n2/web', { protocol: 'tcp', port: 80, targetPort: 80 }),
+            ...all.map((id) => host(id, { features: ['ports', 'policy'] })),
           ];
           const steps = [first, ...later];
           const state = new CommittedState();

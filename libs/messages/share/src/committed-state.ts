@@ -4,18 +4,19 @@
 import { serviceNamesOf } from './backends';
 import { addHash, canonicalJson, early, hashNetwork, hashToHex, subtractHash } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
-import type { Share, ShareDelta, SharedNetwork, SharedService } from './facts';
+import type { PolicyFact, Share, ShareDelta, SharedNetwork, SharedService } from './facts';
 import { emptyDelta, emptyShare, splitServiceId } from './facts';
 import { HostState } from './host-state';
 import { entryNetwork, sharedEndpoint, sharedHost } from './items';
 import { NetworkState, ownHashes } from './network-state';
 import { PeerShares } from './peer-shares';
+import { hasPolicy } from './policy';
 import { ServiceShares } from './service-shares';
 import type { ServiceState } from './service-state';
 import { TouchedByHost, type Touched } from './touched';
 import { usesTunnel } from './tunnel';
 
-/** The new state of a record. Null: it was deleted. A service and its ports have the id that `serviceId` gives. */
+/** The new state of a record. Null: it was deleted. A service and its ports have the id that `serviceId` gives, a policy that of its network. */
 export type StateChange<
   Network extends NetworkFact = NetworkFact,
   Host extends HostFact = HostFact,
@@ -27,7 +28,8 @@ export type StateChange<
   | { readonly kind: 'host'; readonly id: string; readonly record: Host | null }
   | { readonly kind: 'endpoint'; readonly id: string; readonly record: Endpoint | null }
   | { readonly kind: 'service'; readonly id: string; readonly record: Service | null }
-  | { readonly kind: 'ports'; readonly id: string; readonly record: Ports | null };
+  | { readonly kind: 'ports'; readonly id: string; readonly record: Ports | null }
+  | { readonly kind: 'policy'; readonly id: string; readonly record: PolicyFact | null };
 
 export class CommittedState<
   Network extends NetworkFact = NetworkFact,
@@ -122,6 +124,20 @@ export class CommittedState<
     return this.#networks.get(networkId)?.entryHosts ?? new Set();
   }
 
+  /** The rules, whether or not hosts check them. */
+  policyOf(networkId: string): PolicyFact | undefined {
+    return this.#networks.get(networkId)?.policy.record;
+  }
+
+  /** The ids of the networks that have a record of rules. */
+  policies(): string[] {
+    return [...this.#networks].flatMap(([id, { policy }]) => (policy.record ? id : []));
+  }
+
+  selectorsOf({ id, networkId }: Endpoint): string[] | undefined {
+    return this.#networks.get(networkId)?.policy.selectorsOf(id);
+  }
+
   /** Applies the changes in order and returns the affected items by host. Other hosts need no update. */
   apply(
     changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>,
@@ -150,6 +166,10 @@ export class CommittedState<
           break;
         case 'endpoint':
           this.#putEndpoint(change.id, change.record ?? undefined, touched);
+          break;
+        case 'policy':
+          this.#networkState(change.id).policy.record = change.record ?? undefined;
+          this.#refreshPolicy(change.id, touched);
           break;
         case 'service':
         case 'ports': {
@@ -183,7 +203,10 @@ export class CommittedState<
     all.touchAll(hostId, 'hosts', [hostId, ...own.met.keys()]);
     all.touchAll(hostId, 'peers', this.peers.peersOf(hostId));
     for (const id of own.networks) this.#touchNetwork(hostId, id, all);
-    all.touchAll(hostId, 'networks', own.entries.keys());
+    for (const id of own.entries.keys()) {
+      all.touch(hostId, 'networks', id);
+      all.touchAll(hostId, 'rules', this.#networkState(id).policy.ruleIds(true));
+    }
     for (const { id, accepted } of own.entries.size === 0 ? [] : this.#services.published) {
       if (accepted.has(hostId)) all.touch(hostId, 'services', id);
     }
@@ -216,13 +239,23 @@ export class CommittedState<
     for (const id of touched.endpoints) {
       const record = this.#endpoints.get(id);
       const item = record && own.networks.has(record.networkId) && sharedEndpoint(record, hostId);
+      const selectors = record && this.selectorsOf(record);
       if (!item) removed.endpoints.push(id);
-      else put.endpoints.push(own.isEarly ? early('endpoint', item) : item);
+      else if (own.isEarly) put.endpoints.push(early('endpoint', item));
+      else put.endpoints.push(selectors ? { ...item, selectors } : item);
     }
     for (const id of touched.services) {
       const item = this.#serviceFor(own, id);
       if (item === undefined) (removed.services ??= []).push(id);
       else (put.services ??= []).push(item);
+    }
+    for (const id of touched.rules) {
+      const [networkId] = splitServiceId(id);
+      const isEntry = !own.networks.has(networkId);
+      const isNeeded = !own.isEarly && (!isEntry || own.entries.has(networkId));
+      const item = isNeeded && this.#networks.get(networkId)?.policy.rule(id, isEntry);
+      if (!item) (removed.rules ??= []).push(id);
+      else (put.rules ??= []).push(item);
     }
     return delta;
   }
@@ -233,12 +266,13 @@ export class CommittedState<
     const hashes = [own.hash, own.metHash, own.sandboxesHash, this.peers.hashOf(hostId)];
     if (!own.isEarly) hashes.push(own.laterHash);
     for (const networkId of own.networks) {
-      const { hash, laterHash } = this.#networkState(networkId);
-      hashes.push(...(own.isEarly ? [hash] : [hash, laterHash]));
+      const { hash, laterHash, policy } = this.#networkState(networkId);
+      hashes.push(...(own.isEarly ? [hash] : [hash, laterHash, policy.hash]));
     }
     for (const [networkId, { hash }] of own.entries) {
       const item = own.networks.has(networkId) ? undefined : this.#networkFor(own, networkId);
-      if (item !== undefined) hashes.push(hash, hashNetwork(item));
+      if (item !== undefined)
+        hashes.push(hash, hashNetwork(item), this.#networkState(networkId).policy.entryHash);
     }
     return hashToHex(hashes.reduce(addHash));
   }
@@ -261,6 +295,18 @@ export class CommittedState<
     this.#networkState(id).record = record;
     this.#refreshNetwork(id, touched);
     this.#services.networkChanged(id);
+    this.#refreshPolicy(id, touched);
+  }
+
+  #refreshPolicy(id: string, touched?: TouchedByHost): void {
+    const { record = {}, policy, endpoints, participants, entryHosts } = this.#networkState(id);
+    const changes = policy.refresh(id, hasPolicy(record), endpoints.values());
+    for (const endpoint of changes.endpoints) {
+      touched?.touchOnAll(participants.keys(), 'endpoints', endpoint.id);
+      this.#services.endpointChanged(endpoint);
+    }
+    for (const hostId of participants.keys()) touched?.touchAll(hostId, 'rules', changes.rules);
+    for (const hostId of entryHosts) touched?.touchAll(hostId, 'rules', changes.entryRules);
     this.#left.networks.add(id);
   }
 
@@ -307,30 +353,25 @@ export class CommittedState<
 
   /** Enters it under its names, in its services and in its host's hashes. */
   #index(endpoint: Endpoint): void {
-    const { holders, services } = this.#networkState(endpoint.networkId);
-    for (const name of [endpoint.name, ...endpoint.aliases]) {
-      holders.set(name, endpoint.id);
-      this.#services.changed(services.get(name));
-    }
+    const { holders, policy } = this.#networkState(endpoint.networkId);
+    for (const name of [endpoint.name, ...endpoint.aliases]) holders.set(name, endpoint.id);
     for (const name of serviceNamesOf(endpoint)) {
-      const service = this.#serviceState(endpoint.networkId, name);
-      service.members.set(endpoint.id, endpoint);
-      this.#services.changed(service);
+      this.#serviceState(endpoint.networkId, name).members.set(endpoint.id, endpoint);
     }
+    policy.putEndpoint(endpoint.id, endpoint);
+    this.#services.endpointChanged(endpoint);
     this.#countOwn(addHash, endpoint);
   }
 
   #unindex(endpoint: Endpoint): void {
-    const { holders, services } = this.#networkState(endpoint.networkId);
+    const { holders, services, policy } = this.#networkState(endpoint.networkId);
     for (const name of [endpoint.name, ...endpoint.aliases]) {
       // An earlier change of this step may have given the name to another endpoint.
       if (holders.get(name) === endpoint.id) holders.delete(name);
-      this.#services.changed(services.get(name));
     }
-    for (const name of serviceNamesOf(endpoint)) {
-      services.get(name)?.members.delete(endpoint.id);
-      this.#services.changed(services.get(name));
-    }
+    for (const name of serviceNamesOf(endpoint)) services.get(name)?.members.delete(endpoint.id);
+    policy.putEndpoint(endpoint.id);
+    this.#services.endpointChanged(endpoint);
     this.#countOwn(subtractHash, endpoint);
   }
 
@@ -386,9 +427,10 @@ export class CommittedState<
   /** With all of its items. */
   #touchNetwork(hostId: string, networkId: string, touched?: TouchedByHost): void {
     if (touched === undefined) return;
-    const { endpoints, services } = this.#networkState(networkId);
+    const { endpoints, services, policy } = this.#networkState(networkId);
     touched.touch(hostId, 'networks', networkId);
     touched.touchAll(hostId, 'endpoints', endpoints.keys());
+    touched.touchAll(hostId, 'rules', policy.ruleIds(false));
     for (const { id, shared } of services.values())
       if (shared) touched.touch(hostId, 'services', id);
   }

@@ -5,6 +5,7 @@
 // without them, and such an agent gets a share without them. A new optional field counts without a change here.
 
 import type { Share, SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
+import type { SharedRule } from './facts';
 import type { SharedPort } from './published-port';
 import type { TunnelPeer } from './tunnel';
 
@@ -126,7 +127,19 @@ export function hashPorts(serviceId: string, ports: readonly SharedPort[]): Hash
 }
 
 export function hashEndpoint(endpoint: SharedEndpoint): Hash {
-  return addHash(hashEarlyFields(endpoint), hashLaterFields('endpoint', endpoint));
+  if (endpoint.selectors === undefined)
+    return addHash(hashEarlyFields(endpoint), hashLaterFields('endpoint', endpoint));
+  const { selectors, ...others } = endpoint;
+  return addHash(hashEndpoint(others), hashSelectors(endpoint.id, selectors));
+}
+
+/** They change with the rules, so they have a hash of their own. */
+export function hashSelectors(endpointId: string, selectors: readonly string[]): Hash {
+  return hashText(`selectors ${endpointId}${JSON.stringify(selectors)}`);
+}
+
+export function hashRule(rule: SharedRule): Hash {
+  return hashText(`rule${canonicalJson(rule)}`);
 }
 
 export function hashEarlyFields(endpoint: SharedEndpoint): Hash {
@@ -178,5 +191,6 @@ export function digestOf(share: Share): string {
   for (const network of share.networks) sum = addHash(sum, hashNetwork(network));
   for (const endpoint of share.endpoints) sum = addHash(sum, hashEndpoint(endpoint));
   for (const service of share.services ?? []) sum = addHash(sum, hashService(service));
+  for (const rule of share.rules ?? []) sum = addHash(sum, hashRule(rule));
   return hashToHex(sum);
 }

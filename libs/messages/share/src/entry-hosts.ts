@@ -1,6 +1,7 @@
 // Which hosts accept a published port.
 
 import type { HostFact, NetworkFact } from './facts';
+import { hasPolicy } from './policy';
 import type { PublishedPort, SharedPort } from './published-port';
 import { usesTunnel } from './tunnel';
 
@@ -11,14 +12,14 @@ export function selects({ hosts = {} }: PublishedPort, { labels }: HostFact): bo
   );
 }
 
+type PortFeature = 'ports' | 'ipv6' | 'encryption' | 'policy';
+
 /** The features that a host needs to accept ports of the network, and lacks. */
-export function lackedForPorts(
-  { features = [] }: HostFact,
-  network: NetworkFact,
-): ('ports' | 'ipv6' | 'encryption')[] {
-  const needed: ReturnType<typeof lackedForPorts> = ['ports'];
+export function lackedForPorts({ features = [] }: HostFact, network: NetworkFact): PortFeature[] {
+  const needed: PortFeature[] = ['ports'];
   if (network.subnets.some(({ cidr }) => cidr.includes(':'))) needed.push('ipv6');
   if (usesTunnel(network)) needed.push('encryption');
+  if (hasPolicy(network)) needed.push('policy');
   return needed.filter((feature) => !features.includes(feature));
 }
 

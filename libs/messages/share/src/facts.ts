@@ -2,6 +2,7 @@
 // core needs neither contracts nor store.
 
 import type { HostOptions } from './host-options';
+import type { PolicyRule } from './policy';
 import type { PublishedPort, SharedPort } from './published-port';
 import type { ServiceOptions } from './service-options';
 import type { EncryptionStage, StoredStage, TunnelFact, TunnelPeer } from './tunnel';
@@ -87,6 +88,13 @@ export interface PortsFact {
   readonly ports: readonly PublishedPort[];
 }
 
+/** The committed rules of a network. */
+export interface PolicyFact {
+  readonly rules: readonly PolicyRule[];
+  /** When they last changed. */
+  readonly revision: number;
+}
+
 export function serviceId(networkId: string, name: string): string {
   return `${networkId}/${name}`;
 }
@@ -147,6 +155,8 @@ export interface SharedEndpoint {
   given?: GivenNames | undefined;
   /** Not part of the digest. */
   unready?: UnreadyFact | undefined;
+  /** The sorted keys of the rules' selectors by service, name or label that match it. Absent: none. */
+  selectors?: string[] | undefined;
   sandbox?: SandboxFact | undefined;
   engine?: 'docker' | undefined;
   defaultRoutes?: AddressFamily[] | undefined;
@@ -163,6 +173,8 @@ export interface SharedBackend {
   /** Without prefix lengths. */
   addresses: string[];
   state: BackendState;
+  /** As for its endpoint, if the service has published ports. */
+  selectors?: string[] | undefined;
 }
 
 /** A service that has addresses or published ports. */
@@ -180,6 +192,13 @@ export interface SharedService {
   backends: SharedBackend[];
 }
 
+/** Only of a network with the policy `audit` or `deny`. */
+export interface SharedRule extends PolicyRule {
+  /** `networkId/name`. */
+  id: string;
+  networkId: string;
+}
+
 export interface Share {
   hosts: SharedHost[];
   /** Its peers in the tunnel, and the host itself. Absent: none. */
@@ -188,6 +207,7 @@ export interface Share {
   endpoints: SharedEndpoint[];
   /** Absent: none. */
   services?: SharedService[] | undefined;
+  rules?: SharedRule[] | undefined;
 }
 
 export interface ShareDelta {
@@ -198,6 +218,7 @@ export interface ShareDelta {
     networks: string[];
     endpoints: string[];
     services?: string[] | undefined;
+    rules?: string[] | undefined;
   };
 }
 

@@ -19,6 +19,10 @@ export const hostOptionsSchema = z.object({
   allowsAddressLabels: z.boolean().optional(),
   /** Frames between hosts travel in WireGuard. */
   encrypted: z.boolean().default(false),
+  /** What happens to a connection that no rule allows. `audit`: it is accepted and counted. */
+  policy: z.enum(['allow', 'audit', 'deny']).optional(),
+  /** Hosts count the connections that are allowed. */
+  flows: z.boolean().optional(),
 });
 
 type Shape = typeof hostOptionsSchema.shape;

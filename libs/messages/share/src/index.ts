@@ -25,6 +25,10 @@ export {
   tunnelMtuOf,
   usedAddressesOf,
 } from './items';
+export * from './policy';
+export { matches, type SelectedFacts } from './policy-match';
+export * from './policy-text';
+export * from './policy-verdict';
 export * from './port-text';
 export * from './published-port';
 export * from './reserved-range';

@@ -78,8 +78,8 @@ export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork 
 
 /** For a host that accepts ports of the network but has no endpoint in it. It needs no option that concerns endpoints. */
 export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetwork {
-  const { id, name, vni, mtu, internal, subnets, services } = network;
-  const options = services === undefined ? {} : { services };
+  const { id, name, vni, mtu, internal, subnets, services, policy, flows } = network;
+  const options = sharedOptionsOf({ services, policy, flows });
   return {
     id,
     name,
@@ -93,10 +93,14 @@ export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetw
   };
 }
 
-export function sharedBackend(endpoint: EndpointFact, state: BackendState): SharedBackend {
+export function sharedBackend(
+  endpoint: EndpointFact,
+  state: BackendState,
+  selectors?: string[],
+): SharedBackend {
   const { id: endpointId, host, mac } = endpoint;
   const addresses = usedAddressesOf(endpoint).map((text) => text.replace(/\/.*/, ''));
-  return { endpointId, host, mac, addresses, state };
+  return { endpointId, host, mac, addresses, state, ...(selectors && { selectors }) };
 }
 
 /** `hostId`: the host whose share contains the item. */

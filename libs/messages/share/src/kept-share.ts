@@ -7,13 +7,14 @@ import {
   hashHost,
   hashNetwork,
   hashPeer,
+  hashRule,
   hashService,
   hashToHex,
   subtractHash,
   zeroHash,
   type Hash,
 } from './digest';
-import { emptyShare, type Share, type ShareDelta } from './facts';
+import { emptyShare, type Share, type ShareDelta, type SharedRule } from './facts';
 import type { SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
 import type { TunnelPeer } from './tunnel';
 
@@ -28,6 +29,7 @@ export class KeptShare {
   readonly #networks = new Map<string, Kept<SharedNetwork>>();
   readonly #endpoints = new Map<string, Kept<SharedEndpoint>>();
   readonly #services = new Map<string, Kept<SharedService>>();
+  readonly #rules = new Map<string, Kept<SharedRule>>();
   /** Number of endpoints by network and host. */
   readonly #counts = new Map<string, number>();
   #participation = 0;
@@ -67,12 +69,17 @@ export class KeptShare {
     return this.#services.get(id)?.item;
   }
 
+  rule(id: string): SharedRule | undefined {
+    return this.#rules.get(id)?.item;
+  }
+
   replace(share: Share): void {
     this.#hosts.clear();
     this.#peers.clear();
     this.#networks.clear();
     this.#endpoints.clear();
     this.#services.clear();
+    this.#rules.clear();
     this.#counts.clear();
     this.#participation += 1;
     this.#sum = zeroHash;
@@ -85,17 +92,20 @@ export class KeptShare {
     for (const id of delta.removed.networks) this.#drop(this.#networks, id);
     for (const id of delta.removed.endpoints) this.#dropEndpoint(id);
     for (const id of delta.removed.services ?? []) this.#drop(this.#services, id);
+    for (const id of delta.removed.rules ?? []) this.#drop(this.#rules, id);
     this.#put(delta.put);
   }
 
   toShare(): Share {
     const services = [...this.#services.values()].map((kept) => kept.item);
+    const rules = [...this.#rules.values()].map((kept) => kept.item);
     return {
       hosts: [...this.#hosts.values()].map((kept) => kept.item),
       ...(this.#peers.size > 0 && { peers: [...this.#peers.values()].map((kept) => kept.item) }),
       networks: [...this.#networks.values()].map((kept) => kept.item),
       endpoints: [...this.#endpoints.values()].map((kept) => kept.item),
       ...(services.length === 0 ? {} : { services }),
+      ...(rules.length === 0 ? {} : { rules }),
     };
   }
 
@@ -104,6 +114,7 @@ export class KeptShare {
     for (const item of share.peers ?? []) this.#keep(this.#peers, item, hashPeer(item));
     for (const item of share.networks) this.#keep(this.#networks, item, hashNetwork(item));
     for (const item of share.services ?? []) this.#keep(this.#services, item, hashService(item));
+    for (const item of share.rules ?? []) this.#keep(this.#rules, item, hashRule(item));
     for (const item of share.endpoints) {
       const known = this.endpoint(item.id);
       // An endpoint that stays where it is changes no participation, even if it is the only one there.

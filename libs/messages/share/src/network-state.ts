@@ -16,6 +16,7 @@ import {
 import type { EndpointFact, HostFact, NetworkFact, SharedNetwork } from './facts';
 import type { PortsFact, ServiceFact, SharedRoute } from './facts';
 import { networkMtu, sharedEndpoint, sharedNetwork, usedAddressesOf } from './items';
+import { PolicyState } from './policy-state';
 import { ServiceState, type Surroundings } from './service-state';
 
 /** No host has this id, so endpoints are converted without their sandbox. */
@@ -33,6 +34,7 @@ export class NetworkState<
   readonly holders = new Map<string, string>();
   /** By name. */
   readonly services = new Map<string, ServiceState<Endpoint, Service, Ports>>();
+  readonly policy = new PolicyState();
   /** The hosts that accept a published port. */
   readonly entryHosts = new Set<string>();
   /** Number of endpoints by host. Invariant: no count is zero. */
@@ -120,7 +122,11 @@ export class NetworkState<
   }
 
   get isEmpty(): boolean {
-    return this.record === undefined && this.endpoints.size === 0 && this.services.size === 0;
+    return (
+      (this.record ?? this.policy.record) === undefined &&
+      this.endpoints.size === 0 &&
+      this.services.size === 0
+    );
   }
 
   #count(operation: typeof addHash, endpoint: Endpoint): void {

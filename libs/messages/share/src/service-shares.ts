@@ -2,6 +2,7 @@
 // A host that accepts a published port is an entry host of the network. Without endpoints there, it gets only the services that it
 // publishes and the hosts of their backends (P5).
 
+import { serviceNamesOf } from './backends';
 import { addHash, canonicalJson, hashPorts, subtractHash, zeroHash } from './digest';
 import { acceptedPorts } from './entry-hosts';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
@@ -38,6 +39,14 @@ export class ServiceShares {
 
   changed(service: AnyService | undefined): void {
     if (service !== undefined) this.#stale.add(service);
+  }
+
+  /** Notes every service of which it may be a backend. */
+  endpointChanged(endpoint: EndpointFact): void {
+    const { services } = this.#states.network(endpoint.networkId);
+    for (const name of [endpoint.name, ...endpoint.aliases, ...serviceNamesOf(endpoint)]) {
+      this.changed(services.get(name));
+    }
   }
 
   portsChanged(service: AnyService): void {
@@ -145,6 +154,7 @@ export class ServiceShares {
       network.entryHosts.delete(hostId);
     }
     touched?.touch(hostId, 'networks', networkId);
+    touched?.touchAll(hostId, 'rules', network.policy.ruleIds(true));
     this.#see(verb, network.participants.keys(), [hostId], touched);
     return true;
   }

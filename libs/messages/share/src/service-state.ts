@@ -16,6 +16,7 @@ const maxSharedBackends = 2_000;
 export interface Surroundings<Endpoint> {
   holderOf(networkId: string, name: string): Endpoint | undefined;
   host(id: string): HostFact | undefined;
+  selectorsOf(endpoint: Endpoint): string[] | undefined;
 }
 
 export class ServiceState<
@@ -78,7 +79,9 @@ export class ServiceState<
       ({ endpoint }) =>
         addresses.length > 0 || this.around.host(endpoint.host)?.features?.includes('ports'),
     );
-    const listed = withinLimit(usable).map(({ endpoint, state }) => sharedBackend(endpoint, state));
+    const listed = withinLimit(usable).map(({ endpoint, state }) =>
+      sharedBackend(endpoint, state, this.published && this.around.selectorsOf(endpoint)),
+    );
     const item = { id, networkId, name, addresses, ...(options && { options }), backends: listed };
     this.shared = this.isBalanced ? item : undefined;
     this.hash = this.shared === undefined ? zeroHash : hashService(this.shared);
@@ -106,7 +109,9 @@ function optionsOf(
 }
 
 /** Leaves out those that do not serve first. */
-function withinLimit(backends: readonly ServiceBackend[]): readonly ServiceBackend[] {
+function withinLimit<Backend extends ServiceBackend>(
+  backends: readonly Backend[],
+): readonly Backend[] {
   if (backends.length <= maxSharedBackends) return backends;
   const ranked = backends.toSorted((a, b) => Number(!!a.reason) - Number(!!b.reason));
   const kept = new Set(ranked.slice(0, maxSharedBackends));

@@ -6,6 +6,7 @@ export interface Touched {
   readonly networks: Set<string>;
   readonly endpoints: Set<string>;
   readonly services: Set<string>;
+  readonly rules: Set<string>;
 }
 
 export function nothingTouched(): Touched {
@@ -15,12 +16,12 @@ export function nothingTouched(): Touched {
     networks: new Set(),
     endpoints: new Set(),
     services: new Set(),
+    rules: new Set(),
   };
 }
 
 export function isUntouched(touched: Touched): boolean {
-  const { hosts, peers, networks, endpoints, services } = touched;
-  return hosts.size + peers.size + networks.size + endpoints.size + services.size === 0;
+  return Object.values(touched).every(({ size }: Set<string>) => size === 0);
 }
 
 /** Adds `from` to `into`. */
@@ -30,6 +31,7 @@ export function mergeTouched(into: Touched, from: Touched): void {
   for (const id of from.networks) into.networks.add(id);
   for (const id of from.endpoints) into.endpoints.add(id);
   for (const id of from.services) into.services.add(id);
+  for (const id of from.rules) into.rules.add(id);
 }
 
 /** Collects the affected items of every host during one step. */

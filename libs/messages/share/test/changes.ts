@@ -5,6 +5,7 @@ import type {
   EndpointFact,
   HostFact,
   NetworkFact,
+  PolicyRule,
   PublishedPort,
   ServiceFact,
   Share,
@@ -54,6 +55,10 @@ export function ports(id: string, ...all: PublishedPort[]): StateChange {
   return { kind: 'ports', id, record: { ports: all } };
 }
 
+export function policy(id: string, ...rules: PolicyRule[]): StateChange {
+  return { kind: 'policy', id, record: { rules, revision: 1 } };
+}
+
 export function ids(items: readonly { id: string }[] = []): string[] {
   return items.map((item) => item.id).sort();
 }
@@ -65,5 +70,6 @@ export function sorted(share: Share): string {
     networks: share.networks.toSorted(byId),
     endpoints: share.endpoints.toSorted(byId),
     services: share.services?.toSorted(byId),
+    rules: share.rules?.toSorted(byId),
   });
 }

@@ -13,6 +13,7 @@ export function diff(before: Share, after: Share): ShareDelta {
   };
   const hasPeers = (before.peers ?? after.peers) !== undefined;
   const hasServices = (before.services ?? after.services) !== undefined;
+  const hasRules = (before.rules ?? after.rules) !== undefined;
   return {
     put: {
       hosts: changed(before.hosts, after.hosts),
@@ -20,6 +21,7 @@ export function diff(before: Share, after: Share): ShareDelta {
       networks: changed(before.networks, after.networks),
       endpoints: changed(before.endpoints, after.endpoints),
       ...(hasServices && { services: changed(before.services ?? [], after.services ?? []) }),
+      ...(hasRules && { rules: changed(before.rules ?? [], after.rules ?? []) }),
     },
     removed: {
       hosts: removed('hosts'),
@@ -27,6 +29,7 @@ export function diff(before: Share, after: Share): ShareDelta {
       networks: removed('networks'),
       endpoints: removed('endpoints'),
       ...(hasServices && { services: removed('services') }),
+      ...(hasRules && { rules: removed('rules') }),
     },
   };
 }

@@ -143,7 +143,10 @@ function* itemsOf(push: ProgramRequest): Generator<Item> {
   for (const item of put.services ?? []) {
     yield { item, addTo: (delta) => (delta.put.services ??= []).push(item) };
   }
-  for (const kind of ['hosts', 'peers', 'networks', 'endpoints', 'services'] as const) {
+  for (const item of put.rules ?? []) {
+    yield { item, addTo: (delta) => (delta.put.rules ??= []).push(item) };
+  }
+  for (const kind of ['hosts', 'peers', 'networks', 'endpoints', 'services', 'rules'] as const) {
     for (const item of removed[kind] ?? []) {
       yield { item, addTo: (delta) => (delta.removed[kind] ??= []).push(item) };
     }

@@ -1,0 +1,88 @@
+// Decides which rule allows a connection. `explain`, dry runs, suggestions and the agents that end connections all ask here.
+
+import { cidr, contains, parseAddress } from '@skein/ip';
+import { prefixesOf, selectorKey, type PolicyRule, type RulePort, type Selector } from './policy';
+import { append, groupsOf, SelectorIndex, type SelectedFacts } from './policy-match';
+
+/** One end of a connection. An endpoint or a backend of a share is one as it is. */
+export type Peer =
+  | { readonly selectors?: readonly string[] | undefined }
+  | { readonly outside: string }
+  | { readonly host: true };
+
+/** In the direction of its first packet, after the translation of service addresses and published ports. */
+export interface Connection {
+  readonly from: Peer;
+  readonly to: Peer;
+  /** Only a rule without ports allows others than `tcp`, `udp` and `icmp`. */
+  readonly protocol: string;
+  readonly port?: number | undefined;
+}
+
+/** For many questions about the same rules. */
+export class RuleIndex<Rule extends PolicyRule = PolicyRule> {
+  /** By the keys of both sides, in which every prefix is `outside`. */
+  readonly #bySides = new Map<string, Rule[]>();
+  readonly #rules: readonly Rule[];
+  #selectors: SelectorIndex | undefined;
+
+  constructor(rules: Iterable<Rule>) {
+    this.#rules = [...rules];
+    for (const rule of this.#rules) {
+      append(this.#bySides, `${sideKey(rule.from)}\n${sideKey(rule.to)}`, rule);
+    }
+  }
+
+  /** A committed endpoint as these rules see it. */
+  peerOf(endpoint: SelectedFacts): Peer {
+    this.#selectors ??= new SelectorIndex(groupsOf(this.#rules));
+    return { selectors: this.#selectors.keysOf(endpoint) };
+  }
+
+  /** The first by name, if several allow it. */
+  allowing(connection: Connection): Rule | undefined {
+    let first: Rule | undefined;
+    for (const from of keysOf(connection.from)) {
+      for (const to of keysOf(connection.to)) {
+        for (const rule of this.#bySides.get(`${from}\n${to}`) ?? []) {
+          if ((first === undefined || rule.name < first.name) && fits(rule, connection))
+            first = rule;
+        }
+      }
+    }
+    return first;
+  }
+}
+
+export function allowingRule<Rule extends PolicyRule>(
+  rules: Iterable<Rule>,
+  connection: Connection,
+): Rule | undefined {
+  return new RuleIndex(rules).allowing(connection);
+}
+
+function sideKey(selector: Selector): string {
+  return 'outside' in selector ? 'outside' : selectorKey(selector);
+}
+
+function keysOf(peer: Peer): readonly string[] {
+  if ('outside' in peer) return ['outside'];
+  // An endpoint of a share has the id of its host in this field.
+  if ('host' in peer && peer.host === true) return ['host'];
+  return ['any', ...(('selectors' in peer && peer.selectors) || [])];
+}
+
+function fits({ from, to, ports }: PolicyRule, connection: Connection): boolean {
+  const hasPort = ports?.some((each) => covers(each, connection)) ?? true;
+  return hasPort && isInPrefix(from, connection.from) && isInPrefix(to, connection.to);
+}
+
+function covers({ protocol, from, to = from }: RulePort, { port = 0, ...asked }: Connection) {
+  return protocol === asked.protocol && (from ?? 0) <= port && port <= (to ?? Infinity);
+}
+
+function isInPrefix(selector: Selector, peer: Peer): boolean {
+  if (!('outside' in selector && 'outside' in peer)) return true;
+  const parsed = parseAddress(peer.outside);
+  return parsed.ok && prefixesOf(selector).some((prefix) => contains(cidr(prefix), parsed.value));
+}
