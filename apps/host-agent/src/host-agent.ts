@@ -34,7 +34,6 @@ import {
 import { Messenger, type Logger } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
 import { systemTime } from '@skein/machine';
-import { hostNetns } from '@skein/kernel';
 import { receivedIn, spoofedIn, strangersIn } from '@skein/vxlan';
 import { CONFIG, LOGGER } from '@skein/service-boot';
 import { isNamespace } from '@skein/netlink';
@@ -290,7 +289,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     const { share } = this.#programmer;
     const hosts = new Map(share.hosts.map(({ id, vtep }) => [vtep, id]));
     const networks = new Map(share.networks.map(({ id, vni }) => [vni, id]));
-    const found = await this.#reconciler.read(hostNetns);
+    const found = (await this.#reconciler.readUnderlays()).flat();
     const from = receivedIn(found).flatMap(({ vni, vtep, ...received }) => {
       const [host, networkId] = [hosts.get(vtep), networks.get(vni)];
       if (host === undefined || networkId === undefined) return [];
@@ -303,7 +302,8 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     networks: readonly { network: ShareNetwork; netns: string }[],
     keys?: readonly string[],
   ) {
-    const strangers = strangersIn(await this.#reconciler.read(hostNetns));
+    const underlays = await this.#reconciler.readUnderlays();
+    const strangers = underlays.reduce((sum, found) => sum + strangersIn(found), 0);
     const rows = [];
     const dropped: [string, number][] = [];
     for (const { network, netns } of networks) {

@@ -1,7 +1,7 @@
 // Converts failed changes to the faults that are reported: one for each endpoint and network, with the kernel's first error.
 
 import { noNetwork, type AgentFault } from '@skein/contracts';
-import { hostNetns, type Change, type KernelFault } from '@skein/kernel';
+import { hostNetns, isTunnelNetns, type Change, type KernelFault } from '@skein/kernel';
 import type { OverlaySettings } from '@skein/vxlan';
 
 export interface FailedChange extends Omit<KernelFault, 'at'> {
@@ -21,9 +21,11 @@ export function isReported({ change: { object }, code }: FailedChange): boolean 
   return isMovable !== true && object.isOptional !== true;
 }
 
+/** A failure in the tunnel namespace is a fault of each network in `tunnelVnis`. */
 export function agentFaults(
   failed: readonly FailedChange[],
   { netnsPrefix, vxlanPort }: OverlaySettings,
+  tunnelVnis: () => readonly number[],
 ): AgentFault[] {
   const found = new Map<string, AgentFault>();
   for (const { change, code: reason, message: text } of failed.filter(isReported)) {
@@ -33,6 +35,14 @@ export function agentFaults(
       const { serviceId } = change.object;
       const fault = { vni: noNetwork, serviceId, code: 'port_in_use', message };
       if (!found.has(serviceId)) found.set(serviceId, fault);
+      continue;
+    }
+    if (isTunnelNetns(netns)) {
+      const vnis = tunnelVnis();
+      for (const vni of vnis.length > 0 ? vnis : [noNetwork]) {
+        const key = `${netnsPrefix}${vni} ${reason}`;
+        if (!found.has(key)) found.set(key, { vni, code: reason, message });
+      }
       continue;
     }
     const endpointId = change.action === 'put' ? change.object.endpointId : undefined;
@@ -55,6 +65,12 @@ function clashOf({ object }: Change, reason: string, vxlanPort: number): string 
   ) {
     return `VNI ${object.vni} is in use on this host, for example by Docker Swarm; create the network again with another --vni: `;
   }
+  if (
+    object.kind === 'link' &&
+    object.type === 'wireguard' &&
+    /address already in use/i.test(reason)
+  )
+    return `UDP port ${object.port} is in use on this host; free it, or set another SKEIN_TUNNEL_PORT: `;
   // The device opens its socket when it is set up.
   if (object.purpose !== 'vxlan' || !/Address already in use/i.test(reason)) return '';
   return `UDP port ${vxlanPort} is in use on this host; free it, or set another SKEIN_VXLAN_PORT on all hosts: `;

@@ -7,7 +7,9 @@ import {
   commandOf,
   hostNetns,
   isFirewall,
+  isTunnelNetns,
   keyOf,
+  tunnelNetns,
   type Change,
   type Kernel,
   type KernelObject,
@@ -85,7 +87,7 @@ export class Reconciler {
   /** By namespace. They are tried again with its next changes, and at each check. */
   readonly #failed = new Map<string, readonly FailedChange[]>();
   #faults: readonly AgentFault[] = [];
-  readonly #dropped = { spoofed: new Map<string, number>(), strangers: 0 };
+  readonly #dropped = { spoofed: new Map<string, number>(), strangers: new Map<string, number>() };
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
@@ -99,7 +101,8 @@ export class Reconciler {
 
   /** From the last time that each namespace was read. */
   get dropped(): Dropped {
-    return this.#dropped;
+    const { spoofed, strangers } = this.#dropped;
+    return { spoofed, strangers: [...strangers.values()].reduce((sum, each) => sum + each, 0) };
   }
 
   get guarded(): GuardedNetwork[] {
@@ -193,6 +196,11 @@ export class Reconciler {
     return withoutHosts(service, this.lostHosts, this.#downHosts);
   }
 
+  /** What the kernel holds now in each namespace with a member filter. */
+  readUnderlays(): Promise<KernelObject[][]> {
+    return Promise.all(this.#underlays().map((netns) => this.read(netns)));
+  }
+
   /** What the kernel holds now in one namespace. */
   async read(netns: string): Promise<KernelObject[]> {
     const { kernel, settings } = this.#options;
@@ -205,7 +213,12 @@ export class Reconciler {
   }
 
   #namespaces(): Set<string> {
-    return new Set([hostNetns, ...this.#desired.networks.map(({ netns }) => netns)]);
+    return new Set([...this.#underlays(), ...this.#desired.networks.map(({ netns }) => netns)]);
+  }
+
+  #underlays(): string[] {
+    const { netnsPrefix } = this.#options.settings;
+    return this.#desired.hasTunnel ? [hostNetns, tunnelNetns(netnsPrefix)] : [hostNetns];
   }
 
   /** With the host's namespace come those that no network uses. They are removed whatever they hold. */
@@ -225,7 +238,8 @@ export class Reconciler {
     for (const [netns, found] of look) {
       if (netns === hostNetns) this.#desired.followHost(found);
       this.#desired.kernel.observe(netns, found, ownership);
-      if (netns === hostNetns) this.#dropped.strangers = strangersIn(found);
+      if (netns === hostNetns || isTunnelNetns(netns))
+        this.#dropped.strangers.set(netns, strangersIn(found));
       else this.#dropped.spoofed.set(netns, spoofedIn(found));
     }
   }
@@ -277,7 +291,9 @@ export class Reconciler {
       if (failed.length > 0) this.#failed.set(netns, failed);
       else this.#failed.delete(netns);
     }
-    this.#faults = agentFaults([...this.#failed.values()].flat(), settings);
+    this.#faults = agentFaults([...this.#failed.values()].flat(), settings, () =>
+      this.#desired.networks.flatMap(({ network, hasTunnel }) => (hasTunnel ? network.vni : [])),
+    );
     return { made, surprised: [...surprised] };
   }
 
@@ -295,7 +311,7 @@ export class Reconciler {
     const later = new Set<string>();
     for (const { action, object } of made) {
       if (action !== 'put') continue;
-      if (object.kind === 'address') later.add(object.netns);
+      if (object.kind === 'address' && !isTunnelNetns(object.netns)) later.add(object.netns);
       const isReady = object.kind === 'interface' && object.isOptional !== true;
       if (isReady && object.endpointId !== undefined) needed.add(object.netns);
     }

@@ -54,7 +54,7 @@ export function commandOf(change: Change): string {
     case 'rule': {
       const { family, priority, mark, routeTable } = object;
       const bits = `0x${mark.toString(16)}`;
-      return `${ip} -${family.at(-1)} rule ${isPut ? 'add' : 'del'} priority ${priority} fwmark ${bits}/${bits} table ${routeTable} protocol ${routeProtocol}`;
+      return `${ip} -${family.at(-1)} rule ${isPut ? 'add' : 'del'} priority ${priority} fwmark ${bits}${object.isExact ? '' : `/${bits}`} table ${routeTable} protocol ${routeProtocol}`;
     }
     case 'claim':
       return `# ${isPut ? 'check' : 'give up'} the ${keyOf(object)}`;
@@ -116,6 +116,7 @@ function routeCommand(route: Route, isPut: boolean): string {
   return [
     `route ${isPut ? 'replace' : 'del'} ${prefix} dev ${device}`,
     ...(gateway === undefined ? [] : [`via ${gateway} onlink`]),
+    ...(route.source === undefined ? [] : [`src ${route.source}`]),
     ...(routeTable === undefined ? [] : [`table ${routeTable}`]),
     ...(metric === undefined ? [] : [`metric ${metric}`]),
     `proto ${routeProtocol}`,

@@ -45,6 +45,8 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
       return ofPeer(wanted, like(wanted));
     case 'interface':
       return ofInterface(wanted, like(wanted));
+    case 'route':
+      return inFields(wanted, like(wanted), ['device', 'source']);
     case 'neighbor':
       return inFields(wanted, like(wanted), ['mac']);
     case 'fdb':

@@ -22,12 +22,13 @@ export function keyOf(object: KernelObject): string {
       return `${object.kind} ${object.address} on ${object.device}`;
     case 'route': {
       const { prefix, gateway, device, routeTable } = object;
+      if (object.source !== undefined) return `route ${prefix}`;
       const to = `${prefix}${gateway ? ` via ${gateway}` : ''}`;
       const end = object.isOfHostEnd ? "the host's end of " : '';
       return `route ${to} on ${end}${device}${routeTable ? ` in table ${routeTable}` : ''}`;
     }
     case 'rule':
-      return `rule ${object.family} ${object.priority} mark ${object.mark} to table ${object.routeTable}`;
+      return `rule ${object.family} ${object.priority} mark ${object.isExact ? '= ' : ''}${object.mark} to table ${object.routeTable}`;
     case 'forwarding':
       return `forwarding ${object.family}`;
     case 'fdb':
@@ -78,7 +79,7 @@ export function needsOf(object: KernelObject): string[] {
     case 'flood':
       return [`link ${object.device}`];
     case 'route': {
-      const { device, address } = object;
+      const { device, source, address = source && `${source}/32` } = object;
       if (object.isOfHostEnd) return [`interface ${device}`];
       return [
         `link ${device}`,

@@ -209,8 +209,8 @@ export interface Address extends Base {
 export const routeProtocol = 83;
 
 /** The others may exist already: the kernel adds one for the subnet of each address. */
-export function isMarked(route: Pick<Route, 'gateway' | 'routeTable'>): boolean {
-  return (route.gateway ?? route.routeTable) !== undefined;
+export function isMarked(route: Pick<Route, 'gateway' | 'routeTable' | 'source'>): boolean {
+  return (route.gateway ?? route.routeTable ?? route.source) !== undefined;
 }
 
 /** Its gateway need not be in a subnet of the device. */
@@ -219,6 +219,8 @@ export interface Route extends Base, Destination {
   readonly device: string;
   /** An address of the device with which the kernel deletes the route. */
   readonly address?: string;
+  /** The source of packets that have none yet: a /32 of the device. A prefix has only one such route, which changes without a gap. */
+  readonly source?: string;
   /** Below 253. Absent: the main table. */
   readonly routeTable?: number;
   /** It is a route of the other end of `device`, which is in the host's namespace. It has a gateway. */
@@ -231,6 +233,8 @@ export interface RoutingRule extends Base {
   readonly family: Family;
   readonly priority: number;
   readonly mark: number;
+  /** They must have no other bits. */
+  readonly isExact?: true;
   readonly routeTable: number;
 }
 

@@ -17,7 +17,7 @@ import {
 } from './codec';
 
 const RTM = { NEWROUTE: 24, DELROUTE: 25, GETROUTE: 26, NEWRULE: 32, DELRULE: 33, GETRULE: 34 };
-const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6 };
+const RTA = { DST: 1, OIF: 4, GATEWAY: 5, PRIORITY: 6, PREFSRC: 7 };
 const FRA = { PRIORITY: 6, FWMARK: 10, FWMASK: 16, PROTOCOL: 21 };
 const RT_SCOPE = { UNIVERSE: 0, LINK: 253, NOWHERE: 255 };
 const RT_TABLE_MAIN = 254;
@@ -26,13 +26,14 @@ const RTPROT_BOOT = 3;
 const RTM_F_CLONED = 0x200;
 const RTNH_F_ONLINK = 4;
 const FR_ACT_TO_TBL = 1;
+const allBits = 0xffff_ffff;
 /** Also the size of `fib_rule_hdr`. */
 const rtmsgBytes = 12;
 /** That of the kernel's own IPv6 route for the subnet of an address, so that only one of the two exists. */
 const ipv6Metric = 256;
 const { EEXIST, ENODEV, ENOENT, ESRCH } = constants.errno;
 
-type RouteFields = Pick<Route, 'prefix' | 'metric' | 'gateway' | 'routeTable'>;
+type RouteFields = Pick<Route, 'prefix' | 'metric' | 'gateway' | 'routeTable' | 'source'>;
 type RuleFields = Omit<RoutingRule, 'kind' | 'netns'>;
 
 export interface FoundRoute {
@@ -50,7 +51,7 @@ function routeParts(
   scope: number,
   flags = 0,
 ): Buffer[] {
-  const { prefix, gateway, routeTable = RT_TABLE_MAIN } = route;
+  const { prefix, gateway, source, routeTable = RT_TABLE_MAIN } = route;
   const [ip, length] = split(prefix);
   return [
     Buffer.of(familyOf(ip), length, 0, 0, routeTable, protocol, scope, RTN_UNICAST),
@@ -58,6 +59,7 @@ function routeParts(
     ipAttribute(RTA.DST, ip),
     u32(RTA.OIF, index),
     ...(gateway === undefined ? [] : [ipAttribute(RTA.GATEWAY, gateway)]),
+    ...(source === undefined ? [] : [ipAttribute(RTA.PREFSRC, source)]),
   ];
 }
 
@@ -99,9 +101,11 @@ export function parseRoute(body: Buffer): FoundRoute | undefined {
   if (!isOfIp(body) || isCached || !(isOwn || isUsual)) return undefined;
   const found = new Attributes(body, rtmsgBytes);
   const gateway = found.ip(RTA.GATEWAY);
+  const source = isOwn ? found.ip(RTA.PREFSRC) : undefined;
   const route = {
     prefix: `${found.ip(RTA.DST) ?? (family === AF.INET ? '0.0.0.0' : '::')}/${length}`,
     ...(gateway !== undefined && { gateway }),
+    ...(source !== undefined && { source }),
     ...(table < RT_TABLE_MAIN && { routeTable: table }),
   };
   return {
@@ -112,13 +116,13 @@ export function parseRoute(body: Buffer): FoundRoute | undefined {
   };
 }
 
-function ruleParts({ family, priority, mark, routeTable }: RuleFields): Buffer[] {
+function ruleParts({ family, priority, mark, isExact, routeTable }: RuleFields): Buffer[] {
   const number = family === 'ipv4' ? AF.INET : AF.INET6;
   return [
     Buffer.of(number, 0, 0, 0, routeTable, 0, 0, FR_ACT_TO_TBL, 0, 0, 0, 0),
     u32(FRA.PRIORITY, priority),
     u32(FRA.FWMARK, mark),
-    u32(FRA.FWMASK, mark),
+    u32(FRA.FWMASK, isExact ? allBits : mark),
     u8(FRA.PROTOCOL, routeProtocol),
   ];
 }
@@ -147,6 +151,7 @@ export function parseRule(body: Buffer): RuleFields | undefined {
     family: body[0] === AF.INET ? 'ipv4' : 'ipv6',
     priority: found.number(FRA.PRIORITY) ?? 0,
     mark: found.number(FRA.FWMARK) ?? 0,
+    ...(found.number(FRA.FWMASK) === allBits && { isExact: true }),
     routeTable: body[4] ?? 0,
   };
 }

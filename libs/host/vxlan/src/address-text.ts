@@ -1,6 +1,6 @@
 // Addresses in the canonical text in which the kernel's objects are compared.
 
-import { address, addressBytes, formatAddress } from '@skein/ip';
+import { address, addressBytes, addressFromBytes, formatAddress } from '@skein/ip';
 
 /** IPv4 addresses have only one textual form, so most need no parsing. */
 export function canonical(text: string): string {
@@ -22,4 +22,10 @@ export function withPrefixLength(text: string): string {
 export function hexOf(text: string): string {
   const bytes = [...addressBytes(address(text))];
   return bytes.map((byte) => byte.toString(16).padStart(2, '0')).join('');
+}
+
+/** The reverse of `hexOf`. */
+export function addressOfHex(hex: string): string {
+  const bytes = Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+  return formatAddress(addressFromBytes(bytes));
 }

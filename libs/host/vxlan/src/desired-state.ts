@@ -2,20 +2,24 @@
 // parts that were added or removed.
 
 import { KernelState, type KernelObject } from '@skein/kernel';
+import { usesTunnel } from '@skein/share';
 import { canonical, isIpv6 } from './address-text';
 import { features } from './features';
 import { uplinkHost } from './features/uplink-host';
 import { hasPort } from './share';
 import type {
   HostedNetwork,
+  NetworkPart,
   OverlayEndpoint,
-  OverlayHost,
   OverlayService,
   OverlaySettings,
   OverlayShare,
+  RemoteHost,
   SharePart,
+  TunnelPath,
 } from './share';
 import type { TunnelPlan } from './tunnel-plan';
+import { TunnelState } from './tunnel-state';
 import { hasUplink } from './uplink-plan';
 
 /** An endpoint before and after a change. Absent where it did not exist. */
@@ -34,6 +38,9 @@ interface KnownNetwork extends HostedNetwork {
   /** For each other host, the number of reasons that make it a member. */
   readonly members: Map<string, number>;
   readonly local: Set<string>;
+  /** The number of members without a direct path. */
+  indirect: number;
+  hasTunnel: boolean;
 }
 
 type Verb = 'want' | 'drop';
@@ -41,8 +48,13 @@ type Verb = 'want' | 'drop';
 export class DesiredState {
   readonly kernel = new KernelState();
   #settings: OverlaySettings;
-  #hosts: ReadonlyMap<string, OverlayHost> = new Map();
+  #hosts = new Map<string, RemoteHost>();
+  readonly #tunnel: TunnelState;
   #plan: TunnelPlan | undefined;
+  /** By host id, also for peers that are not in the share. */
+  readonly #paths = new Map<string, TunnelPath>();
+  /** The plan, or the list of networks with a device in the tunnel, has changed. */
+  #isTunnelDue = false;
   #vnis: readonly number[] = [];
   /** All by id. */
   readonly #networks = new Map<string, KnownNetwork>();
@@ -51,6 +63,12 @@ export class DesiredState {
 
   constructor(settings: OverlaySettings) {
     this.#settings = { ...settings, vtep: canonical(settings.vtep) };
+    this.#tunnel = new TunnelState(this.kernel, this.#settings);
+  }
+
+  /** Whether the tunnel namespace is wanted. */
+  get hasTunnel(): boolean {
+    return this.#tunnel.isUsed;
   }
 
   get networks(): HostedNetwork[] {
@@ -59,7 +77,12 @@ export class DesiredState {
 
   /** Networks, endpoints and services that are the same objects as in the last share are not derived again. */
   setShare(share: OverlayShare): void {
-    const hosts = new Map(share.hosts.map(({ id, vtep }) => [id, { id, vtep: canonical(vtep) }]));
+    const hosts = new Map(
+      share.hosts.map(({ id, vtep }) => [
+        id,
+        { id, vtep: canonical(vtep), tunnel: this.#paths.get(id) },
+      ]),
+    );
     const hasMoved = (host: string) => hosts.get(host)?.vtep !== this.#hosts.get(host)?.vtep;
     const networks = new Set(share.networks);
     const endpoints = new Set(share.endpoints);
@@ -86,7 +109,14 @@ export class DesiredState {
     for (const network of share.networks) {
       if (this.#networks.has(network.id)) continue;
       const netns = `${this.#settings.netnsPrefix}${network.vni}`;
-      const known: KnownNetwork = { network, netns, members: new Map(), local: new Set() };
+      const known: KnownNetwork = {
+        network,
+        netns,
+        members: new Map(),
+        local: new Set(),
+        indirect: 0,
+        hasTunnel: usesTunnel(network),
+      };
       this.#networks.set(network.id, known);
       this.#deriveNetwork('want', known);
     }
@@ -96,11 +126,20 @@ export class DesiredState {
     for (const service of services) {
       if (!this.#services.has(service.id)) this.#addService(service);
     }
+    this.#followTunnel();
   }
 
   /** Only the peers that differ from the last plan are derived again, with their rows. */
   setTunnel(plan: TunnelPlan | undefined): void {
-    if (plan !== this.#plan) this.#plan = plan;
+    if (plan === this.#plan) return;
+    this.#plan = plan;
+    const paths = this.#tunnel.setPlan(plan);
+    for (const [id, path] of paths) {
+      if (JSON.stringify(path) === JSON.stringify(this.#paths.get(id))) paths.delete(id);
+    }
+    if (paths.size > 0) this.#changePaths(paths);
+    this.#isTunnelDue = true;
+    this.#followTunnel();
   }
 
   /** Returns whether it differs from the one before. */
@@ -123,9 +162,7 @@ export class DesiredState {
       found.flatMap((each) => (each.kind === 'forwarding' ? [[each.family, each.devices]] : [])),
     );
     if (JSON.stringify(lanDevices) === JSON.stringify(this.#settings.lanDevices)) return;
-    const parts = this.networks
-      .filter(({ network }) => hasUplink(network))
-      .map(({ network, netns }): SharePart => ({ type: 'network', network, netns }));
+    const parts = this.networks.filter(({ network }) => hasUplink(network)).map(networkPart);
     for (const part of parts) this.#derive('drop', part, [uplinkHost]);
     this.#settings = { ...this.#settings, lanDevices };
     for (const part of parts) this.#derive('want', part, [uplinkHost]);
@@ -135,12 +172,53 @@ export class DesiredState {
   changeEndpoints(changes: readonly EndpointChange[]): void {
     for (const { before } of changes) if (before !== undefined) this.#remove(before.id);
     for (const { after } of changes) if (after !== undefined) this.#add(after);
+    this.#followTunnel();
   }
 
   /** For a share whose hosts and networks are the same as before. */
   changeServices(changes: readonly ServiceChange[]): void {
     for (const { before } of changes) if (before !== undefined) this.#removeService(before.id);
     for (const { after } of changes) if (after !== undefined) this.#addService(after);
+    this.#followTunnel();
+  }
+
+  /** Derives the rows and the membership of these hosts again. */
+  #changePaths(paths: ReadonlyMap<string, TunnelPath | undefined>): void {
+    const isChanged = ({ host }: OverlayEndpoint): boolean => paths.has(host);
+    const endpoints = [...this.#endpoints.values()].filter(isChanged);
+    for (const service of this.#services.values())
+      endpoints.push(...publishedBackends(service).filter(isChanged));
+    const derive = (verb: Verb): void => {
+      for (const known of this.#networks.values()) {
+        const ids = known.network.entryHosts?.filter((id) => paths.has(id));
+        this.#deriveEntryHosts(verb, known, ids);
+      }
+      for (const endpoint of endpoints) this.#deriveEndpoint(verb, endpoint);
+    };
+    derive('drop');
+    for (const [id, tunnel] of paths) {
+      if (tunnel === undefined) this.#paths.delete(id);
+      else this.#paths.set(id, tunnel);
+      const host = this.#hosts.get(id);
+      if (host !== undefined) this.#hosts.set(id, { ...host, tunnel });
+    }
+    derive('want');
+  }
+
+  /** Gives each network a device in the tunnel while it needs one. */
+  #followTunnel(): void {
+    if (!this.#isTunnelDue) return;
+    this.#isTunnelDue = false;
+    const vnis: number[] = [];
+    for (const known of this.#networks.values()) {
+      const hasTunnel = usesTunnel(known.network) || known.indirect > 0;
+      if (hasTunnel) vnis.push(known.network.vni);
+      if (hasTunnel === known.hasTunnel) continue;
+      this.#derive('drop', networkPart(known));
+      known.hasTunnel = hasTunnel;
+      this.#derive('want', networkPart(known));
+    }
+    this.#tunnel.setVnis(vnis.sort((one, other) => one - other));
   }
 
   #setVnis(vnis: readonly number[]): void {
@@ -177,9 +255,13 @@ export class DesiredState {
   }
 
   #deriveNetwork(verb: Verb, known: KnownNetwork): void {
-    const { network, netns } = known;
-    this.#derive(verb, { type: 'network', network, netns });
-    for (const id of network.entryHosts ?? []) {
+    this.#isTunnelDue ||= known.hasTunnel;
+    this.#derive(verb, networkPart(known));
+    this.#deriveEntryHosts(verb, known, known.network.entryHosts);
+  }
+
+  #deriveEntryHosts(verb: Verb, known: KnownNetwork, ids: readonly string[] = []): void {
+    for (const id of ids) {
       const host = id === this.#settings.self ? undefined : this.#hosts.get(id);
       if (host !== undefined) this.#deriveMember(verb, known, host);
     }
@@ -206,15 +288,20 @@ export class DesiredState {
     const host = this.#hosts.get(endpoint.host);
     if (host === undefined) return;
     this.#deriveMember(verb, known, host);
-    this.#derive(verb, { type: 'remote', network, netns, endpoint, vtep: host.vtep });
+    this.#derive(verb, { type: 'remote', network, netns, endpoint, host });
   }
 
-  #deriveMember(verb: Verb, { network, netns, members }: KnownNetwork, host: OverlayHost): void {
+  #deriveMember(verb: Verb, known: KnownNetwork, host: RemoteHost): void {
+    const { network, netns, members } = known;
     const before = members.get(host.id) ?? 0;
     const after = before + (verb === 'want' ? 1 : -1);
     if (after === 0) members.delete(host.id);
     else members.set(host.id, after);
-    if (before === 0 || after === 0) this.#derive(verb, { type: 'member', network, netns, host });
+    if (before !== 0 && after !== 0) return;
+    this.#derive(verb, { type: 'member', network, netns, host });
+    if (host.tunnel?.isIndirect !== true) return;
+    known.indirect += after - before;
+    this.#isTunnelDue = true;
   }
 
   /** Features are pure, so a part that is removed gives the objects that it gave when it was added. */
@@ -223,6 +310,10 @@ export class DesiredState {
       for (const object of feature(part, this.#settings)) this.kernel[verb](object);
     }
   }
+}
+
+function networkPart({ network, netns, hasTunnel }: NetworkPart): SharePart {
+  return { type: 'network', network, netns, ...(hasTunnel && { hasTunnel }) };
 }
 
 /** A host that only publishes a service gets no endpoints (P5), so the rows for its backends come from the service. */

@@ -15,11 +15,12 @@ export {
   outerDevice,
   serviceMac,
   sourceName,
-  tunnelNetns,
   tunnelVxlanName,
   vethName,
   vxlanName,
 } from './names';
+export { tunnelNetns } from '@skein/kernel';
+export { hasClearDevice, mainDevice } from './paths';
 export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
 export type { OverlayEndpoint, OverlayService, OverlaySettings, OverlayShare } from './share';

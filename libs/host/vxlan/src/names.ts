@@ -7,8 +7,9 @@ export const bridgeName = 'br0';
 /** A network's VXLAN devices: one sends in the underlay, the other in the tunnel namespace. */
 export const vxlanName = 'vxlan0';
 export const tunnelVxlanName = 'vxlan1';
+export const isVxlanName = (name: string | undefined): boolean =>
+  name === vxlanName || name === tunnelVxlanName;
 
-export const tunnelNetns = (netnsPrefix: string): string => `${netnsPrefix}tunnel`;
 /** The WireGuard device of a slot whose socket is in the underlay, and the one whose packets go inside it through a relay. */
 export const outerDevice = (slot: Slot): string => `wg${slot}`;
 export const nestedDevice = (slot: Slot): string => `wgr${slot}`;

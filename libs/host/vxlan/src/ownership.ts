@@ -1,10 +1,10 @@
 // Which objects are Skein's to remove when no feature wants them. Links and tables of other programs stay.
 
-import { hostNetns, isMarked, type Ownership } from '@skein/kernel';
+import { hostNetns, isMarked, isTunnelNetns, type Ownership } from '@skein/kernel';
 import { memberTable } from './features/member-filter';
 import { portsTable } from './features/published-ports';
 import { uplinkTable } from './features/uplink-host';
-import { bridgeName, isVethName } from './names';
+import { bridgeName, isVethName, isVxlanName } from './names';
 import { uplinkName } from './uplink-plan';
 
 /** The start of the names of Skein's tables in a namespace. */
@@ -16,6 +16,7 @@ export function ownershipOf(netnsPrefix: string): Ownership {
   const hostTables = [memberTable(netnsPrefix), uplinkTable(netnsPrefix)];
   return (object, all) => {
     if ('table' in object) {
+      if (isTunnelNetns(object.netns)) return 'tunnel';
       if (object.netns !== hostNetns) return object.kind === 'chain' ? 'source' : 'filter';
       if (object.table === portsTable(netnsPrefix)) return 'published';
       if (!hostTables.includes(object.table)) return null;
@@ -24,6 +25,9 @@ export function ownershipOf(netnsPrefix: string): Ownership {
     }
     switch (object.kind) {
       case 'link':
+        // Invariant (P9): an encrypted network loses its clear device, also if the agent was away when that was decided.
+        if (isVxlanName(object.name)) return 'vxlan';
+        if (object.type === 'wireguard') return 'tunnel';
         return isVethName(object.name) ? 'veth' : object.name === uplinkName ? 'uplink' : null;
       case 'forwarding': {
         // The table is written before forwarding is turned on, and removed after it is turned off.
@@ -38,6 +42,8 @@ export function ownershipOf(netnsPrefix: string): Ownership {
         return isMarked(object) ? object.kind : null;
       case 'neighbor':
         return object.device === bridgeName ? object.kind : null;
+      case 'peer':
+        return 'tunnel';
       case 'namespace':
       case 'rule':
       case 'translation':

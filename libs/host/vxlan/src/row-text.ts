@@ -1,7 +1,7 @@
 // Formats a forwarding row for an agent's status, and parses it when a host's programmed state is checked.
 
 import type { ForwardingRow } from '@skein/kernel';
-import { vxlanName } from './names';
+import { isVxlanName } from './names';
 
 const noPort = 'no port';
 
@@ -9,7 +9,7 @@ export function rowText(port: ForwardingRow['port'], destinations: readonly stri
   return [port ?? noPort, ...destinations].join(' ');
 }
 
-/** Whether the row's MAC is at a local port, neither behind the VXLAN device nor without a port. */
+/** Whether the row's MAC is at a local port, neither behind a VXLAN device nor without a port. */
 export function isPluggedRow(text: string): boolean {
-  return !text.startsWith(noPort) && text.split(' ')[0] !== vxlanName;
+  return !text.startsWith(noPort) && !isVxlanName(text.split(' ')[0]);
 }

@@ -1,7 +1,7 @@
 // What the features are derived from: a host's share, one part at a time, so that a change of the share costs only its own parts.
 
 import type { Family, KernelObject, LanDevice } from '@skein/kernel';
-import type { HostOptions } from '@skein/share';
+import type { EncryptionStage, HostOptions } from '@skein/share';
 
 /** Any share with these fields. It contains only committed, validated state. */
 export interface OverlayShare {
@@ -16,6 +16,20 @@ export interface OverlayHost {
   readonly vtep: string;
 }
 
+/** Another host, as this one reaches it. */
+export interface RemoteHost extends OverlayHost {
+  /** Absent: it is no peer of the tunnel. */
+  readonly tunnel?: TunnelPath | undefined;
+}
+
+export interface TunnelPath {
+  /** The tunnel address that frames are sent to. */
+  readonly address: string;
+  /** The tunnel addresses of all its keys. */
+  readonly sources: readonly string[];
+  readonly isIndirect?: true | undefined;
+}
+
 export interface OverlayNetwork extends Readonly<HostOptions> {
   readonly id: string;
   readonly vni: number;
@@ -23,6 +37,7 @@ export interface OverlayNetwork extends Readonly<HostOptions> {
   readonly routes?: readonly { readonly prefix: string; readonly gateway: string }[] | undefined;
   readonly hasFloatingAddresses?: true | undefined;
   readonly internal?: boolean;
+  readonly encryptionStage?: EncryptionStage | undefined;
   readonly subnets: readonly { readonly cidr: string; readonly gateway: string }[];
   /** Ids of the hosts that publish a port of this network, which may include this one. */
   readonly entryHosts?: readonly string[] | undefined;
@@ -104,24 +119,29 @@ export interface InNetwork {
   readonly netns: string;
 }
 
-export interface HostedNetwork extends InNetwork {
+export interface HostedNetwork extends NetworkPart {
   /** Ids of this host's endpoints that have a port. */
   readonly local: ReadonlySet<string>;
+}
+
+export interface NetworkPart extends InNetwork {
+  /** It has a device in the tunnel: it is encrypted, or a member has no direct path. */
+  readonly hasTunnel?: boolean;
 }
 
 /** VTEPs are in canonical text. */
 export type SharePart =
   /** This host, while it has networks. */
   | { readonly type: 'host'; readonly vnis: readonly number[] }
-  | (InNetwork & { readonly type: 'network' })
+  | (NetworkPart & { readonly type: 'network' })
   /** Another host that has endpoints in the network, or publishes one of its ports. */
-  | (InNetwork & { readonly type: 'member'; readonly host: OverlayHost })
+  | (InNetwork & { readonly type: 'member'; readonly host: RemoteHost })
   /** An endpoint of this host that has a sandbox, or an engine that connects it to one. */
   | (InNetwork & { readonly type: 'local'; readonly endpoint: OverlayEndpoint })
   | (InNetwork & {
       readonly type: 'remote';
       readonly endpoint: OverlayEndpoint;
-      readonly vtep: string;
+      readonly host: RemoteHost;
     })
   | (InNetwork & { readonly type: 'service'; readonly service: OverlayService });
 

@@ -8,7 +8,8 @@ import { markText, type Chain, type Family, type KernelObject } from '@skein/ker
 import { bareAddress, canonical } from '../address-text';
 import { slotsOf, type Slots } from '../backend-slots';
 import { entriesOf, isEntryHost } from '../entry-plan';
-import { bridgeName, serviceMac, vethName, vxlanName } from '../names';
+import { bridgeName, serviceMac, vethName } from '../names';
+import { mainDevice } from '../paths';
 import type { Feature, InNetwork, OverlayEndpoint, OverlayService } from '../share';
 import { entryRanges, familyOfAddress, nftNames } from '../uplink-plan';
 import { marks, priorities } from './marks';
@@ -28,7 +29,7 @@ export const balancer: Feature = (part, { self }) => {
       return [
         ...firewall(part.netns),
         ...settings(part.netns),
-        ...(hasAddresses ? bridge(part.netns) : []),
+        ...(hasAddresses ? bridge(part) : []),
       ];
     case 'local':
       return hasAddresses ? hairpin(part.netns, part.endpoint) : [];
@@ -127,13 +128,13 @@ function settings(netns: string): KernelObject[] {
   }));
 }
 
-function bridge(netns: string): KernelObject[] {
+function bridge({ netns, network }: InNetwork): KernelObject[] {
   const own = { netns, purpose, table: bridgeTable };
   // A port in hairpin mode would get its own broadcasts back.
   const rules = ['@ll,0,8 & 0x01 == 0x01 iifname . oifname @hairpins drop'];
   return [
     // With this row, the bridge answers for the service addresses as for the endpoints of other hosts. The tunnel has no row for the MAC.
-    { kind: 'fdb', netns, purpose, mac: serviceMac, port: vxlanName },
+    { kind: 'fdb', netns, purpose, mac: serviceMac, port: mainDevice(network) },
     ...tableWith(own, { forward: ['filter', 'forward', priorities.bridge, rules] }),
     { kind: 'set', ...own, name: 'hairpins', type: 'ifname . ifname' },
   ];

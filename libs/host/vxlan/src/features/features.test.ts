@@ -139,7 +139,7 @@ describe('the guard of a fenced network', () => {
   it('may open the VXLAN device and the ports of this host’s endpoints, and no others', () => {
     const endpoints = [a, b, endpoint(7, 'h1'), endpoint(8, 'h1', { engine: 'docker' })];
     expect(guardedNetworks(stateOf({ networks, endpoints }).networks)).toEqual([
-      { netns: 'sk-100', ports: ['vxlan0', 'probe0', veth, vethName('e8')] },
+      { netns: 'sk-100', ports: ['vxlan0', 'vxlan1', 'probe0', veth, vethName('e8')] },
     ]);
     expect(guardedNetworks(stateOf({ endpoints }).networks)).toEqual([]);
   });

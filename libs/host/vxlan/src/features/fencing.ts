@@ -2,38 +2,43 @@
 // a time of day. It starts closed, and the agent renews it while the host's lease is valid.
 
 import type { Chain, Change, NamedSet } from '@skein/kernel';
-import { vethName, vxlanName } from '../names';
-import type { Feature, HostedNetwork } from '../share';
+import { tunnelVxlanName, vethName, vxlanName } from '../names';
+import { vxlanMatch } from '../paths';
+import type { Feature, HostedNetwork, NetworkPart } from '../share';
 import { hasUplink } from '../uplink-plan';
 import { probePort } from './probes';
 
 const own = { purpose: 'guard', table: 'bridge skein-guard' };
 const renewedRule = 'meta time';
-const intoTunnel = `oifname "${vxlanName}"`;
+const toOtherHosts = (guard: Guard): string => `oifname ${vxlanMatch(guard)}`;
 
 export const fencing: Feature = (part) => {
   if (part.type !== 'network' || part.network.onHostLoss !== 'fence') return [];
   const { netns } = part;
-  return [
-    { kind: 'table', netns, ...own },
-    setIn(netns),
-    ...chainsIn(netns, hasUplink(part.network)),
-  ];
+  return [{ kind: 'table', netns, ...own }, setIn(netns), ...chainsIn(guardOf(part))];
 };
 
-export interface GuardedNetwork {
+interface Guard {
   readonly netns: string;
+  readonly hasUplink?: true;
+  readonly hasTunnel?: true;
+}
+
+function guardOf({ netns, network, hasTunnel }: NetworkPart): Guard {
+  return { netns, ...(hasUplink(network) && { hasUplink: true }), ...(hasTunnel && { hasTunnel }) };
+}
+
+export interface GuardedNetwork extends Guard {
   /** Ports of the bridge whose traffic is allowed. All others are silenced. */
   readonly ports: readonly string[];
-  readonly hasUplink?: true;
 }
 
 export function guardedNetworks(networks: readonly HostedNetwork[]): GuardedNetwork[] {
   const fenced = networks.filter(({ network }) => network.onHostLoss === 'fence');
-  return fenced.map(({ network, netns, local }) => ({
-    netns,
-    ports: [vxlanName, probePort, ...[...local].map(vethName)],
-    ...(hasUplink(network) && { hasUplink: true }),
+  return fenced.map((hosted) => ({
+    ...guardOf(hosted),
+    // Both devices, so that one that is added works before the next renewal.
+    ports: [vxlanName, tunnelVxlanName, probePort, ...[...hosted.local].map(vethName)],
   }));
 }
 
@@ -56,8 +61,8 @@ export function guardRenewal(guard: GuardRenewal): Change[] {
   const renewal = { action: 'put', reason: 'the lease is renewed' } as const;
   return [
     { ...renewal, object: { ...set, content }, found: set },
-    ...chainsIn(netns, guard.hasUplink === true).map((chain): Change => {
-      const only = chain.name === 'output' ? ` ${intoTunnel}` : '';
+    ...chainsIn(guard).map((chain): Change => {
+      const only = chain.name === 'output' ? ` ${toOtherHosts(guard)}` : '';
       const rules = [`${isOver}${only} drop`, ...chain.rules];
       return { ...renewal, object: { ...chain, rules }, found: chain };
     }),
@@ -69,12 +74,13 @@ function setIn(netns: string): NamedSet {
   return { kind: 'set', netns, ...own, name: 'heard', type: 'ifname', ...flags };
 }
 
-function chainsIn(netns: string, isLinkedToHost: boolean): Chain[] {
+function chainsIn(guard: Guard): Chain[] {
+  const { netns, hasUplink: isLinkedToHost } = guard;
   // As nft prints them, so that a restarted agent leaves an open guard as it is.
   const chains = {
     forward: ['iifname != @heard drop', 'oifname != @heard drop'],
     // What the namespace routes does not pass the bridge's forward hook.
-    output: [`${intoTunnel} oifname != @heard drop`],
+    output: [`${toOtherHosts(guard)} oifname != @heard drop`],
     // Only where it is needed: after a return to an earlier release, nothing would renew it.
     ...(isLinkedToHost && { input: ['iifname != @heard drop'] }),
   };

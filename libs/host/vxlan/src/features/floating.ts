@@ -5,8 +5,9 @@ import { address, addressBytes, addressFromBytes, formatAddress } from '@skein/i
 import type { Chain, KernelObject } from '@skein/kernel';
 import { floatingAddressesOf } from '@skein/share';
 import { isIpv6 } from '../address-text';
-import { vxlanName } from '../names';
-import type { Feature, InNetwork } from '../share';
+import { vxlanMatch } from '../paths';
+import type { Feature, NetworkPart } from '../share';
+import { floodRows } from './overlay';
 
 const own = { purpose: 'floating', table: 'bridge skein-floating' };
 
@@ -14,9 +15,7 @@ export const floating: Feature = (part) => {
   if (part.type === 'host' || part.network.hasFloatingAddresses !== true) return [];
   const { netns } = part;
   if (part.type === 'network') return ofNetwork(part);
-  if (part.type === 'member') {
-    return [{ kind: 'flood', netns, device: vxlanName, destination: part.host.vtep }];
-  }
+  if (part.type === 'member') return floodRows(part);
   if (part.type !== 'local' && part.type !== 'remote') return [];
   return floatingAddressesOf(part.endpoint).map((text) => ({
     ...{ kind: 'element', netns, ...own },
@@ -26,7 +25,6 @@ export const floating: Feature = (part) => {
 
 const gratuitous = 'arp saddr ip @ipv4 arp daddr ip @ipv4';
 const advertisement = 'ip6 daddr ff02::1 icmpv6 type nd-neighbor-advert';
-const toOtherHosts = `oifname "${vxlanName}" ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00`;
 
 /**
  * Neighbor suppression keeps gratuitous ARP and unsolicited advertisements from other hosts. It decides between `prerouting` and the next
@@ -43,7 +41,9 @@ const restore = [
   `${advertisement} icmpv6 code 1 icmpv6 code set 0`,
 ];
 
-function ofNetwork({ netns, network }: InNetwork): KernelObject[] {
+function ofNetwork(part: NetworkPart): KernelObject[] {
+  const { netns, network } = part;
+  const toOtherHosts = `oifname ${vxlanMatch(part)} ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00`;
   const chain = (name: string, rules: readonly string[], priority?: number): Chain => ({
     ...{ kind: 'chain', netns, ...own, name, rules },
     ...(priority !== undefined && { hook: { type: 'filter', name, priority, policy: 'accept' } }),

@@ -1,9 +1,12 @@
 // Frames of this host's networks are accepted only from the VTEPs of their members: the hosts with endpoints in them. Frames of other VNIs
-// on the same port pass. The rules that all networks share are in underlay-rules.ts.
+// on the same port pass. The tunnel namespace has the same filter for tunnel addresses.
+// The rules that all networks share are in underlay-rules.ts.
 
-import { countersIn, hostNetns, type Chain, type KernelObject } from '@skein/kernel';
-import { hexOf } from '../address-text';
-import type { Feature, OverlaySettings } from '../share';
+import { countersIn, hostNetns, tunnelNetns, type Chain, type KernelObject } from '@skein/kernel';
+import { addressOfHex, hexOf } from '../address-text';
+import { acceptsClear, acceptsTunnel } from '../paths';
+import type { Feature, OverlayNetwork, OverlaySettings, RemoteHost } from '../share';
+import { tableWith, type TablePlace } from './tables';
 import { dropStranger, families, familyOf, hooks, tags, underlayRules } from './underlay-rules';
 
 /** Agents of other clusters on this host have another prefix. */
@@ -11,19 +14,45 @@ export const memberTable = (netnsPrefix: string): string => `inet ${netnsPrefix}
 
 export const memberFilter: Feature = (part, settings) => {
   if (part.type === 'host') return ofHost(part.vnis, settings);
-  if (part.type === 'network') return ofNetwork(part.network.vni, settings);
-  if (part.type !== 'member') return [];
-  const own = inTable('member', settings);
+  if (part.type === 'member') return ofMember(part.network, part.host, settings);
+  if (part.type !== 'network') return [];
   const { vni } = part.network;
-  const { vtep } = part.host;
-  const { name, peers } = familyOf(vtep);
-  const counter = `from-${vni}-${hexOf(vtep)}`;
+  // Also without a clear device: clear frames of an encrypted network are then counted.
   return [
-    { kind: 'counter', ...own, name: counter },
-    { kind: 'element', ...own, set: `${name}-${vni}`, key: vtep, counter },
-    { kind: 'element', ...own, set: peers, key: vtep },
+    ...ofNetwork(vni, inHost('vni', settings)),
+    ...(part.hasTunnel ? ofNetwork(vni, inTunnel(settings)) : []),
   ];
 };
+
+function ofMember(
+  network: OverlayNetwork,
+  host: RemoteHost,
+  settings: OverlaySettings,
+): KernelObject[] {
+  const { vtep, tunnel } = host;
+  // Also in the tunnel it has the name of the VTEP, so it goes on counting when keys change.
+  const counter = `from-${network.vni}-${hexOf(vtep)}`;
+  const accepted = (own: TablePlace, sources: readonly string[]): KernelObject[] => [
+    { kind: 'counter', ...own, name: counter },
+    ...sources.map((key): KernelObject => ({
+      kind: 'element',
+      ...own,
+      set: `${familyOf(key).name}-${network.vni}`,
+      key,
+      counter,
+    })),
+  ];
+  const own = inHost('member', settings);
+  const objects = acceptsTunnel(network, host)
+    ? accepted(inTunnel(settings), tunnel?.sources ?? [])
+    : [];
+  if (!acceptsClear(network, host)) return objects;
+  return [
+    ...objects,
+    ...accepted(own, [vtep]),
+    { kind: 'element', ...own, set: familyOf(vtep).peers, key: vtep },
+  ];
+}
 
 /** Traffic from a member since it was accepted. */
 export interface Received {
@@ -34,14 +63,23 @@ export interface Received {
   readonly bytes: number;
 }
 
-/** From the objects that were found in the host's namespace. */
+/** From the objects that were found in the host's and the tunnel's namespace. */
 export function receivedIn(found: readonly KernelObject[]): Received[] {
-  const counters = countersIn(found);
-  return found.flatMap((object) => {
-    if (object.kind !== 'element' || object.counter === undefined) return [];
-    const { packets: frames = 0, bytes = 0 } = counters.get(object.counter) ?? {};
-    return { vni: Number(object.set.split('-')[1]), vtep: object.key, frames, bytes };
-  });
+  const sums = new Map<string, Received>();
+  for (const object of found) {
+    if (object.kind !== 'counter') continue;
+    const [, vni, hex] = /^from-(\d+)-(\w+)$/.exec(object.name) ?? [];
+    if (hex === undefined) continue;
+    const { packets = 0, bytes = 0 } = object.counted ?? {};
+    const sum = sums.get(object.name) ?? {
+      vni: Number(vni),
+      vtep: addressOfHex(hex),
+      frames: 0,
+      bytes: 0,
+    };
+    sums.set(object.name, { ...sum, frames: sum.frames + packets, bytes: sum.bytes + bytes });
+  }
+  return [...sums.values()];
 }
 
 /** Packets that the filter has dropped since it was created. */
@@ -49,19 +87,39 @@ export function strangersIn(found: readonly KernelObject[]): number {
   return countersIn(found).get('strangers')?.packets ?? 0;
 }
 
-function inTable(purpose: string, { netnsPrefix }: OverlaySettings) {
+function inTunnel({ netnsPrefix }: OverlaySettings): TablePlace {
+  return { netns: tunnelNetns(netnsPrefix), purpose: 'tunnel', table: memberTable('skein-') };
+}
+
+function inHost(purpose: string, { netnsPrefix }: OverlaySettings): TablePlace {
   return { netns: hostNetns, purpose, table: memberTable(netnsPrefix) };
 }
 
 /** Position of the VNI: after eight bytes of UDP header and VXLAN's flags and reserved bits (RFC 7348 §5). */
 const vniBits = '@th,96,24';
 
+const byNetwork = (vnis: readonly number[]): string =>
+  `${vniBits} vmap { ${vnis.map((vni) => `${vni} : goto vni${vni}`).join(', ')} }`;
+
+/** WireGuard has checked the source address, and no other program uses the port here. */
+export function tunnelFilter(vnis: readonly number[], settings: OverlaySettings): KernelObject[] {
+  const own = inTunnel(settings);
+  const rules = [...(vnis.length > 0 ? [byNetwork(vnis)] : []), dropStranger];
+  return [
+    ...tableWith(own, {
+      input: ['filter', 'input', 0, [`udp dport ${settings.vxlanPort} goto vxlan`]],
+    }),
+    { kind: 'counter', ...own, name: 'strangers' },
+    { kind: 'chain', ...own, name: 'vxlan', rules },
+  ];
+}
+
 function ofHost(vnis: readonly number[], settings: OverlaySettings): KernelObject[] {
   const { vtep, vxlanPort } = settings;
-  const own = inTable('underlay', settings);
+  const own = inHost('underlay', settings);
   const chains = {
     ...underlayRules(vtep, vxlanPort),
-    vxlan: [`${vniBits} vmap { ${vnis.map((vni) => `${vni} : goto vni${vni}`).join(', ')} }`],
+    vxlan: [byNetwork(vnis)],
     vnis: [`${vniBits} { ${vnis.join(', ')} } ${dropStranger}`],
   };
   return [
@@ -89,8 +147,7 @@ function ofHost(vnis: readonly number[], settings: OverlaySettings): KernelObjec
  * One map for each address family, from a member's address to its counter. A single set of addresses and VNIs would need nftables 1.0.3,
  * and Linux 5.7 for counting its elements.
  */
-function ofNetwork(vni: number, settings: OverlaySettings): KernelObject[] {
-  const own = inTable('vni', settings);
+function ofNetwork(vni: number, own: TablePlace): KernelObject[] {
   const accept = `meta priority set ${tags.accepted} accept`;
   const rules = families.map(
     ({ name, header }) => `counter name ${header} saddr map @${name}-${vni} ${accept}`,

@@ -1,12 +1,26 @@
-// The overlay itself: a namespace for each network with a bridge and a VXLAN device, a veth for each endpoint of this host, and rows for
+// The overlay itself: a namespace for each network with a bridge and its VXLAN devices, a veth for each endpoint of this host, and rows for
 // the endpoints of other hosts. ARCHITECTURE.md has the picture.
 
 import { address, cidr, cidrText, contains } from '@skein/ip';
-import { hostNetns, type Destination, type KernelObject, type Port } from '@skein/kernel';
+import {
+  hostNetns,
+  tunnelNetns,
+  type Destination,
+  type KernelObject,
+  type Port,
+} from '@skein/kernel';
 import { bareAddress, canonical, isIpv6, withPrefixLength } from '../address-text';
-import { bridgeName, gatewayMac, sourceName, vethName, vxlanName } from '../names';
+import { bridgeName, gatewayMac, sourceName, tunnelVxlanName, vethName, vxlanName } from '../names';
+import { hasClearDevice, rowTo } from '../paths';
 import { routesUsedBy } from '../routed';
-import type { Feature, InNetwork, OverlayEndpoint, OverlaySettings } from '../share';
+import type {
+  Feature,
+  InNetwork,
+  NetworkPart,
+  OverlayEndpoint,
+  OverlaySettings,
+  RemoteHost,
+} from '../share';
 import { defaultPrefix, familiesOf, familyOfAddress, hasOutbound } from '../uplink-plan';
 
 export const overlay: Feature = (part, settings) => {
@@ -15,16 +29,14 @@ export const overlay: Feature = (part, settings) => {
     case 'service':
       return [];
     case 'network':
-      return [...devices(part, settings), ...gateways(part, settings)];
-    case 'member': {
-      if (part.network.multicast !== true) return [];
-      return [{ kind: 'flood', netns: part.netns, device: vxlanName, destination: part.host.vtep }];
-    }
+      return [...devices(part), ...vxlanDevices(part, settings), ...gateways(part, settings)];
+    case 'member':
+      return part.network.multicast === true ? floodRows(part) : [];
     case 'local':
       return localEndpoint(part, part.endpoint, settings);
     case 'remote': {
       const { mac, addresses } = part.endpoint;
-      return remoteRows(part.netns, mac, addresses.map(bareAddress), part.vtep);
+      return remoteRows(part, mac, addresses.map(bareAddress));
     }
   }
 };
@@ -37,10 +49,9 @@ const bridgeNetfilter = ['iptables', 'ip6tables', 'arptables'].map(
   (tables) => `net/bridge/bridge-nf-call-${tables}`,
 );
 
-function devices({ netns, network }: InNetwork, settings: OverlaySettings): KernelObject[] {
-  const { id, vni, mtu } = network;
+function devices({ netns, network }: InNetwork): KernelObject[] {
+  const { id, mtu } = network;
   const link = { kind: 'link', netns, mtu } as const;
-  const tunnel = { vni, local: settings.vtep, udpPort: settings.vxlanPort, isLearning: false };
   return [
     { kind: 'namespace', netns },
     ...bridgeNetfilter.map((name): KernelObject => ({
@@ -58,8 +69,29 @@ function devices({ netns, network }: InNetwork, settings: OverlaySettings): Kern
       mac: gatewayMac(id),
       isUp: true,
     },
-    { ...link, purpose: 'vxlan', type: 'vxlan', name: vxlanName, ...tunnel, ...gsoOf(settings) },
-    { ...portOf(netns, vxlanName), purpose: 'vxlan', suppressesNeighbors: true },
+  ];
+}
+
+function vxlanDevices(part: NetworkPart, settings: OverlaySettings): KernelObject[] {
+  const { netns, network, hasTunnel } = part;
+  const { vni, mtu } = network;
+  const [purpose, udpPort] = ['vxlan', settings.vxlanPort];
+  const link = { kind: 'link', netns, purpose, type: 'vxlan', mtu, vni, udpPort } as const;
+  const device = (name: string, underlay: object): KernelObject[] => [
+    { ...link, name, isLearning: false, ...underlay },
+    // Isolated, so that a broadcast of another host is not passed on by the other device.
+    {
+      ...portOf(netns, name),
+      purpose,
+      suppressesNeighbors: true,
+      ...(hasTunnel && { isIsolated: true }),
+    },
+  ];
+  return [
+    ...(hasClearDevice(network)
+      ? device(vxlanName, { local: settings.vtep, ...gsoOf(settings) })
+      : []),
+    ...(hasTunnel ? device(tunnelVxlanName, { underlay: tunnelNetns(settings.netnsPrefix) }) : []),
   ];
 }
 
@@ -169,16 +201,23 @@ export function portOf(netns: string, device: string): Port {
   return { kind: 'port', netns, device, bridge: bridgeName, ...flags };
 }
 
+type ToHost = InNetwork & { readonly host: RemoteHost };
+
+/** The host gets a copy of each broadcast. */
+export function floodRows({ netns, network, host }: ToHost): KernelObject[] {
+  const row = rowTo(network, host);
+  return row === undefined ? [] : [{ kind: 'flood', netns, ...row }];
+}
+
 /** The kernel answers ARP and neighbor discovery from a neighbor entry, but only if the bridge has a row for its MAC too. */
 export function remoteRows(
-  netns: string,
+  { netns, network, host }: ToHost,
   mac: string,
   addresses: readonly string[],
-  vtep: string,
 ): KernelObject[] {
-  const rows: KernelObject[] = [
-    { kind: 'fdb', netns, mac, port: vxlanName, tunnel: { device: vxlanName, destination: vtep } },
-  ];
+  const tunnel = rowTo(network, host);
+  if (tunnel === undefined) return [];
+  const rows: KernelObject[] = [{ kind: 'fdb', netns, mac, port: tunnel.device, tunnel }];
   for (const address of addresses) {
     rows.push({ kind: 'neighbor', netns, device: bridgeName, address, mac });
   }

@@ -17,7 +17,7 @@ export const probes: Feature = (part, { self, hasProbes }) => {
   if (hasProbes !== true) return [];
   if (part.type === 'member') {
     const other = probeOf(part.host.id);
-    return remoteRows(part.netns, other.mac, [other.address], part.host.vtep);
+    return remoteRows(part, other.mac, [other.address]);
   }
   if (part.type !== 'network') return [];
   const {

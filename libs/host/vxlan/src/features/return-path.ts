@@ -6,10 +6,11 @@
 //
 // An endpoint whose default route is elsewhere would reply there. Its own host masquerades such connections to the gateway address.
 
-import { markText, type KernelObject } from '@skein/kernel';
+import { markText, type KernelObject, type RoutingRule } from '@skein/kernel';
 import { bareAddress } from '../address-text';
-import { bridgeName, gatewayMac, vxlanName } from '../names';
-import type { Feature, InNetwork, OverlayEndpoint, OverlayHost } from '../share';
+import { bridgeName, gatewayMac } from '../names';
+import { mainDevice, rowTo, vxlanMatch } from '../paths';
+import type { Feature, InNetwork, NetworkPart, OverlayEndpoint, RemoteHost } from '../share';
 import {
   defaultPrefix,
   familiesOf,
@@ -25,9 +26,11 @@ import { tableWith } from './tables';
 
 const purpose = 'return path';
 const [frames, packets] = ['bridge skein-return', 'inet skein-return'];
-const routeTable = 83;
-/** The one neighbor of that table. It does not exist: a rule replaces its MAC by that of a router. */
-const anyRouter = { ipv4: '169.254.83.1', ipv6: 'fe80::83', mac: '0a:53:00:00:00:02' } as const;
+
+/** A routing table with its one neighbor, which does not exist: a rule replaces its MAC by that of a router. */
+const anyRouter = { table: 83, ipv4: '169.254.83.1', ipv6: 'fe80::83', mac: '0a:53:00:00:00:02' };
+/** The same for the hosts that a clear network reaches through the tunnel. */
+const farRouter = { table: 82, ipv4: '169.254.83.2', ipv6: 'fe80::82', mac: '0a:53:00:00:00:03' };
 
 const markOf = (vtep: string): number =>
   marks.outside | marks.otherHost | (hostNumber(vtep) & marks.hostBits);
@@ -39,9 +42,13 @@ export const returnPath: Feature = (part, { vtep }) => {
   if (part.type === 'host' || !hasEntries(part.network)) return [];
   switch (part.type) {
     case 'network':
-      return [...routes(part), ...frameRules(part, vtep), ...packetRules(part)];
+      return [
+        ...routes(part, anyRouter, mainDevice(part.network), { mark: marks.otherHost }),
+        ...frameRules(part, vtep),
+        ...packetRules(part),
+      ];
     case 'member':
-      return ofMember(part.netns, part.host);
+      return ofMember(part);
     case 'local':
       return masqueraded(part.netns, part.endpoint);
     default:
@@ -49,16 +56,21 @@ export const returnPath: Feature = (part, { vtep }) => {
   }
 };
 
-function routes({ netns, network }: InNetwork): KernelObject[] {
+function routes(
+  { netns, network }: InNetwork,
+  router: typeof anyRouter,
+  port: string,
+  match: Pick<RoutingRule, 'mark' | 'isExact'>,
+): KernelObject[] {
   const own = { netns, purpose };
-  const { mac } = anyRouter;
+  const { mac, table: routeTable } = router;
   return [
     // The bridge chooses the port before the MAC is replaced.
-    { kind: 'fdb', ...own, mac, port: vxlanName },
+    { kind: 'fdb', ...own, mac, port },
     ...familiesOf(network).flatMap((family): KernelObject[] => {
-      const [device, gateway] = [bridgeName, anyRouter[family]];
+      const [device, gateway] = [bridgeName, router[family]];
       return [
-        { kind: 'rule', ...own, family, priority: routeTable, mark: marks.otherHost, routeTable },
+        { kind: 'rule', ...own, family, priority: routeTable, ...match, routeTable },
         { kind: 'route', ...own, device, prefix: defaultPrefix[family], gateway, routeTable },
         { kind: 'neighbor', ...own, device, address: gateway, mac },
       ];
@@ -68,7 +80,9 @@ function routes({ netns, network }: InNetwork): KernelObject[] {
 
 const isOutside = (mark: string): string => `${mark} & ${markText(marks.outside)} != 0`;
 
-function frameRules({ netns, network }: InNetwork, vtep: string): KernelObject[] {
+function frameRules(part: NetworkPart, vtep: string): KernelObject[] {
+  const { netns, network, hasTunnel } = part;
+  const routers = hasTunnel ? [anyRouter, farRouter] : [anyRouter];
   const place = { netns, purpose, table: frames };
   const toGateway = `ether daddr set ${gatewayMac(network.id)} meta pkttype set host`;
   return [
@@ -79,7 +93,7 @@ function frameRules({ netns, network }: InNetwork, vtep: string): KernelObject[]
         'filter',
         'prerouting',
         priorities.bridge,
-        [`iifname "${vxlanName}" meta mark set ether saddr map @marks ${toGateway}`],
+        [`iifname ${vxlanMatch(part)} meta mark set ether saddr map @marks ${toGateway}`],
       ],
       // Not the output hook: `br_netfilter` forwards a translated reply as if it had been bridged.
       postrouting: [
@@ -87,9 +101,9 @@ function frameRules({ netns, network }: InNetwork, vtep: string): KernelObject[]
         'postrouting',
         priorities.bridge,
         [
-          `ether daddr ${anyRouter.mac} ether daddr set meta mark map @routers`,
+          ...routers.map(({ mac }) => `ether daddr ${mac} ether daddr set meta mark map @routers`),
           // The host would route the tunnel's packet by the mark.
-          `oifname "${vxlanName}" ${isOutside('meta mark')} ether saddr set ${routerMac(vtep)} meta mark set 0`,
+          `oifname ${vxlanMatch(part)} ${isOutside('meta mark')} ether saddr set ${routerMac(vtep)} meta mark set 0`,
         ],
       ],
     }),
@@ -142,11 +156,16 @@ function packetRules({ netns, network }: InNetwork): KernelObject[] {
   ];
 }
 
-function ofMember(netns: string, { vtep }: OverlayHost): KernelObject[] {
+function ofMember(part: InNetwork & { readonly host: RemoteHost }): KernelObject[] {
+  const { netns, network, host } = part;
+  const { vtep } = host;
+  const port = rowTo(network, host)?.device ?? mainDevice(network);
+  const isFar = port !== mainDevice(network);
   const own = { kind: 'element', netns, purpose, table: frames } as const;
   const [mac, mark] = [routerMac(vtep), markText(markOf(vtep))];
   return [
-    ...remoteRows(netns, mac, [], vtep),
+    ...remoteRows(part, mac, []),
+    ...(isFar ? routes(part, farRouter, port, { mark: markOf(vtep), isExact: true }) : []),
     { ...own, set: 'marks', key: mac, value: mark },
     { ...own, set: 'routers', key: mark, value: mac },
   ];

@@ -4,6 +4,7 @@
 import { countersIn, type Chain, type KernelObject } from '@skein/kernel';
 import { canonical, hexOf, isIpv6 } from '../address-text';
 import { vethName, vxlanName } from '../names';
+import { hasClearDevice } from '../paths';
 import { outsideRangesOf, sourcesOf } from '../routed';
 import type { Feature } from '../share';
 import { probeOf, probePort } from './probes';
@@ -32,7 +33,7 @@ export const sourceFilter: Feature = (part, { self, hasProbes, anycast }) => {
       name,
       rules,
     })),
-    { ...chainOf(netns, vxlanName, tunnelRules), ...own },
+    ...(hasClearDevice(network) ? [{ ...chainOf(netns, vxlanName, clearRules), ...own }] : []),
     ...(hasProbes === true
       ? [chainOf(netns, probePort, portRules(probe.mac, [probe.address]))]
       : []),
@@ -50,7 +51,7 @@ function chainOf(netns: string, device: string, rules: readonly string[]): Chain
 }
 
 /** Drops frames that passed the host's filter as those of another VNI. Without that filter, no frame has a tag. */
-const tunnelRules = [
+const clearRules = [
   `meta priority ${tags.accepted} accept`,
   `meta priority ${tags.direct} drop`,
   `meta priority ${tags.indirect} drop`,
