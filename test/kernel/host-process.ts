@@ -2,8 +2,17 @@
 
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import type { OverlayShare } from '@skein/vxlan';
+import type { Peer } from '@skein/kernel';
+import type { OverlayShare, TunnelPlan } from '@skein/vxlan';
 import type { Outcome } from './reconciled-host';
+
+export interface Tunnel {
+  readonly plan: TunnelPlan | undefined;
+  /** By public key. */
+  readonly privateKeys: Readonly<Record<string, string>>;
+}
+
+export type HostRequest = { share: OverlayShare; tunnel: Tunnel | undefined } | 'check' | 'peers';
 
 export class HostProcess {
   readonly #child: ChildProcess;
@@ -20,23 +29,25 @@ export class HostProcess {
     );
   }
 
-  program(share: OverlayShare): Promise<Outcome> {
-    return this.#ask(share);
+  program(share: OverlayShare, tunnel?: Tunnel): Promise<Outcome> {
+    return this.#ask({ share, tunnel });
   }
 
   check(): Promise<Outcome> {
     return this.#ask('check');
   }
 
+  peers(): Promise<Peer[]> {
+    return this.#ask('peers');
+  }
+
   stop(): void {
     this.#child.kill('SIGKILL');
   }
 
-  async #ask(request: OverlayShare | 'check'): Promise<Outcome> {
+  async #ask<T>(request: HostRequest): Promise<T> {
     this.#child.send(request);
-    const [answer] = (await once(this.#child, 'message')) as [
-      { outcome?: Outcome; fault?: string },
-    ];
+    const [answer] = (await once(this.#child, 'message')) as [{ outcome?: T; fault?: string }];
     if (answer.outcome === undefined) throw new Error(answer.fault);
     return answer.outcome;
   }

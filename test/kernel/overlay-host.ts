@@ -1,13 +1,28 @@
-// The program of a `HostProcess`. It gets a share to program over Node's IPC, or 'check'.
+// The program of a `HostProcess`. It gets its requests over Node's IPC.
 
-import type { OverlayShare } from '@skein/vxlan';
+import { tunnelNetns } from '@skein/kernel';
+import { NetlinkKernel } from '@skein/netlink';
+import type { HostRequest, Tunnel } from './host-process';
 import { ReconciledHost } from './reconciled-host';
 
 const [, , self = '', vtep = '', port = '4789', netnsPrefix = `sk-${self}-`] = process.argv;
-const host = new ReconciledHost({ self, vtep, vxlanPort: Number(port), netnsPrefix });
+let tunnel: Tunnel | undefined;
+const privateKeyOf = (publicKey: string) => tunnel?.privateKeys[publicKey];
+const host = new ReconciledHost(
+  { self, vtep, vxlanPort: Number(port), netnsPrefix },
+  new NetlinkKernel({ netnsDir: '/run/netns', netnsPrefix, privateKeyOf }),
+);
 
-process.on('message', (request: OverlayShare | 'check') => {
-  (request === 'check' ? host.check() : host.program(request)).then(
+function answer(request: HostRequest): Promise<unknown> {
+  if (request === 'check') return host.check();
+  if (request === 'peers') return host.kernel.peers(tunnelNetns(netnsPrefix));
+  tunnel = request.tunnel;
+  host.reconciler.tunnelPlan = tunnel?.plan;
+  return host.program(request.share);
+}
+
+process.on('message', (request: HostRequest) => {
+  answer(request).then(
     (outcome) => process.send?.({ outcome }),
     (thrown: Error) => process.send?.({ fault: thrown.stack }),
   );

@@ -67,11 +67,11 @@ export const peers = {
 
 export type Options = Pick<
   OverlayShare['networks'][number],
-  'services' | 'entryHosts' | 'outbound'
+  'services' | 'entryHosts' | 'outbound' | 'multicast' | 'encrypted' | 'encryptionStage'
 >;
 
 /** As the registry derives it. */
-function shareOf(self: string, options: Options, services: OverlayService[]): OverlayShare {
+export function shareOf(self: string, options: Options, services: OverlayService[]): OverlayShare {
   const isEntry = options.entryHosts?.includes(self) === true;
   if (self === 'h3' && !isEntry) return { hosts: [], networks: [], endpoints: [] };
   return {
