@@ -4,6 +4,7 @@ import {
   Failures,
   hostNetns,
   isFirewall,
+  isTunnelNetns,
   type Change,
   type Claim,
   type KernelFault,
@@ -15,13 +16,15 @@ import type { Firewalls } from './firewalls';
 import { changeForwarding } from './forwarding';
 import type { Libc } from './libc';
 import { loopbackIndex, setLink } from './link-messages';
-import type { NamespaceFiles } from './namespace-files';
+import { isNamespace, type NamespaceFiles } from './namespace-files';
+import type { PrivateKeys } from './netlink-kernel';
 import { maxRequestsPerSend } from './netlink-socket';
 import type { OpenNamespace } from './open-namespace';
 import { pause } from './pause';
 import type { Open } from './read-devices';
 import { atPlaceOf, writeSysctl } from './sysctls';
 import type { Translations } from './translations';
+import type { WireguardDevices } from './wireguard/devices';
 import {
   putInterface,
   putLink,
@@ -38,21 +41,30 @@ export interface Machine {
   readonly firewalls: Firewalls;
   readonly translations: Translations;
   readonly open: Open;
+  readonly wireguard: (netns: string) => Promise<WireguardDevices>;
 }
 
 /** Changes of the same sort are made together, except single ones. */
 type Sort =
-  'firewall' | 'link removals' | 'rows' | 'host routes' | 'claim' | 'translation' | 'single';
+  | 'firewall'
+  | 'link removals'
+  | 'rows'
+  | 'host routes'
+  | 'claim'
+  | 'translation'
+  | 'peer'
+  | 'single';
 
 const rowKinds = new Set(['address', 'route', 'rule', 'neighbor', 'fdb', 'flood']);
 /** Only links of these types are deleted with their namespace. Others, such as the kernel's fallback tunnels, may refuse. */
-const ownTypes = new Set<string | undefined>(['bridge', 'vxlan', 'veth']);
+const ownTypes = new Set<string | undefined>(['bridge', 'vxlan', 'veth', 'wireguard']);
 
 function sortOf({ action, object }: Change): Sort {
   if (isFirewall(object)) return 'firewall';
   if (object.kind === 'link' && action === 'remove') return 'link removals';
   if (object.kind === 'route' && object.isOfHostEnd) return 'host routes';
-  if (object.kind === 'claim' || object.kind === 'translation') return object.kind;
+  if (object.kind === 'claim' || object.kind === 'translation' || object.kind === 'peer')
+    return object.kind;
   return rowKinds.has(object.kind) ? 'rows' : 'single';
 }
 
@@ -73,13 +85,15 @@ function* groupsOf(changes: readonly Change[]): Generator<[Sort, string, Change[
 
 export class ChangeRun {
   readonly #machine: Machine;
+  readonly #privateKeys: PrivateKeys;
   readonly #failures = new Failures();
   readonly #faults = new Map<Change, Omit<KernelFault, 'at'>>();
   /** The namespace of the last change, with the indexes of its links. */
   #current: { netns: string; namespace: OpenNamespace } | undefined;
   readonly #indexes = new Map<string, number | undefined>();
 
-  constructor(machine: Machine) {
+  constructor(machine: Machine, privateKeys: PrivateKeys) {
+    this.#privateKeys = privateKeys;
     this.#machine = machine;
   }
 
@@ -134,6 +148,7 @@ export class ChangeRun {
         return this.#writeHostRoutes(namespace, changes);
       case 'link removals': {
         const names = changes.map(({ object }) => (object as Link).name);
+        if (isTunnelNetns(netns)) await (await this.#machine.wireguard(netns)).stopPrograms(names);
         return removeLinks(namespace, names).forEach((error, at) => this.#fail(changes[at], error));
       }
       case 'claim': {
@@ -148,6 +163,12 @@ export class ChangeRun {
         }
         return;
       }
+      case 'peer': {
+        const devices = await this.#machine.wireguard(netns);
+        return devices.writePeers(namespace, changes, (change, thrown) =>
+          this.#fail(change, thrown),
+        );
+      }
       case 'translation':
         return this.#machine.translations.write(netns, namespace, changes);
       case 'firewall': {
@@ -157,17 +178,21 @@ export class ChangeRun {
     }
   }
 
-  #put(namespace: OpenNamespace, change: Change): void {
-    const { action, object } = change;
+  async #put(namespace: OpenNamespace, change: Change): Promise<void> {
+    const { action, object, found, replaces } = change;
     if (object.kind === 'forwarding') return changeForwarding(namespace, object, action === 'put');
     if (action === 'remove') throw new Error(`A ${object.kind} can't be removed`);
-    const { open } = this.#machine;
+    const { open, wireguard } = this.#machine;
     switch (object.kind) {
       case 'sysctl':
         return atPlaceOf(object, namespace, () =>
           writeSysctl(object.name, object.value, object.isRequired),
         );
       case 'link':
+        if (object.type === 'wireguard' && (replaces || found === undefined)) {
+          const privateKey = this.#privateKeys.get(object.publicKey);
+          return (await wireguard(object.netns)).create(namespace, object, privateKey);
+        }
         return putLink(namespace, object, change, open);
       case 'port':
         return putPort(namespace, object);
@@ -213,10 +238,14 @@ export class ChangeRun {
   }
 
   async #changeNamespace({ action, object: { netns }, replaces }: Change): Promise<void> {
-    const { libc, files, firewalls, translations } = this.#machine;
+    const { libc, files, firewalls, translations, wireguard } = this.#machine;
     // Throws for the host's namespace and for sandboxes, before anything in them is deleted.
-    files.pathOf(netns);
+    const path = files.pathOf(netns);
     this.#leave();
+    // Also if only the file was deleted: a program inside keeps the namespace alive, and with it the ports of all its devices.
+    if (isTunnelNetns(netns) && (action === 'remove' || replaces || !isNamespace(path))) {
+      await (await wireguard(netns)).stopPrograms();
+    }
     if (action === 'remove' || replaces) {
       await this.#removeAllLinks(netns);
       this.#leave();

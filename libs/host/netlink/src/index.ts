@@ -14,4 +14,5 @@ export { isNamespace, type KernelSettings } from './namespace-files';
 export { NetlinkKernel } from './netlink-kernel';
 export { NETLINK, NetlinkSocket } from './netlink-socket';
 export { NFNL_SUBSYS_NFTABLES, nftRequest } from './nftables-messages';
+export { wireguardSupport, type WireguardSupport } from './wireguard/support';
 export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';

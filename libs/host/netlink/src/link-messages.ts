@@ -48,7 +48,7 @@ const IFF_UP = 1;
 /** The payload of a TCP segment is larger, also in IPv6 with its least MTU. */
 const leastSegmentBytes = 1_200;
 const ifinfomsgBytes = 16;
-const { ENODEV, EAFNOSUPPORT } = constants.errno;
+const { ENODEV, EAFNOSUPPORT, EOPNOTSUPP } = constants.errno;
 
 export const loopbackIndex = 1;
 
@@ -156,6 +156,16 @@ export function addVxlan(
     be16(IFLA_VXLAN.PORT, udpPort),
     u8(IFLA_VXLAN.LEARNING, isLearning),
   );
+}
+
+/** Does nothing if the kernel lacks the module. */
+export function addWireguard(name: string): Request {
+  return { ...addLink(partsOf(name), 'wireguard'), tolerates: [EOPNOTSUPP] };
+}
+
+/** `into`: the open file of a namespace, which may be the link's own. The link must be down. */
+export function moveLink(index: number, name: string, into: number): Request {
+  return setLink(index, {}, text(IFLA.IFNAME, name), u32(IFLA.NET_NS_FD, into));
 }
 
 /** `peerInto`: the open file of the namespace for the other end. */

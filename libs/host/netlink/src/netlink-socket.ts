@@ -17,7 +17,7 @@ import {
 import { check, enableOption, openSocket, type Libc } from './libc';
 import { pause } from './pause';
 
-export const NETLINK = { ROUTE: 0, SOCK_DIAG: 4, NETFILTER: 12 };
+export const NETLINK = { ROUTE: 0, SOCK_DIAG: 4, NETFILTER: 12, GENERIC: 16 };
 const SOCK_RAW = 3;
 const SOL_NETLINK = 270;
 const NETLINK_CAP_ACK = 10;

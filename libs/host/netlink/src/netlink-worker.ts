@@ -1,7 +1,13 @@
 // The thread in which all reading and changing of the kernel happens, since those calls block. It answers `NetlinkKernel`.
 
 import { parentPort, workerData } from 'node:worker_threads';
-import { hostNetns, type Change, type KernelObject, type ReadRequest } from '@skein/kernel';
+import {
+  hostNetns,
+  isTunnelNetns,
+  type Change,
+  type KernelObject,
+  type ReadRequest,
+} from '@skein/kernel';
 import { ChangeRun, type Machine } from './change-run';
 import { refusedClaims } from './claims';
 import { Firewalls } from './firewalls';
@@ -11,7 +17,7 @@ import { reserveDescriptors } from './libnftables';
 import { NamespaceFiles, type KernelSettings } from './namespace-files';
 import type { Answer, Call } from './netlink-kernel';
 import { OpenNamespace } from './open-namespace';
-import { readDevices } from './read-devices';
+import { readDevices, type Open } from './read-devices';
 import { Translations } from './translations';
 
 async function start(): Promise<Machine> {
@@ -21,17 +27,23 @@ async function start(): Promise<Machine> {
   const firewalls = new Firewalls(libc);
   // Its sockets would outlive the thread.
   process.on('exit', () => firewalls.close());
+  const open: Open = (netns) => OpenNamespace.at(libc, files.pathOfAny(netns));
   return {
     libc,
     files,
     firewalls,
     translations: new Translations(libc),
-    open: (netns) => OpenNamespace.at(libc, files.pathOfAny(netns)),
+    open,
+    wireguard: async (netns) => {
+      // Loaded on demand, with the parts of Node that only it needs.
+      const { WireguardDevices } = await import('./wireguard/devices');
+      return new WireguardDevices(libc, open, netns);
+    },
   };
 }
 
 async function read(
-  { open, firewalls, translations }: Machine,
+  { open, firewalls, translations, wireguard }: Machine,
   request: ReadRequest,
 ): Promise<KernelObject[]> {
   const { netns, tablePrefix, claims = [] } = request;
@@ -45,13 +57,31 @@ async function read(
     const devices: KernelObject[] =
       netns === hostNetns
         ? await readForwarding(namespace)
-        : await readDevices(namespace, request, open);
+        : await readDevices(
+            namespace,
+            request,
+            open,
+            isTunnelNetns(netns) ? await wireguard(netns) : undefined,
+          );
     const refused = await refusedClaims(namespace, claims);
     return devices.concat(
       await firewalls.read(netns, namespace, tablePrefix),
       claims.filter((claim) => !refused.has(claim)),
       await translations.read(netns, namespace),
     );
+  } finally {
+    namespace.close();
+  }
+}
+
+async function readPeers({ open, wireguard }: Machine, netns: string): Promise<KernelObject[]> {
+  const devices = await wireguard(netns);
+  const namespace = open(netns);
+  if (namespace === undefined) return [];
+  try {
+    const found = [];
+    for (const link of await namespace.links()) found.push(await devices.read(namespace, link));
+    return found.flatMap((objects) => objects?.filter(({ kind }) => kind === 'peer') ?? []);
   } finally {
     namespace.close();
   }
@@ -65,9 +95,9 @@ async function answer(call: Call): Promise<unknown> {
     case 'read':
       return read(machine, call.request);
     case 'peers':
-      return [];
+      return readPeers(machine, call.netns);
     case 'apply':
-      return new ChangeRun(machine).apply(JSON.parse(call.changes) as Change[]);
+      return new ChangeRun(machine, call.privateKeys).apply(JSON.parse(call.changes) as Change[]);
     case 'close':
       return process.exit();
   }

@@ -15,6 +15,7 @@ import type { OpenNamespace } from './open-namespace';
 import { getRoutes, getRules, parseRoute, parseRule, type FoundRoute } from './route-messages';
 import { floodMac, getNeighbors, getRows, parseNeighbor, parseRow } from './row-messages';
 import { atPlaceOf, readSysctl } from './sysctls';
+import type { WireguardDevices } from './wireguard/devices';
 
 export type Open = (netns: string) => OpenNamespace | undefined;
 
@@ -22,6 +23,7 @@ export async function readDevices(
   namespace: OpenNamespace,
   { netns, sysctls, sandboxes, underlays }: ReadRequest,
   open: Open,
+  wireguard: WireguardDevices | undefined,
 ): Promise<KernelObject[]> {
   const objects: KernelObject[] = [{ kind: 'namespace', netns }];
   const all = await namespace.links();
@@ -41,7 +43,10 @@ export async function readDevices(
   for (const link of links) {
     const sandbox = link.type === 'veth' ? sandboxes.get(link.name) : undefined;
     const underlay = link.type === 'vxlan' ? underlays?.get(link.name) : undefined;
-    if (underlay !== undefined) objects.push(readVxlan(namespace, netns, link, underlay, open));
+    const withPeers = wireguard && (await wireguard.read(namespace, link));
+    if (withPeers !== undefined) for (const each of withPeers) objects.push(each);
+    else if (underlay !== undefined)
+      objects.push(readVxlan(namespace, netns, link, underlay, open));
     else if (sandbox === undefined) objects.push(linkOf(netns, link));
     else objects.push(...(await readVeth(namespace, netns, link, sandbox, open)));
     const bridge = names.get(link.bridgeIndex ?? 0);

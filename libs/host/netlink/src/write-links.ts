@@ -83,9 +83,8 @@ function createLink(namespace: OpenNamespace, link: Link, open: Open): void {
       return createVxlan(namespace, link, open);
     case 'veth':
       return createVeth(namespace, link, open);
-    case 'wireguard':
-    case 'other':
-      throw new Error(`${link.name} has a type that Skein does not create`);
+    default:
+      throw new Error(`${link.name} has a type that is not created here`);
   }
 }
 

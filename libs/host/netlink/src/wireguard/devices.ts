@@ -1,0 +1,152 @@
+// Creates, reads and removes the WireGuard devices of one namespace, and writes their peers. It uses the kernel's module if there is one,
+// and else the program. A device is created under a unique name in its underlay, where its UDP socket stays, and then moved.
+
+import { createHash } from 'node:crypto';
+import { statSync } from 'node:fs';
+import {
+  hostNetns,
+  linkGroup,
+  sessionMs,
+  type Change,
+  type KernelObject,
+  type Peer,
+  type Wireguard,
+} from '@skein/kernel';
+import { ownNamespace, type Libc } from '../libc';
+import {
+  addWireguard,
+  deleteLink,
+  moveLink,
+  setLink,
+  withoutLinkLocal,
+  type FoundLink,
+} from '../link-messages';
+import type { OpenNamespace } from '../open-namespace';
+import type { Open } from '../read-devices';
+import { existingLink } from '../write-links';
+import type { Control, PeerState } from './control';
+import { ModuleControl } from './module-control';
+import { keyIn, peerSettings } from './peer-settings';
+import { programNames, socketOf, startProgram, stopProgram, until } from './program';
+import { ProgramControl } from './program-control';
+
+export class WireguardDevices {
+  /** The start of the unique names. Hosts that are namespaces of one machine share the folder of the programs' sockets. */
+  readonly #prefix: string;
+
+  constructor(
+    private readonly libc: Libc,
+    private readonly open: Open,
+    private readonly netns: string,
+  ) {
+    const place = `${statSync(ownNamespace).ino} ${netns}`;
+    this.#prefix = `sk${createHash('sha256').update(place).digest('hex').slice(0, 8)}-`;
+  }
+
+  /** The link and its peers. Undefined for other links, and if the program does not answer: then its device is replaced. */
+  async read(namespace: OpenNamespace, link: FoundLink): Promise<KernelObject[] | undefined> {
+    const { name, type, mtu, isUp } = link;
+    if (type !== 'wireguard' && type !== 'tun') return undefined;
+    const state = await this.#control(namespace, link, name)
+      .get()
+      .catch((thrown: unknown) => (type === 'tun' ? undefined : Promise.reject(thrown as Error)));
+    if (state === undefined) return undefined;
+    const { publicKey, port, peers } = state;
+    const base = { kind: 'link', type: 'wireguard', netns: this.netns, name } as const;
+    return [
+      { ...base, mtu, publicKey, port, ...(!isUp && { isDown: true }) },
+      ...peers.map((peer) => this.#peerOf(name, peer)),
+    ];
+  }
+
+  /** Replaces any link of this name. */
+  async create(namespace: OpenNamespace, link: Wireguard, privateKey?: string): Promise<void> {
+    if (privateKey === undefined)
+      throw new Error(`The private key of ${link.publicKey} is missing`);
+    const key = keyIn(privateKey);
+    const underlay = this.open(link.underlay ?? hostNetns);
+    if (underlay === undefined) throw new Error(`The namespace ${link.underlay} does not exist`);
+    const remove = async (): Promise<void> => {
+      await this.stopPrograms([link.name]);
+      underlay.socket.run(deleteLink(this.#prefix + link.name));
+      namespace.socket.run(deleteLink(link.name));
+    };
+    try {
+      await remove();
+      const { index } = await this.#start(underlay, link, key);
+      const { name } = link;
+      underlay.socket.run(setLink(index, { isUp: false }), moveLink(index, name, namespace.file));
+      const up = setLink(name, { group: linkGroup, isUp: true });
+      namespace.socket.run(withoutLinkLocal(name), up);
+    } catch (thrown) {
+      await remove();
+      throw thrown;
+    } finally {
+      underlay.close();
+    }
+  }
+
+  /** Of these devices, or of all. The devices of programs go with them. */
+  async stopPrograms(devices?: readonly string[]): Promise<void> {
+    for (const name of programNames()) {
+      if (!name.startsWith(this.#prefix)) continue;
+      if (devices?.includes(name.slice(this.#prefix.length)) === false) continue;
+      await stopProgram(this.libc, name);
+    }
+  }
+
+  async writePeers(
+    namespace: OpenNamespace,
+    changes: readonly Change[],
+    fail: (change: Change, thrown: unknown) => void,
+  ): Promise<void> {
+    const deviceOf = ({ object }: Change): string => (object as Peer).device;
+    for (const device of new Set(changes.map(deviceOf))) {
+      const own = changes.filter((change) => deviceOf(change) === device);
+      try {
+        const control = this.#control(namespace, existingLink(namespace, device), device);
+        await control.set({ peers: peerSettings(own, fail) });
+      } catch (thrown) {
+        // Peers go with their device.
+        const isGone = namespace.link(device) === undefined;
+        for (const change of own) if (change.action === 'put' || !isGone) fail(change, thrown);
+      }
+    }
+  }
+
+  /** Returns the device in its underlay, with key and port. */
+  async #start(underlay: OpenNamespace, wanted: Wireguard, privateKey: Buffer): Promise<FoundLink> {
+    const name = this.#prefix + wanted.name;
+    underlay.socket.run(addWireguard(name));
+    if (underlay.link(name) === undefined) await startProgram(this.libc, underlay, name);
+    const link = existingLink(underlay, name);
+    const control = this.#control(underlay, link, wanted.name);
+    // The program sees its link come up at once only in its own namespace, and reports a port that is in use only after that.
+    underlay.socket.run(setLink(name, { mtu: wanted.mtu }), withoutLinkLocal(name));
+    underlay.socket.run(setLink(name, { isUp: true }));
+    await until('open a port', async () => (await control.get()).port !== 0);
+    await control.set({ privateKey, port: wanted.port });
+    return link;
+  }
+
+  #control(namespace: OpenNamespace, link: FoundLink, device: string): Control {
+    return link.type === 'wireguard'
+      ? new ModuleControl(namespace, link.name)
+      : new ProgramControl(this.libc, socketOf(this.#prefix + device));
+  }
+
+  #peerOf(device: string, state: PeerState): Peer {
+    const { keepaliveSeconds, lastHandshakeMs, receivedBytes, sentBytes, ...rest } = state;
+    const hasSession = Date.now() - lastHandshakeMs < sessionMs;
+    return {
+      ...{ kind: 'peer', netns: this.netns, device, ...rest },
+      ...(keepaliveSeconds > 0 && { keepaliveSeconds }),
+      status: {
+        ...(lastHandshakeMs > 0 && { lastHandshakeMs }),
+        hasSession,
+        receivedBytes,
+        sentBytes,
+      },
+    };
+  }
+}

@@ -1,0 +1,189 @@
+// Reads and sets a device of the kernel's module by generic netlink. The numbers are from linux/wireguard.h and genetlink.h.
+
+import { constants, endianness } from 'node:os';
+import { address, addressBytes } from '@skein/ip';
+import {
+  AF,
+  attribute,
+  Attributes,
+  familyOf,
+  ipAttribute,
+  ipText,
+  nested,
+  numberAt,
+  struct,
+  text,
+  u32,
+  u8,
+  type Request,
+} from '../codec';
+import { NETLINK, type NetlinkSocket } from '../netlink-socket';
+import type { OpenNamespace } from '../open-namespace';
+import {
+  endpointText,
+  type Control,
+  type DeviceSettings,
+  type DeviceState,
+  type Endpoint,
+  type PeerSettings,
+  type PeerState,
+} from './control';
+
+const GENL_ID_CTRL = 0x10;
+const CTRL_CMD_GETFAMILY = 3;
+const CTRL_ATTR = { FAMILY_ID: 1, FAMILY_NAME: 2 };
+const WG_CMD = { GET_DEVICE: 0, SET_DEVICE: 1 };
+const WGDEVICE_A = { IFNAME: 2, PRIVATE_KEY: 3, PUBLIC_KEY: 4, LISTEN_PORT: 6, PEERS: 8 };
+const WGPEER_A = {
+  PUBLIC_KEY: 1,
+  FLAGS: 3,
+  ENDPOINT: 4,
+  PERSISTENT_KEEPALIVE_INTERVAL: 5,
+  LAST_HANDSHAKE_TIME: 6,
+  RX_BYTES: 7,
+  TX_BYTES: 8,
+  ALLOWEDIPS: 9,
+};
+const WGPEER_F = { REMOVE_ME: 1, REPLACE_ALLOWEDIPS: 2 };
+const WGALLOWEDIP_A = { FAMILY: 1, IPADDR: 2, CIDR_MASK: 3 };
+const genlmsghdrBytes = 4;
+
+/** The length of an attribute has 16 bits, so long lists are split: a peer into parts of 10 KB, and the parts into messages. */
+const maxAllowedPerPart = 256;
+const maxBytesPerMessage = 32 * 1024;
+
+/** Both families have version 1. */
+const genlmsghdr = (command: number): Buffer => Buffer.of(command, 1, 0, 0);
+const u16 = (type: number, value: number): Buffer => attribute(type, struct([2, value]));
+
+/** The type of the module's messages; undefined without the module. Asking makes the kernel load it. */
+export function moduleFamily(socket: NetlinkSocket): number | undefined {
+  const parts = [genlmsghdr(CTRL_CMD_GETFAMILY), text(CTRL_ATTR.FAMILY_NAME, 'wireguard')];
+  return socket.get({ type: GENL_ID_CTRL, parts, tolerates: [constants.errno.ENOENT] }, (body) =>
+    new Attributes(body, genlmsghdrBytes).number(CTRL_ATTR.FAMILY_ID),
+  );
+}
+
+export class ModuleControl implements Control {
+  constructor(
+    private readonly namespace: OpenNamespace,
+    private readonly device: string,
+  ) {}
+
+  get(): Promise<DeviceState> {
+    return this.#ask(WG_CMD.GET_DEVICE, async (socket, request) => {
+      const messages = await socket.list(request(), parseDevice);
+      const peers = new Map<string, PeerState>();
+      // A peer with many addresses continues in the next message.
+      for (const peer of messages.flatMap((each) => each.peers)) {
+        const begun = peers.get(peer.publicKey);
+        if (begun === undefined) peers.set(peer.publicKey, peer);
+        else begun.allowed.push(...peer.allowed);
+      }
+      return { publicKey: '', port: 0, ...messages[0], peers: [...peers.values()] };
+    });
+  }
+
+  set(settings: DeviceSettings): Promise<void> {
+    return this.#ask(WG_CMD.SET_DEVICE, async (socket, request) => {
+      // One at a time, since together they may exceed the socket's buffer.
+      for (const attributes of messagesOf(settings)) socket.run(request(...attributes));
+    });
+  }
+
+  #ask<T>(
+    command: number,
+    work: (socket: NetlinkSocket, request: (...attributes: Buffer[]) => Request) => Promise<T>,
+  ): Promise<T> {
+    return this.namespace.withSocket(NETLINK.GENERIC, async (socket) => {
+      const type = moduleFamily(socket);
+      if (type === undefined) throw new Error('The kernel lacks the module wireguard');
+      const head = [genlmsghdr(command), text(WGDEVICE_A.IFNAME, this.device)];
+      return work(socket, (...attributes) => ({ type, parts: [...head, ...attributes] }));
+    });
+  }
+}
+
+function* messagesOf({ privateKey, port, peers = [] }: DeviceSettings): Generator<Buffer[]> {
+  if (privateKey !== undefined) yield [attribute(WGDEVICE_A.PRIVATE_KEY, privateKey)];
+  if (port !== undefined) yield [u16(WGDEVICE_A.LISTEN_PORT, port)];
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  for (const part of peers.flatMap(partsOf)) {
+    if (bytes + part.length > maxBytesPerMessage) {
+      yield [nested(WGDEVICE_A.PEERS, ...parts.splice(0))];
+      bytes = 0;
+    }
+    parts.push(part);
+    bytes += part.length;
+  }
+  if (parts.length > 0) yield [nested(WGDEVICE_A.PEERS, ...parts)];
+}
+
+function partsOf(peer: PeerSettings): Buffer[] {
+  const { publicKey, isRemoved, replacesAllowed, endpoint, keepaliveSeconds } = peer;
+  const key = attribute(WGPEER_A.PUBLIC_KEY, publicKey);
+  const allowed = (peer.allowed ?? []).map(([ip, length]) =>
+    nested(
+      0,
+      u16(WGALLOWEDIP_A.FAMILY, familyOf(ip)),
+      ipAttribute(WGALLOWEDIP_A.IPADDR, ip),
+      u8(WGALLOWEDIP_A.CIDR_MASK, length),
+    ),
+  );
+  const next = (): Buffer => nested(WGPEER_A.ALLOWEDIPS, ...allowed.splice(0, maxAllowedPerPart));
+  const flags = isRemoved ? WGPEER_F.REMOVE_ME : replacesAllowed ? WGPEER_F.REPLACE_ALLOWEDIPS : 0;
+  const first = [key, u32(WGPEER_A.FLAGS, flags), next()];
+  if (endpoint !== undefined) first.push(attribute(WGPEER_A.ENDPOINT, socketAddress(endpoint)));
+  if (keepaliveSeconds !== undefined) {
+    first.push(u16(WGPEER_A.PERSISTENT_KEEPALIVE_INTERVAL, keepaliveSeconds));
+  }
+  const parts = [nested(0, ...first)];
+  while (allowed.length > 0) parts.push(nested(0, key, next()));
+  return parts;
+}
+
+/** `sockaddr_in` or `sockaddr_in6`. */
+function socketAddress({ address: ip, port }: Endpoint): Buffer {
+  const isIpv4 = familyOf(ip) === AF.INET;
+  const bytes = Buffer.concat([struct([2, familyOf(ip)])], isIpv4 ? 16 : 28);
+  bytes.writeUInt16BE(port, 2);
+  bytes.set(addressBytes(address(ip)), isIpv4 ? 4 : 8);
+  return bytes;
+}
+
+function endpointIn(bytes: Buffer): string {
+  const ip = numberAt(bytes, 0, 2) === AF.INET ? bytes.subarray(4, 8) : bytes.subarray(8, 24);
+  return endpointText({ address: ipText(ip), port: bytes.readUInt16BE(2) });
+}
+
+/** Only the first message has key and port. */
+function parseDevice(body: Buffer): DeviceState {
+  const found = new Attributes(body, genlmsghdrBytes);
+  return {
+    publicKey: found.bytes(WGDEVICE_A.PUBLIC_KEY)?.toString('base64') ?? '',
+    port: found.number(WGDEVICE_A.LISTEN_PORT) ?? 0,
+    peers: found.items(WGDEVICE_A.PEERS).map((item) => parsePeer(new Attributes(item))),
+  };
+}
+
+function parsePeer(found: Attributes): PeerState {
+  const endpoint = found.bytes(WGPEER_A.ENDPOINT);
+  const time = found.bytes(WGPEER_A.LAST_HANDSHAKE_TIME);
+  return {
+    publicKey: found.bytes(WGPEER_A.PUBLIC_KEY)?.toString('base64') ?? '',
+    allowed: found.items(WGPEER_A.ALLOWEDIPS).map((item) => {
+      const allowed = new Attributes(item);
+      return `${allowed.ip(WGALLOWEDIP_A.IPADDR)}/${allowed.number(WGALLOWEDIP_A.CIDR_MASK)}`;
+    }),
+    ...(endpoint !== undefined && { endpoint: endpointIn(endpoint) }),
+    keepaliveSeconds: found.number(WGPEER_A.PERSISTENT_KEEPALIVE_INTERVAL) ?? 0,
+    lastHandshakeMs: u64At(time, 0) * 1_000 + Math.floor(u64At(time, 8) / 1e6),
+    receivedBytes: u64At(found.bytes(WGPEER_A.RX_BYTES), 0),
+    sentBytes: u64At(found.bytes(WGPEER_A.TX_BYTES), 0),
+  };
+}
+
+function u64At(bytes: Buffer | undefined, at: number): number {
+  return Number(bytes?.[`readBigUInt64${endianness()}`](at) ?? 0);
+}
