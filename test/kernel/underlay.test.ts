@@ -1,11 +1,18 @@
 import { beforeAll, expect, it } from '@jest/globals';
 import { featureNeeds } from '@skein/contracts';
+import { wireguardSupport } from '@skein/netlink';
 import { lackingBigTcp } from '../support/big-tcp';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingNamespaces, runScenario } from './run-scenario';
 
 const lacking = (await lackingNamespaces()) ?? lackingBigTcp();
-const usual = featureNeeds.map(({ feature }) => feature).sort();
+const { kind } = await wireguardSupport();
+const usual = [
+  ...featureNeeds
+    .map(({ feature }) => feature)
+    .filter((each) => each !== 'encryption' || kind !== 'none'),
+  ...(kind === 'module' ? ['wireguard-module'] : []),
+].sort();
 
 describeWherePossible(lacking, 'an agent’s underlay on a kernel with BIG TCP', () => {
   let observed: Record<string, unknown>;

@@ -16,7 +16,13 @@ import type { Logger } from '@skein/messaging';
 import { overheadBytes } from '@skein/share';
 import { every, type Time } from '@skein/basics';
 import { systemTime } from '@skein/machine';
-import { hostRoutes, setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from '@skein/netlink';
+import {
+  hostRoutes,
+  setGsoMaxBytes,
+  underlayLinkOf,
+  wireguardSupport,
+  type UnderlayLink,
+} from '@skein/netlink';
 import { hasIpv6 } from './overlay-probes';
 
 export interface UnderlayOptions {
@@ -81,6 +87,7 @@ export class Underlay {
   async start(): Promise<void> {
     const { vtep, mayTune, tryKernel, logger } = this.#options;
     this.#facts = { ...this.#facts, ...(await tryKernel()) };
+    await this.#checkWireguard();
     await this.#checkLink();
     if (this.#linkMtu === undefined) logger.warn({ vtep }, 'no link carries the tunnel endpoint');
     if (mayTune && !this.features.includes('big-tcp-capable')) {
@@ -91,11 +98,19 @@ export class Underlay {
       every(systemTime, linkEveryMs, () => void this.#checkLink()),
       every(systemTime, linkEveryMs, () => this.#checkMtu()),
       every(systemTime, routesEveryMs, () => void this.#checkRoutes()),
+      every(systemTime, routesEveryMs, () => void this.#checkWireguard()),
     ];
   }
 
   stop(): void {
     for (const stop of this.#stops) stop();
+  }
+
+  /** The program may be installed later. Once found, the feature stays: a running program goes on when its package is replaced. */
+  async #checkWireguard(): Promise<void> {
+    if (this.#facts.wireguard !== undefined) return;
+    const { kind } = await wireguardSupport();
+    if (kind !== 'none') this.#facts = { ...this.#facts, wireguard: kind };
   }
 
   /** Changed features need no `onChange`: the registry sees them in the next heartbeat. */

@@ -17,6 +17,8 @@ export interface DeviceLimits {
 
 export interface HostFacts extends KernelAbilities {
   readonly hasIpv6: boolean;
+  /** What runs WireGuard. Absent: nothing can. */
+  readonly wireguard?: 'module' | 'program' | undefined;
   /** Empty: unknown. */
   readonly devices: readonly DeviceLimits[];
 }
@@ -45,7 +47,7 @@ export function hostFeatures(facts: HostFacts): Feature[] {
   const has: Partial<Record<Feature, boolean>> = {
     'big-tcp': limitOf(facts, 'gsoMaxBytes') !== null,
     'big-tcp-capable': limitOf(facts, 'tsoMaxBytes') !== null,
-    encryption: false,
+    encryption: facts.wireguard !== undefined,
     fencing: facts.canFence,
     ipv6: facts.hasIpv6,
     outbound: facts.canMasquerade,
@@ -54,6 +56,7 @@ export function hostFeatures(facts: HostFacts): Feature[] {
     policy: false,
     ports: facts.canPublish && facts.canReturn,
     services: facts.canBalance,
+    'wireguard-module': facts.wireguard === 'module',
   };
   const known = [...(Object.keys(has) as Feature[]), ...featureNeeds.map(({ feature }) => feature)];
   return [...new Set(known)].filter((feature) => has[feature] ?? true).sort();

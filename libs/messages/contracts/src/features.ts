@@ -92,8 +92,9 @@ export const featureNeeds = [
   },
 ] as const satisfies readonly FeatureNeed[];
 
-/** The features that this release knows. No option needs BIG TCP: it only makes a host faster. */
-export type Feature = (typeof featureNeeds)[number]['feature'] | 'big-tcp' | 'big-tcp-capable';
+/** The features that this release knows. No option needs BIG TCP or the module of WireGuard: they only make a host faster. */
+export type Feature =
+  (typeof featureNeeds)[number]['feature'] | 'big-tcp' | 'big-tcp-capable' | 'wireguard-module';
 
 export function needOf(feature: (typeof featureNeeds)[number]['feature']): FeatureNeed {
   return featureNeeds.find((need) => need.feature === feature) as FeatureNeed;
