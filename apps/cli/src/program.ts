@@ -339,6 +339,14 @@ function history(program: SkeinCommand): void {
     .examples('skein explain web a b', 'skein explain web 203.0.113.9 api')
     .runs(load, 'explain');
   program
+    .command('flows <network>')
+    .description('list who has talked to whom in a network, with counts and verdicts')
+    .option('--denied', 'only flows that were denied, or would be')
+    .option('--endpoints', 'list each replica and each outside client by itself')
+    .option('-f, --follow', 'keep printing flows that have new connections')
+    .examples('skein flows shop', 'skein flows shop --denied --follow')
+    .runs(() => import('./commands/flows'), 'flows');
+  program
     .command('events')
     .description('print past events; with --follow, also new ones')
     .option('--from <revision>', 'start at this revision', count)

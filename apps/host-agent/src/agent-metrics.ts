@@ -3,7 +3,10 @@
 import type { Meter } from '@skein/telemetry';
 import type { HostAgent } from './host-agent';
 
-export function measureAgent(meter: Meter, agent: Pick<HostAgent, 'status' | 'dropped'>): void {
+export function measureAgent(
+  meter: Meter,
+  agent: Pick<HostAgent, 'status' | 'dropped' | 'flows'>,
+): void {
   const status = () => agent.status({ rows: false });
   meter.gauge('programmedRevision', async () => (await status()).programmed);
   meter.gauge('repairs', async () =>
@@ -13,6 +16,14 @@ export function measureAgent(meter: Meter, agent: Pick<HostAgent, 'status' | 'dr
     [...agent.dropped.spoofed].map(([network, count]) => [{ network }, count] as const),
   );
   meter.gauge('strangers', () => agent.dropped.strangers);
+  meter.gauge('policyRefusals', () =>
+    agent.flows.tables.flatMap(([network, { refused }]) =>
+      Object.entries(refused).map(([verdict, count]) => [{ network, verdict }, count] as const),
+    ),
+  );
+  meter.gauge('flowsMissed', () =>
+    agent.flows.tables.map(([network, { missed }]) => [{ network }, missed] as const),
+  );
   meter.gauge('members', async () => {
     const counts = new Map<string, number>();
     for (const { state } of (await status()).members) {

@@ -8,6 +8,7 @@ import {
 } from '@nestjs/common';
 import {
   EndpointLedger,
+  FlowCollector,
   ServiceLedger,
   HeartbeatLoop,
   LeaseGuard,
@@ -66,6 +67,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #programmer: Programmer;
   readonly #ledger: EndpointLedger;
   readonly serviceLedger: ServiceLedger;
+  readonly flows: FlowCollector;
   readonly #gossip: Gossip;
   readonly #heartbeats: HeartbeatLoop;
   readonly #guard: LeaseGuard;
@@ -131,6 +133,10 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       time: systemTime,
       logger,
     });
+    this.flows = new FlowCollector({
+      ...{ hostId, netnsPrefix, kernel: this.#kernel, time: systemTime, logger },
+      share: () => this.#programmer.share,
+    });
     const tunnelFaults = tunnelCheck(vtep);
     this.#reconciler = new Reconciler({
       settings: { ...settings, hasProbes: hasIpv6(), anycast: [resolverPrefix] },
@@ -153,6 +159,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       onShare: (changes) => {
         this.#ledger.follow(changes?.endpoints ?? null);
         this.serviceLedger.follow(changes?.services ?? null);
+        this.flows.follow(changes);
       },
       hostFaults: () => [
         ...tunnelFaults(),
@@ -214,6 +221,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     this.#underlay.stop();
     this.#hostServices.stop();
     this.#programmer.stop();
+    this.flows.stop();
     this.#watch.stop();
     this.#prober.stop();
     this.#names.stop();

@@ -2,6 +2,7 @@
 
 import { Controller, Inject } from '@nestjs/common';
 import {
+  agentFlowsContract,
   agentStatusContract,
   agentTrafficContract,
   reportEndpointsContract,
@@ -23,6 +24,11 @@ export class AgentStatusController {
   @Serve(agentTrafficContract)
   traffic() {
     return this.agent.traffic();
+  }
+
+  @Serve(agentFlowsContract)
+  flows({ networkId }: ParsedRequestOf<typeof agentFlowsContract>) {
+    return this.agent.flows.report(networkId);
   }
 
   @Serve(reportEndpointsContract)

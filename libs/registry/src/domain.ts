@@ -38,6 +38,7 @@ import { ServiceCatalog } from './services/service-catalog';
 import { defaultKeepMs, ServiceUpkeep } from './services/service-upkeep';
 import type { HostEntry } from './state/entries';
 import type { FreshView } from './state/fresh-view';
+import { FlowQuery } from './views/flow-query';
 import { Queries } from './views/queries';
 import { ReachabilityMatrix } from './views/reachability-matrix';
 import { TrafficQuery } from './views/traffic-query';
@@ -170,6 +171,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     ownEndpoints,
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
+    flows: new FlowQuery({ view, messenger }),
     traffic: new TrafficQuery({ view, messenger, time }),
     queries: new Queries({ view, allowances, roster, feeds, time, leaseMs, registry, restore }),
     services,

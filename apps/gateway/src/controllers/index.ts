@@ -7,6 +7,7 @@ import { BackupScheduleController } from './backup-schedule.controller';
 import { ClusterController } from './cluster.controller';
 import { EndpointsController } from './endpoints.controller';
 import { EnrolmentsController } from './enrolments.controller';
+import { FlowsController } from './flows.controller';
 import { HistoryController } from './history.controller';
 import { HostsController } from './hosts.controller';
 import { JoinTokensController } from './join-tokens.controller';
@@ -29,6 +30,7 @@ export const apiControllers = [
   EndpointsController,
   ServicesController,
   PortsController,
+  FlowsController,
   HostsController,
   ManagersController,
   ReachabilityController,

@@ -70,6 +70,8 @@ describe('route table', () => {
       'GET /v1/networks/{network}/addresses',
       'GET /v1/networks/{network}/endpoints',
       'GET /v1/networks/{network}/endpoints/{endpoint}',
+      'GET /v1/networks/{network}/flows',
+      'GET /v1/networks/{network}/policy/suggestion',
       'GET /v1/networks/{network}/services',
       'GET /v1/networks/{network}/services/{service}',
       'GET /v1/reachability',

@@ -3,9 +3,11 @@
 import { Controller, Inject, UseGuards } from '@nestjs/common';
 import {
   explainContract,
+  flowsContract,
   reachabilityContract,
   registryViewContract,
   reloadViewContract,
+  suggestPolicyContract,
   trafficContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -36,6 +38,16 @@ export class DiagnosticsController {
   @Serve(trafficContract, { role: 'active' })
   traffic(_: unknown, context: RequestContext) {
     return this.current.domain.traffic.traffic(context);
+  }
+
+  @Serve(flowsContract, { role: 'active' })
+  flows(request: ParsedRequestOf<typeof flowsContract>, context: RequestContext) {
+    return this.current.domain.flows.list(request, context);
+  }
+
+  @Serve(suggestPolicyContract, { role: 'active' })
+  suggestPolicy(request: ParsedRequestOf<typeof suggestPolicyContract>, context: RequestContext) {
+    return this.current.domain.flows.suggest(request, context);
   }
 
   @Serve(registryViewContract, { role: 'active' })

@@ -7,6 +7,7 @@ export {
   type LedgerStorage,
 } from './endpoint-ledger';
 export { ServiceLedger } from './service-ledger';
+export { FlowCollector } from './flow-collector';
 export { HeartbeatLoop, heartbeatMs, type HeartbeatLoopOptions } from './heartbeat-loop';
 export { gsoMaxBytesOf, hostFeatures, underlayTuning, type HostFacts } from './host-features';
 export { limitReports, type HostReports } from './host-reports';

@@ -1,20 +1,12 @@
-// Finds out whether a program has a socket at the ports of a claim. The numbers are from linux/inet_diag.h.
+// Finds out whether a program has a socket at the ports of a claim.
 
-import { constants } from 'node:os';
 import type { Claim, Protocol } from '@skein/kernel';
-import { AF, Attributes, familyOf, ipText, struct, type Request } from './codec';
-import { NETLINK } from './netlink-socket';
+import { familyOf } from './codec';
 import type { OpenNamespace } from './open-namespace';
+import { socketsOf, TCP } from './socket-messages';
 
-const SOCK_DIAG_BY_FAMILY = 20;
-const INET_DIAG_SKV6ONLY = 11;
-const sockidBytes = 48;
-const diagMessageBytes = 72;
-/** Sockets that wait for clients: TCP_LISTEN and TCP_BOUND_INACTIVE, and for UDP TCP_CLOSE. */
-const protocols = {
-  tcp: { number: 6, states: (1 << 10) | (1 << 13) },
-  udp: { number: 17, states: 1 << 7 },
-};
+/** The states of sockets that wait for clients. */
+const waiting = { tcp: [TCP.LISTEN, TCP.BOUND_INACTIVE], udp: [TCP.CLOSE] };
 
 interface BoundSocket {
   readonly protocol: Protocol;
@@ -48,35 +40,13 @@ function overlap(one: string, other: string): boolean {
   return familyOf(one) === familyOf(other) && (one === other || isAny(one) || isAny(other));
 }
 
-function boundSockets(namespace: OpenNamespace): Promise<BoundSocket[]> {
-  return namespace.withSocket(NETLINK.SOCK_DIAG, async (socket) => {
-    const lists: BoundSocket[][] = [];
-    for (const protocol of ['tcp', 'udp'] as const) {
-      for (const family of [AF.INET, AF.INET6]) {
-        const request = getSockets(protocol, family);
-        lists.push(await socket.list(request, (body) => parseSocket(protocol, body)));
-      }
+async function boundSockets(namespace: OpenNamespace): Promise<BoundSocket[]> {
+  const bound: BoundSocket[] = [];
+  for (const protocol of ['tcp', 'udp'] as const) {
+    for (const { local, isDual } of await socketsOf(namespace, protocol, waiting[protocol])) {
+      const { address, port } = local;
+      bound.push({ protocol, addresses: isDual ? ['0.0.0.0', address] : [address], port });
     }
-    return lists.flat();
-  });
-}
-
-function getSockets(protocol: Protocol, family: number): Request {
-  const { number, states } = protocols[protocol];
-  const parts = [struct([1, family], [1, number], [2, 0], [4, states]), Buffer.alloc(sockidBytes)];
-  // The kernel lacks the module for this protocol.
-  return { type: SOCK_DIAG_BY_FAMILY, parts, tolerates: [constants.errno.ENOENT] };
-}
-
-function parseSocket(protocol: Protocol, body: Buffer): BoundSocket {
-  const bytes = body.subarray(8, body[0] === AF.INET ? 12 : 24);
-  const isMapped = bytes.toString('hex').startsWith(`${'0'.repeat(20)}ffff`);
-  const address = ipText(isMapped ? bytes.subarray(12) : bytes);
-  const isDual =
-    address === '::' && new Attributes(body, diagMessageBytes).number(INET_DIAG_SKV6ONLY) !== 1;
-  return {
-    protocol,
-    addresses: isDual ? ['0.0.0.0', address] : [address],
-    port: body.readUInt16BE(4),
-  };
+  }
+  return bound;
 }

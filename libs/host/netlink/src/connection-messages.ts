@@ -26,6 +26,7 @@ const CTA_FILTER_F_PROTO_NUM = 8;
 const IPS_DST_NAT = 0x20;
 const TCP_STATE = { SYN_RECV: 2, ESTABLISHED: 3, FIN_WAIT: 4, CLOSE_WAIT: 5 };
 const IP_CT_TCP_FLAG_CLOSE_INIT = 4;
+const IP_CT_TCP_FLAG_BE_LIBERAL = 8;
 const protocolNumbers = { tcp: 6, udp: 17 };
 
 export interface SocketAddress {
@@ -42,6 +43,8 @@ export interface Connection {
   readonly target?: SocketAddress;
   /** It is a TCP connection whose client may be waiting for data. */
   readonly isWaiting: boolean;
+  /** It is a TCP connection whose start was not seen, so its ends may be mixed up. */
+  readonly isPickedUp: boolean;
   readonly removal: Request;
 }
 
@@ -74,7 +77,8 @@ export function parseConnection(
   const destination = endOf(original, 'DST');
   if (!matters(destination.address)) return undefined;
   const isTranslated = ((found.bigEndian(CTA.STATUS) ?? 0) & IPS_DST_NAT) !== 0;
-  const hasClientClosed = (tcp.bytes(CTA_TCP.FLAGS_ORIGINAL)?.[0] ?? 0) & IP_CT_TCP_FLAG_CLOSE_INIT;
+  const flags = tcp.bytes(CTA_TCP.FLAGS_ORIGINAL)?.[0] ?? 0;
+  const hasClientClosed = flags & IP_CT_TCP_FLAG_CLOSE_INIT;
   // The id keeps a new connection with the same addresses from being deleted.
   const naming = [CTA.ID, CTA.ZONE].flatMap((type) => {
     const bytes = found.bytes(type);
@@ -88,6 +92,7 @@ export function parseConnection(
     destination,
     ...(isTranslated && { target: endOf(found.nested(CTA.TUPLE_REPLY), 'SRC') }),
     isWaiting: state >= TCP_STATE.FIN_WAIT ? hasClientClosed !== 0 : state >= TCP_STATE.SYN_RECV,
+    isPickedUp: (flags & IP_CT_TCP_FLAG_BE_LIBERAL) !== 0,
     removal: { ...removal, tolerates: [constants.errno.ENOENT] },
   };
 }

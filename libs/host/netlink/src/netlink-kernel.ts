@@ -3,7 +3,17 @@
 
 import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
-import type { Change, Kernel, KernelFault, KernelObject, Peer, ReadRequest } from '@skein/kernel';
+import type {
+  Change,
+  FlowReader,
+  FlowReading,
+  FlowRequest,
+  Kernel,
+  KernelFault,
+  KernelObject,
+  Peer,
+  ReadRequest,
+} from '@skein/kernel';
 import { NamespaceFiles, type KernelSettings } from './namespace-files';
 
 /** Lists of changes and results travel as JSON. */
@@ -11,6 +21,7 @@ export type Call =
   | { readonly verb: 'read'; readonly request: ReadRequest }
   | { readonly verb: 'peers'; readonly netns: string }
   | { readonly verb: 'apply'; readonly changes: string; readonly privateKeys: PrivateKeys }
+  | { readonly verb: 'flows'; readonly request: FlowRequest }
   | { readonly verb: 'close' };
 
 /** By public key. */
@@ -27,7 +38,7 @@ export interface Answer {
   readonly error?: string;
 }
 
-export class NetlinkKernel implements Kernel {
+export class NetlinkKernel implements Kernel, FlowReader {
   readonly #settings: KernelSettings;
   readonly #files: NamespaceFiles;
   readonly #privateKeyOf: NetlinkSettings['privateKeyOf'];
@@ -57,6 +68,10 @@ export class NetlinkKernel implements Kernel {
 
   peers(netns: string): Promise<Peer[]> {
     return this.#call({ verb: 'peers', netns });
+  }
+
+  readFlows(request: FlowRequest): Promise<FlowReading> {
+    return this.#call({ verb: 'flows', request });
   }
 
   async apply(changes: readonly Change[]): Promise<KernelFault[]> {

@@ -18,6 +18,7 @@ import { NamespaceFiles, type KernelSettings } from './namespace-files';
 import type { Answer, Call } from './netlink-kernel';
 import { OpenNamespace } from './open-namespace';
 import { readDevices, type Open } from './read-devices';
+import { readFlows } from './read-flows';
 import { Translations } from './translations';
 
 async function start(): Promise<Machine> {
@@ -96,6 +97,8 @@ async function answer(call: Call): Promise<unknown> {
       return read(machine, call.request);
     case 'peers':
       return readPeers(machine, call.netns);
+    case 'flows':
+      return readFlows(machine.open, call.request);
     case 'apply':
       return new ChangeRun(machine, call.privateKeys).apply(JSON.parse(call.changes) as Change[]);
     case 'close':

@@ -22,7 +22,8 @@ const NFTA_HOOK = { HOOKNUM: 1, PRIORITY: 2, DEV: 3, DEVS: 4 };
 const NFTA_SET = { NAME: 2, FLAGS: 3, KEY_TYPE: 4, DATA_TYPE: 6, OBJ_TYPE: 15 };
 const NFT_SET = { ANONYMOUS: 1, INTERVAL: 4, TIMEOUT: 0x10 };
 const NFTA_SET_ELEM_LIST = { SET: 2, ELEMENTS: 3 };
-const NFTA_SET_ELEM = { KEY: 1, DATA: 2, OBJREF: 9 };
+const NFTA_SET_ELEM = { KEY: 1, DATA: 2, EXPIRATION: 5, EXPR: 7, OBJREF: 9 };
+const NFTA_EXPR_DATA = 2;
 const NFTA_DATA = { VALUE: 1, VERDICT: 2 };
 const NFTA_VERDICT = { CODE: 1, CHAIN: 2 };
 const NFTA_OBJ = { NAME: 2, TYPE: 3, DATA: 4 };
@@ -117,6 +118,54 @@ export function readCounters(socket: NetlinkSocket, place: InTable): Promise<Cou
   });
 }
 
+export interface CountedElement {
+  readonly set: string;
+  readonly key: Buffer;
+  /** Packets. */
+  readonly count: number;
+  readonly expiresInMs: number;
+}
+
+/** Of the sets whose names have this prefix. Each element has a counter and a timeout. */
+export async function readCountedElements(
+  socket: NetlinkSocket,
+  table: string,
+  prefix: string,
+): Promise<CountedElement[]> {
+  const sets = await listOf(socket, NFT_MSG.GETSET, table, (found) => found.text(NFTA_SET.NAME));
+  const long = (bytes: Buffer | undefined): number => Number(bytes?.readBigUInt64BE() ?? 0);
+  const parts: CountedElement[][] = [];
+  for (const set of sets.filter((name) => name.startsWith(prefix))) {
+    const elements = await elementsOf(socket, table, set, (found) => {
+      const counter = found.nested(NFTA_SET_ELEM.EXPR).nested(NFTA_EXPR_DATA);
+      return {
+        set,
+        // A copy, since the socket uses its buffer again.
+        key: Buffer.from(found.nested(NFTA_SET_ELEM.KEY).bytes(NFTA_DATA.VALUE) ?? []),
+        count: long(counter.bytes(NFTA_COUNTER.PACKETS)),
+        expiresInMs: long(found.bytes(NFTA_SET_ELEM.EXPIRATION)),
+      };
+    });
+    parts.push(elements);
+  }
+  return parts.flat();
+}
+
+async function elementsOf<T>(
+  socket: NetlinkSocket,
+  table: string,
+  set: string,
+  parse: (found: Attributes) => T,
+): Promise<T[]> {
+  const request = requestFor(NFT_MSG.GETSETELEM, table, text(NFTA_SET_ELEM_LIST.SET, set));
+  const lists = await socket.list(request, (body) =>
+    new Attributes(body, nfgenmsgBytes)
+      .items(NFTA_SET_ELEM_LIST.ELEMENTS)
+      .map((item) => parse(new Attributes(item))),
+  );
+  return lists.flat();
+}
+
 interface FoundSet {
   readonly set: NamedSet;
   /** Undefined: its elements are not read. */
@@ -134,13 +183,8 @@ export async function readSets(
   for (const { set, key, value } of sets) {
     parts.push([set]);
     if (key === undefined) continue;
-    const named = text(NFTA_SET_ELEM_LIST.SET, set.name);
-    const lists = await socket.list(requestFor(NFT_MSG.GETSETELEM, place.table, named), (body) =>
-      new Attributes(body, nfgenmsgBytes)
-        .items(NFTA_SET_ELEM_LIST.ELEMENTS)
-        .map((item) => elementOf(new Attributes(item), set, key, value)),
-    );
-    parts.push(lists.flat());
+    const parse = (found: Attributes): SetElement => elementOf(found, set, key, value);
+    parts.push(await elementsOf(socket, place.table, set.name, parse));
   }
   return parts.flat();
 }

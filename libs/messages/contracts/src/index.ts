@@ -19,6 +19,7 @@ export * from './store-upkeep';
 export * from './replica';
 export * from './state';
 export * from './features';
+export * from './flows';
 export * from './host-selector';
 export * from './network-changes';
 export * from './idempotency';

@@ -5,3 +5,4 @@ export { readEvents, type StreamedEvent } from './event-stream';
 export type { HttpReply, HttpRequest, SendHttp } from './http';
 export type * from './replies';
 export { portsText, reasonText, serviceWarnings } from './service-text';
+export { coverageWarnings, verdictText } from './flow-text';

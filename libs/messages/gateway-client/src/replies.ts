@@ -23,6 +23,7 @@ import type {
   eventsContract,
   excludeContract,
   explainContract,
+  FlowList,
   grantLeaseContract,
   historyContract,
   hostNetworksContract,
@@ -55,6 +56,7 @@ import type {
   rotateKeyContract,
   ServiceView,
   settingsContract,
+  suggestPolicyContract,
   Traffic,
   transactionContract,
   transferLeadershipContract,
@@ -106,6 +108,8 @@ export interface GetReplies {
   '/v1/networks/{network}/addresses': NetworkUsage;
   '/v1/networks/{network}/endpoints': ReplyOf<typeof listEndpointsContract>;
   '/v1/networks/{network}/endpoints/{endpoint}': EndpointView;
+  '/v1/networks/{network}/flows': FlowList;
+  '/v1/networks/{network}/policy/suggestion': ReplyOf<typeof suggestPolicyContract>;
   '/v1/networks/{network}/services': ReplyOf<typeof listServicesContract>;
   '/v1/networks/{network}/services/{service}': ServiceView;
   '/v1/reachability': ReplyOf<typeof reachabilityContract>;

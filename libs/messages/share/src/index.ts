@@ -5,6 +5,7 @@ export { serviceNamesOf, type BackendReason, type ServiceBackend } from './backe
 export { lackedForPorts, selects } from './entry-hosts';
 export * from './allowed-addresses';
 export * from './facts';
+export * from './flows';
 export type { ServiceState } from './service-state';
 export { labelOf, withGivenNames, withLabels } from './given-names';
 export {

@@ -42,15 +42,22 @@ export class RuleIndex<Rule extends PolicyRule = PolicyRule> {
   /** The first by name, if several allow it. */
   allowing(connection: Connection): Rule | undefined {
     let first: Rule | undefined;
+    for (const rule of this.allAllowing(connection)) {
+      if (first === undefined || rule.name < first.name) first = rule;
+    }
+    return first;
+  }
+
+  allAllowing(connection: Connection): Rule[] {
+    const all: Rule[] = [];
     for (const from of keysOf(connection.from)) {
       for (const to of keysOf(connection.to)) {
         for (const rule of this.#bySides.get(`${from}\n${to}`) ?? []) {
-          if ((first === undefined || rule.name < first.name) && fits(rule, connection))
-            first = rule;
+          if (fits(rule, connection)) all.push(rule);
         }
       }
     }
-    return first;
+    return all;
   }
 }
 

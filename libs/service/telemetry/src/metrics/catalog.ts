@@ -206,6 +206,18 @@ export const catalog = {
     ['network'],
     'Dropped frames that an endpoint sent with a foreign source address.',
   ),
+  policyRefusals: gauge(
+    'skein_policy_refusals',
+    ['host-agent'],
+    ['network', 'verdict'],
+    'Attempts that no rule allowed: `denied`, or passed and `audited`.',
+  ),
+  flowsMissed: gauge(
+    'skein_flows_missed',
+    ['host-agent'],
+    ['network'],
+    'Connections and flows for which the host had no room.',
+  ),
   strangers: gauge(
     'skein_stranger_frames',
     ['host-agent'],

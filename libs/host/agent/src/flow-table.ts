@@ -1,0 +1,102 @@
+// The flows of one network on this host, from readings of the kernel. Both hosts of a connection see it pass, so only the host of its
+// destination keeps it. A denied connection gets no further than the first host.
+
+import { maxFlows } from '@skein/contracts';
+import type { CountedFlow, FlowElement, FlowReading } from '@skein/kernel';
+import { addFlow, fewerFlows, flowKey, type Flow } from '@skein/share';
+import type { FlowPeers } from './flow-peers';
+
+/** Long enough for a weekly job. */
+const keepMs = 8 * 86_400_000;
+/** A full table shrinks to this size, so that it does not have to with every reading. */
+const shrunkFlows = (maxFlows * 5) / 6;
+
+const protocolNames: Readonly<Record<number, string>> = {
+  1: 'icmp',
+  6: 'tcp',
+  17: 'udp',
+  58: 'icmp',
+};
+
+export class FlowTable {
+  /** Packets that were denied, and connections that passed only because the network audits. */
+  readonly refused = { denied: 0, audited: 0 };
+  /** Connections for which the kernel had no room, and flows for which this table had none. */
+  missed = 0;
+  readonly #peers: FlowPeers;
+  #flows = new Map<string, Flow>();
+  #elements = new Map<string, FlowElement>();
+  #counters: FlowReading['counters'] = {};
+
+  constructor(peers: FlowPeers) {
+    this.#peers = peers;
+  }
+
+  flows(now: number): Flow[] {
+    return [...this.#flows.values()].filter(({ lastAt }) => now - lastAt < keepMs);
+  }
+
+  take({ elements, counters, open }: FlowReading, now: number): void {
+    const before = this.#elements;
+    this.#elements = new Map(elements.map((element) => [elementKey(element), element]));
+    for (const [key, element] of this.#elements) {
+      const count = newIn(element, before.get(key));
+      const verdict = element.set.split('-')[1];
+      const flow = count > 0 && this.#named({ ...element, count }, verdict === 'denied', now);
+      if (!flow) continue;
+      if (verdict === 'denied' || verdict === 'audited') this.refused[verdict] += count;
+      this.#add(flow);
+    }
+    for (const [name, total] of Object.entries(counters)) {
+      const earlier = this.#counters[name] ?? 0;
+      const count = total < earlier ? total : total - earlier;
+      this.missed += count;
+      if (name.endsWith('-denied')) this.refused.denied += count;
+    }
+    this.#counters = counters;
+    for (const each of open) this.#addOpen(each, now);
+    if (this.#flows.size > maxFlows) {
+      const { flows, lost } = fewerFlows(this.flows(now), shrunkFlows);
+      this.#flows = new Map(flows.map((flow) => [flowKey(flow), flow]));
+      this.missed += lost;
+    }
+  }
+
+  #add(flow: Flow): void {
+    const known = this.#flows.get(flowKey(flow));
+    if (known === undefined) this.#flows.set(flowKey(flow), flow);
+    else addFlow(known, flow);
+  }
+
+  /** The namespace's own connections, for names and health checks, have an unknown peer. */
+  #addOpen(counted: CountedFlow, now: number): void {
+    const flow = this.#named(counted, false, now);
+    if (flow === undefined || flow.from.kind === 'unknown' || flow.to.kind === 'unknown') return;
+    const known = this.#flows.get(flowKey(flow))?.count ?? 0;
+    // Those that began while the kernel was counting are known already.
+    this.#add({ ...flow, count: Math.max(0, flow.count - known) });
+  }
+
+  /** Undefined if another host keeps it. */
+  #named(counted: CountedFlow, isDenied: boolean, now: number): Flow | undefined {
+    const { source, destination, protocol, port, count } = counted;
+    const [from, to] = [this.#peers.holderOf(source), this.#peers.holderOf(destination)];
+    const isToEndpoint = to.peer.kind === 'endpoint' || to.peer.kind === 'service';
+    if (!isDenied && !(isToEndpoint ? to : from).isLocal) return undefined;
+    return {
+      ...{ from: from.peer, to: to.peer, protocol: protocolNames[protocol] ?? String(protocol) },
+      ...(port !== undefined && (protocol === 6 || protocol === 17) && { port }),
+      ...{ verdict: isDenied ? 'denied' : 'allowed', count, firstAt: now, lastAt: now },
+    };
+  }
+}
+
+function elementKey({ set, source, destination, protocol, port }: FlowElement): string {
+  return `${set} ${source} ${destination} ${protocol} ${port}`;
+}
+
+/** The count starts again if the element has expired and come back between two readings. */
+function newIn({ count, expiresInMs }: FlowElement, before: FlowElement | undefined): number {
+  if (before === undefined || count < before.count) return count;
+  return count === before.count && expiresInMs > before.expiresInMs ? count : count - before.count;
+}

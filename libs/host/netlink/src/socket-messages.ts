@@ -1,0 +1,59 @@
+// Requests for the sockets of a namespace, and the parser of the kernel's answers. The numbers are from linux/inet_diag.h.
+
+import { constants } from 'node:os';
+import type { Protocol } from '@skein/kernel';
+import { AF, Attributes, ipText, struct } from './codec';
+import type { SocketAddress } from './connection-messages';
+import { NETLINK } from './netlink-socket';
+import type { OpenNamespace } from './open-namespace';
+
+const SOCK_DIAG_BY_FAMILY = 20;
+const INET_DIAG_SKV6ONLY = 11;
+const sockidBytes = 48;
+const diagMessageBytes = 72;
+const protocolNumbers = { tcp: 6, udp: 17 };
+/** UDP uses them too. */
+export const TCP = { ESTABLISHED: 1, CLOSE: 7, LISTEN: 10, BOUND_INACTIVE: 13 };
+
+export interface FoundSocket {
+  readonly state: number;
+  readonly local: SocketAddress;
+  readonly remote: SocketAddress;
+  /** It is bound to all addresses of both families. */
+  readonly isDual: boolean;
+}
+
+export function socketsOf(
+  namespace: OpenNamespace,
+  protocol: Protocol,
+  states: readonly number[],
+): Promise<FoundSocket[]> {
+  const mask = states.reduce((bits, state) => bits | (1 << state), 0);
+  return namespace.withSocket(NETLINK.SOCK_DIAG, async (socket) => {
+    const lists: FoundSocket[][] = [];
+    for (const family of [AF.INET, AF.INET6]) {
+      const head = struct([1, family], [1, protocolNumbers[protocol]], [2, 0], [4, mask]);
+      const parts = [head, Buffer.alloc(sockidBytes)];
+      // The kernel may lack the module for this protocol.
+      const tolerates = [constants.errno.ENOENT];
+      lists.push(await socket.list({ type: SOCK_DIAG_BY_FAMILY, parts, tolerates }, parseSocket));
+    }
+    return lists.flat();
+  });
+}
+
+function parseSocket(body: Buffer): FoundSocket {
+  const addressAt = (at: number): string => {
+    const bytes = body.subarray(at, at + (body[0] === AF.INET ? 4 : 16));
+    const isMapped = bytes.toString('hex').startsWith(`${'0'.repeat(20)}ffff`);
+    return ipText(isMapped ? bytes.subarray(12) : bytes);
+  };
+  const address = addressAt(8);
+  return {
+    state: body[1] ?? 0,
+    local: { address, port: body.readUInt16BE(4) },
+    remote: { address: addressAt(24), port: body.readUInt16BE(6) },
+    isDual:
+      address === '::' && new Attributes(body, diagMessageBytes).number(INET_DIAG_SKV6ONLY) !== 1,
+  };
+}

@@ -1,0 +1,93 @@
+// Who has talked to whom in a network. Each host keeps its own flows in memory, and the registry asks for them when somebody looks.
+
+import * as z from 'zod';
+import { fewerFlows, flowSchema, type Flow } from '@skein/share';
+import { defineContract } from './contract';
+import { jsonBytes } from './message-size';
+import { idSchema, referenceSchema } from './names';
+
+/** In a host's table of one network, and in an answer. */
+export const maxFlows = 3_000;
+const maxFlowBytes = 800_000;
+
+/** As `fewerFlows`, for one message. */
+export function flowsInMessage(all: readonly Flow[]): { flows: Flow[]; lost: number } {
+  for (let limit = maxFlows; ; limit >>= 1) {
+    const fewer = fewerFlows(all, limit);
+    if (jsonBytes(fewer.flows) <= maxFlowBytes) return fewer;
+  }
+}
+
+export const agentFlowsContract = defineContract({
+  service: 'host-agent',
+  verb: 'flows',
+  description: 'Lists the flows that this host has counted in a network.',
+  request: z.strictObject({ networkId: idSchema }),
+  reply: z.object({
+    /** A flow that has passed is `allowed` here. */
+    flows: z.array(flowSchema),
+    /** Absent: the host does not collect in this network. */
+    since: z.number().optional(),
+    missed: z.int(),
+  }),
+  idempotent: true,
+  perInstance: true,
+});
+
+/** How complete a list of flows is. */
+export const flowCoverageSchema = z.object({
+  /** The flows that the network's options let hosts count. */
+  collected: z.enum(['all', 'denied', 'none']),
+  /** From when on all hosts that answered have counted. An agent forgets its flows when it restarts. */
+  since: z.number().optional(),
+  /** Names of the network's hosts that are down or did not answer in time. Their flows are missing. */
+  silent: z.array(z.string()),
+  /** Connections and flows for which a host or this answer had no room. */
+  missed: z.int(),
+});
+export type FlowCoverage = z.output<typeof flowCoverageSchema>;
+
+export const flowListSchema = flowCoverageSchema.extend({ flows: z.array(flowSchema) });
+export type FlowList = z.output<typeof flowListSchema>;
+
+export const flowsContract = defineContract({
+  service: 'registry',
+  verb: 'flows',
+  description: 'Lists who has talked to whom in a network, with counts and verdicts.',
+  request: z.strictObject({
+    network: referenceSchema,
+    /** Only flows that were denied, or would be. */
+    denied: z.boolean().optional(),
+    /** Each replica and each outside client by itself. */
+    endpoints: z.boolean().optional(),
+  }),
+  reply: flowListSchema,
+  idempotent: true,
+  timeoutMs: 6_000,
+});
+
+export const suggestPolicyContract = defineContract({
+  service: 'registry',
+  verb: 'suggest-policy',
+  description: 'Suggests the fewest rules that allow the flows of a network. Changes nothing.',
+  request: z.strictObject({
+    network: referenceSchema,
+    /** Also allow the flows that were denied. */
+    denied: z.boolean().optional(),
+  }),
+  reply: flowCoverageSchema.extend({
+    /** The existing rules and the new ones, as in a policy file. */
+    rules: z.array(
+      z.object({
+        name: z.string(),
+        from: z.string(),
+        to: z.string(),
+        ports: z.array(z.string()).optional(),
+      }),
+    ),
+    /** The names of the new ones. */
+    added: z.array(z.string()),
+  }),
+  idempotent: true,
+  timeoutMs: 6_000,
+});

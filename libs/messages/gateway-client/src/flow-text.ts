@@ -1,0 +1,18 @@
+// Flows in words, the same for the command line and the page.
+
+import type { FlowCoverage } from '@skein/contracts';
+import type { Flow } from '@skein/share';
+
+export function verdictText({ verdict, rule }: Flow): string {
+  if (verdict === 'audited') return 'would be denied';
+  if (rule === undefined) return verdict;
+  return verdict === 'denied' ? `denied, now allowed by ${rule}` : `allowed by ${rule}`;
+}
+
+/** Why flows may be missing. */
+export function coverageWarnings({ silent, missed }: FlowCoverage): string[] {
+  return [
+    ...(silent.length > 0 ? [`no answer from ${silent.join(', ')}: flows are missing`] : []),
+    ...(missed > 0 ? [`too many different flows: ${missed} were not counted`] : []),
+  ];
+}

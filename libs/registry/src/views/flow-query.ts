@@ -1,0 +1,147 @@
+// The flows of a network, requested from its hosts and judged by its rules.
+
+import {
+  agentFlowsContract,
+  flowsInMessage,
+  SkeinError,
+  type FlowCoverage,
+  type FlowList,
+  type flowsContract,
+  type ParsedRequestOf,
+  type ReplyOf,
+  type suggestPolicyContract,
+} from '@skein/contracts';
+import type { Messenger, RequestContext } from '@skein/messaging';
+import { byRuleName, collectedFlows, flowsByService, hasPolicy, peerText } from '@skein/share';
+import { policyLimits, ruleText, type Flow, type FlowPeer, type PolicyRule } from '@skein/share';
+import type { NetworkEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+import { FlowJudge } from './flow-judge';
+import { suggestedRules } from './suggested-rules';
+
+export interface FlowQueryOptions {
+  readonly view: FreshView;
+  readonly messenger: Pick<Messenger, 'request'>;
+}
+
+/** Hosts that do not answer in this time are listed as silent. */
+const agentTimeoutMs = 3_000;
+
+export class FlowQuery {
+  readonly #options: FlowQueryOptions;
+
+  constructor(options: FlowQueryOptions) {
+    this.#options = options;
+  }
+
+  async list(asked: ParsedRequestOf<typeof flowsContract>, context: RequestContext) {
+    const network = await this.#options.view.findNetwork(asked.network, context.deadline);
+    const { flows, ...coverage } = await this.#gather(network, context);
+    const judged = this.#judged(network, flows, this.#rulesOf(network), hasPolicy(network));
+    const wanted = judged.filter(({ verdict }) => asked.denied !== true || verdict !== 'allowed');
+    return listOf(asked.endpoints === true ? wanted : flowsByService(wanted), coverage);
+  }
+
+  /** The flows that have passed, and that `deny` with these rules would refuse. */
+  async refusedBy(network: NetworkEntry, rules: readonly PolicyRule[], context: RequestContext) {
+    const { flows, ...coverage } = await this.#gather(network, context);
+    const judged = this.#judged(network, flows, rules, true);
+    return listOf(flowsByService(judged.filter(({ verdict }) => verdict === 'audited')), coverage);
+  }
+
+  async suggest(
+    asked: ParsedRequestOf<typeof suggestPolicyContract>,
+    context: RequestContext,
+  ): Promise<ReplyOf<typeof suggestPolicyContract>> {
+    const { view } = this.#options;
+    const network = await view.findNetwork(asked.network, context.deadline);
+    if (collectedFlows(network) === undefined) {
+      const remedy = `run \`skein network update ${network.name} --policy audit\`, and use the application for a while`;
+      const message = `Network ${network.name} collects no flows: ${remedy}`;
+      throw new SkeinError('invalid_request', message, { field: 'network' });
+    }
+    const { flows, ...coverage } = await this.#gather(network, context);
+    const wanted = flows.filter(({ verdict }) => asked.denied === true || verdict !== 'denied');
+    const existing = this.#rulesOf(network);
+    const added = suggestedRules(wanted, existing, [
+      ...view.state.endpointsOf(network.id).values(),
+    ]);
+    const rules = [...existing, ...added].sort(byRuleName);
+    const limit = policyLimits.rulesOfNetwork;
+    if (rules.length > limit) {
+      const message = `The flows of ${network.name} need ${rules.length} rules, and the limit is ${limit}: give the containers services, or allow some by label first`;
+      throw new SkeinError('limit_reached', message, { facts: { limit, wanted: rules.length } });
+    }
+    return { rules: rules.map(ruleText), added: added.map(({ name }) => name), ...coverage };
+  }
+
+  #rulesOf({ id }: NetworkEntry): readonly PolicyRule[] {
+    return this.#options.view.state.policyOf(id)?.rules ?? [];
+  }
+
+  #judged(
+    { id }: NetworkEntry,
+    flows: readonly Flow[],
+    rules: readonly PolicyRule[],
+    isChecked: boolean,
+  ): Flow[] {
+    const judge = new FlowJudge(rules, this.#options.view.state.endpointsOf(id).values());
+    return flows.map((flow) => {
+      const rule = judge.ruleOf(flow)?.name;
+      if (rule !== undefined) return { ...flow, rule };
+      return isChecked && flow.verdict === 'allowed' ? { ...flow, verdict: 'audited' } : flow;
+    });
+  }
+
+  async #gather(network: NetworkEntry, { requestId }: RequestContext): Promise<FlowList> {
+    const { view, messenger } = this.#options;
+    const { id: networkId } = network;
+    const collected = collectedFlows(network) ?? 'none';
+    if (collected === 'none') return { collected, flows: [], silent: [], missed: 0 };
+    const { state } = view;
+    const hosts = new Set([
+      ...state.participantsOf(networkId).keys(),
+      ...state.entryHostsOf(networkId),
+    ]);
+    const silent: string[] = [];
+    const ask = async (instance: string) => {
+      const host = state.host(instance);
+      const options = { instance, timeoutMs: agentTimeoutMs, requestId };
+      const asking =
+        host?.state === 'up' && messenger.request(agentFlowsContract, { networkId }, options);
+      const answer = await Promise.resolve(asking).catch(() => false as const);
+      if (answer && answer.since !== undefined) return [{ ...answer, since: answer.since }];
+      silent.push(host?.name ?? instance);
+      return [];
+    };
+    const answers = (await Promise.all([...hosts].map(ask))).flat();
+    // Containers that share a name have generated ones of their own.
+    const named = (peer: FlowPeer): FlowPeer => {
+      const isAlone = peer.kind === 'endpoint' && peer.service === undefined;
+      const name = isAlone ? view.endpointNamed(networkId, peer.name)?.shared?.name : undefined;
+      return name === undefined ? peer : { ...peer, name };
+    };
+    return {
+      collected,
+      flows: answers.flatMap(({ flows }) =>
+        flows.map((flow) => ({ ...flow, from: named(flow.from), to: named(flow.to) })),
+      ),
+      ...(answers.length > 0 && { since: Math.max(...answers.map(({ since }) => since)) }),
+      silent: silent.sort(),
+      missed: answers.reduce((sum, { missed }) => sum + missed, 0),
+    };
+  }
+}
+
+const verdictOrder = ['denied', 'audited', 'allowed'];
+
+/** Refused flows come first. */
+function listOf(all: readonly Flow[], coverage: FlowCoverage): FlowList {
+  const { flows, lost } = flowsInMessage(all);
+  const orderOf = ({ verdict, from, to, protocol, port = 0 }: Flow): string =>
+    [verdictOrder.indexOf(verdict), peerText(from), peerText(to), protocol, 100_000 + port].join(
+      ' ',
+    );
+  flows.sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
+  return { flows, ...coverage, missed: coverage.missed + lost };
+}

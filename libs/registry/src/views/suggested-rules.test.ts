@@ -1,0 +1,158 @@
+import { describe, expect, it } from '@jest/globals';
+import fc from 'fast-check';
+import { allowingRule, parseRules, RuleIndex, ruleText } from '@skein/share';
+import type { Flow, FlowPeer, Peer, PolicyRule, SelectedFacts } from '@skein/share';
+import { suggestedRules } from './suggested-rules';
+
+const endpoint = (name: string, service?: string, more = {}): SelectedFacts => ({
+  ...{ name, aliases: [], service, ...more },
+});
+const endpoints = [
+  endpoint('web-1', 'web', { labels: { tier: 'front' } }),
+  endpoint('web-2', 'web', { labels: { tier: 'front' } }),
+  endpoint('db-1', 'db'),
+  endpoint('old-db-1', 'old-db', { aliases: ['db'] }),
+  endpoint('backup'),
+  endpoint('cron', undefined, { aliases: ['web', 'backup'] }),
+];
+
+function peer(text: string): FlowPeer {
+  if (text === 'host') return { kind: 'host', name: text };
+  if (/^224\./.test(text)) return { kind: 'multicast', name: text };
+  if (/[.:]/.test(text)) return { kind: 'outside', name: text };
+  return { kind: 'endpoint', name: text, service: /^(.*)-\d+$/.exec(text)?.[1] };
+}
+
+/** As `web-1 db-1 5432/tcp`. */
+function flow(text: string): Flow {
+  const [from = '', to = '', way = ''] = text.split(' ');
+  const [protocol = '', port] = way.split('/').reverse();
+  return {
+    ...{ from: peer(from), to: peer(to), protocol, ...(port && { port: Number(port) }) },
+    ...{ verdict: 'allowed', count: 1, firstAt: 0, lastAt: 0 },
+  };
+}
+
+const rulesOf = (...texts: string[]): PolicyRule[] =>
+  parseRules(
+    texts.map((text) => {
+      const [from = '', to = '', ports = 'any'] = text.split(' ');
+      return { from, to, ports: [ports] };
+    }),
+  );
+
+const suggested = (flows: string[], existing: string[] = []): string[] =>
+  suggestedRules(flows.map(flow), rulesOf(...existing), endpoints)
+    .map(ruleText)
+    .map(({ from, to, ports }) => `${from} ${to} ${ports ?? 'any'}`);
+
+const outside = (count: number, text: (address: string) => string): string[] =>
+  Array.from({ length: count }, (_, at) => text(`203.0.113.${at + 1}`));
+
+describe('suggested rules', () => {
+  it.each<[string, string[], string[], string[]]>([
+    [
+      'join the replicas of a service, also those that are gone',
+      ['web-1 db-1 5432/tcp', 'web-2 db-1 5432/tcp', 'web-9 db-7 5432/tcp'],
+      [],
+      ['service=web service=db 5432'],
+    ],
+    [
+      'have all ports of a pair, adjacent ones as a range',
+      ['81/tcp', '80/tcp', '82/udp', '443/tcp', 'icmp'].map((way) => `backup web-1 ${way}`),
+      [],
+      ['name=backup service=web 80-81,443,82/udp,icmp'],
+    ],
+    [
+      'have one rule for the outside clients of both families',
+      [...outside(20, (client) => `${client} web-1 80/tcp`), '2001:db8::1 web-2 80/tcp'],
+      [],
+      ['outside service=web 80'],
+    ],
+    [
+      'name a few outside servers, and not many',
+      [...outside(4, (server) => `web-1 ${server} 443/tcp`), 'web-1 192.0.2.25 25/tcp'],
+      [],
+      ['service=web outside=192.0.2.25/32 25', 'service=web outside 443'],
+    ],
+    [
+      'leave out what a rule allows by label, also for a replica that is gone',
+      ['web-9 db-1 5432/tcp', 'web-1 db-1 6432/tcp'],
+      ['label:tier=front db 5432'],
+      ['service=web service=db 6432'],
+    ],
+    [
+      'leave out what another one allows through an alias',
+      ['web-1 db-1 5432/tcp', 'web-1 old-db-1 5432/tcp'],
+      [],
+      ['service=web service=db 5432'],
+    ],
+    [
+      'know hosts, multicast and other protocols',
+      ['host web-1 80/tcp', 'backup 224.0.0.251 5353/udp', 'web-1 db-1 132'],
+      [],
+      ['name=backup any 5353/udp', 'host service=web 80', 'service=web service=db any'],
+    ],
+  ])('%s', (_, flows, existing, expected) => {
+    expect(suggested(flows, existing)).toEqual(expected);
+  });
+
+  it('have nothing for an address that nobody held', () => {
+    const unknown = { ...flow('web-1 db-1 80/tcp'), to: { kind: 'unknown', name: '10.0.0.9' } };
+    expect(suggestedRules([unknown as Flow], [], endpoints)).toEqual([]);
+  });
+
+  it('can be applied, with 30,000 flows of 1,000 services and more ports than a rule takes', () => {
+    const flows = Array.from({ length: 30_000 }, (_, at) =>
+      flow(`s${at % 1_000}-${at} db-1 ${at % 1_000 === 0 ? 80 : 5432}/tcp`),
+    );
+    flows.push(...Array.from({ length: 100 }, (_, at) => flow(`backup db-1 ${2 + at * 2}/tcp`)));
+    const rules = suggestedRules(flows, [], endpoints);
+    expect(rules).toHaveLength(1_002);
+    expect(parseRules(rules.map(ruleText))).toEqual(rules);
+  });
+
+  it('allow every flow, none of them is needless, and they open no unused port', () => {
+    const inside = fc.constantFrom(...endpoints.map(({ name }) => name));
+    const other = fc.constantFrom('host', '2001:db8::1', ...outside(6, String));
+    const pair = fc.oneof(
+      fc.tuple(inside, inside),
+      fc.tuple(inside, other),
+      fc.tuple(other, inside),
+    );
+    const way = fc.constantFrom('80/tcp', '81/tcp', '83/tcp', '80/udp', 'icmp');
+    const flows = fc.array(
+      fc.tuple(pair, way).map((parts) => flow(parts.flat().join(' '))),
+      { maxLength: 60, size: 'max' },
+    );
+    const existing = fc.subarray([
+      ...['label:tier=front db 80', 'name=web-1 any icmp', 'backup outside'],
+      ...['203.0.113.0/30 web 80-81', 'any name=db-1 81'],
+    ]);
+    const isAllowed = (rules: readonly PolicyRule[], { from, to, protocol, port }: Flow) => {
+      const side = ({ kind, name }: FlowPeer): Peer => {
+        const facts = endpoints.find((each) => each.name === name);
+        if (facts !== undefined) return new RuleIndex(rules).peerOf(facts);
+        return kind === 'host' ? { host: true } : { outside: name };
+      };
+      return allowingRule(rules, { from: side(from), to: side(to), protocol, port }) !== undefined;
+    };
+    fc.assert(
+      fc.property(flows, existing, (seen, texts) => {
+        const before = rulesOf(...texts);
+        const added = suggestedRules(seen, before, endpoints);
+        const all = [...before, ...added];
+        expect(parseRules(all.map(ruleText))).toHaveLength(all.length);
+        expect(seen.filter((each) => !isAllowed(all, each))).toEqual([]);
+        for (const rule of added) {
+          const others = all.filter((each) => each !== rule);
+          expect(seen.some((each) => !isAllowed(others, each))).toBe(true);
+        }
+        expect(
+          seen.filter((each) => isAllowed(added, { ...each, protocol: 'tcp', port: 82 })),
+        ).toEqual([]);
+        expect(suggestedRules(seen, all, endpoints)).toEqual([]);
+      }),
+    );
+  });
+});

@@ -1,0 +1,91 @@
+// The fewest rules that allow the given flows and little else: one for each pair of services, with the ports that were used. Pure.
+
+import { byRuleName, newRuleName, policyLimits, selectorKey, selectorOfPeer } from '@skein/share';
+import type { Flow, PolicyRule, RulePort, SelectedFacts, Selector } from '@skein/share';
+import { FlowJudge } from './flow-judge';
+
+/** A service that reaches more outside addresses at one port uses a name, whose addresses change. */
+const maxDestinations = 3;
+
+interface Pair {
+  readonly from: Selector;
+  readonly to: Selector;
+  readonly flows: Flow[];
+}
+
+/** The rules to add to `existing`, sorted by name. No rule can allow a flow with an unknown peer. */
+export function suggestedRules(
+  flows: readonly Flow[],
+  existing: readonly PolicyRule[],
+  endpoints: readonly SelectedFacts[],
+): PolicyRule[] {
+  const before = new FlowJudge(existing, endpoints);
+  const refused = flows.filter((flow) => before.ruleOf(flow) === undefined);
+  const names = new Set(existing.map(({ name }) => name));
+  const rules = pairsOf(refused).flatMap(({ from, to, flows: own }) =>
+    portListsOf(own).map((ports) => {
+      const rule = { from, to, ...(ports && { ports }) };
+      const name = newRuleName(rule, names);
+      names.add(name);
+      return { name, ...rule };
+    }),
+  );
+  const after = new FlowJudge([...existing, ...rules], endpoints);
+  const choices = refused.flatMap((flow) => after.choicesOf(flow));
+  return needed(rules.sort(byRuleName), choices);
+}
+
+function pairsOf(flows: readonly Flow[]): Pair[] {
+  const sided = flows.flatMap((flow) => {
+    const [from, to] = [selectorOfPeer(flow.from, 'from'), selectorOfPeer(flow.to, 'to')];
+    if (from === undefined || to === undefined) return [];
+    return { flow, from, to, way: `${selectorKey(from)} ${flow.protocol} ${flow.port}` };
+  });
+  const destinations = new Map<string, Set<string>>();
+  for (const { to, way } of sided) {
+    if ('outside' in to)
+      destinations.set(way, (destinations.get(way) ?? new Set()).add(to.outside));
+  }
+  const pairs = new Map<string, Pair>();
+  for (const { flow, from, to: seen, way } of sided) {
+    const isMany = 'outside' in seen && (destinations.get(way)?.size ?? 0) > maxDestinations;
+    const to = isMany ? { outside: 'any' } : seen;
+    const key = `${selectorKey(from)} ${selectorKey(to)}`;
+    if (!pairs.get(key)?.flows.push(flow)) pairs.set(key, { from, to, flows: [flow] });
+  }
+  return [...pairs].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, pair]) => pair);
+}
+
+/** Adjacent ports become a range. Only a rule without ports allows other protocols, or port 0. */
+function portListsOf(flows: readonly Flow[]): (RulePort[] | undefined)[] {
+  const isListable = ({ protocol, port }: Flow): boolean => protocol === 'icmp' || Boolean(port);
+  if (!flows.every(isListable)) return [undefined];
+  const ports: RulePort[] = [];
+  for (const protocol of ['tcp', 'udp', 'icmp'] as const) {
+    const numbers = flows.filter((flow) => flow.protocol === protocol).map(({ port }) => port ?? 0);
+    for (const port of new Set(numbers.sort((a, b) => a - b))) {
+      const last = ports.at(-1);
+      if (protocol === 'icmp') ports.push({ protocol });
+      else if (last?.protocol === protocol && (last.to ?? last.from) === port - 1) last.to = port;
+      else ports.push({ protocol, from: port });
+    }
+  }
+  const size = policyLimits.portsOfRule;
+  return Array.from({ length: Math.ceil(ports.length / size) }, (_, at) =>
+    ports.slice(at * size, (at + 1) * size),
+  );
+}
+
+/** Selectors overlap, for example by aliases. A rule goes if each connection that it allows has another. */
+function needed(rules: readonly PolicyRule[], choices: readonly PolicyRule[][]): PolicyRule[] {
+  const choicesWith = new Map(rules.map((rule) => [rule, [] as Set<PolicyRule>[]]));
+  for (const choice of choices.map((each) => new Set(each))) {
+    for (const rule of choice) choicesWith.get(rule)?.push(choice);
+  }
+  return rules.filter((rule) => {
+    const own = choicesWith.get(rule) ?? [];
+    if (own.some(({ size }) => size === 1)) return true;
+    for (const choice of own) choice.delete(rule);
+    return false;
+  });
+}
