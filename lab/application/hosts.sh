@@ -22,7 +22,7 @@ in_world() {
   return $code
 }
 
-# boot HOST SYSTEM ADDRESS [ROUTER]: SYSTEM is a folder that debootstrap has made. A host that has booted before keeps its disk.
+# boot HOST SYSTEM ADDRESS [ROUTER [BRIDGE]]: SYSTEM is a folder that debootstrap has made. A host that has booted before keeps its disk.
 boot() {
   local host=$world/$1
   if [ ! -e "$host" ]; then
@@ -51,7 +51,8 @@ boot() {
       mount -t tmpfs -o mode=755 tmpfs run
       mount -t tmpfs -o mode=755 tmpfs dev
       for device in null:3 zero:5 full:7 random:8 urandom:9; do mknod -m 666 "dev/${device%:*}" c 1 "${device#*:}"; done
-      mkdir -p dev/pts dev/shm old
+      mkdir -p dev/net dev/pts dev/shm old
+      mknod -m 666 dev/net/tun c 10 200
       mount -t devpts -o newinstance,ptmxmode=0666 devpts dev/pts
       ln -s pts/ptmx dev/ptmx
       pivot_root . old
@@ -64,7 +65,7 @@ boot() {
   local pid
   pid=$(cat "$host/pid")
   ip link add "to-$1" type veth peer name eth0 netns "$pid"
-  ip link set "to-$1" master br0 up
+  ip link set "to-$1" master "${5:-br0}" up
   nsenter -t "$pid" --net ip -batch - <<END
 link set lo up
 link set eth0 up

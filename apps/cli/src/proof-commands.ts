@@ -69,6 +69,12 @@ export function registerProofCommands(program: SkeinCommand): void {
       ).conflicts('swarm'),
     )
     .addOption(
+      new Option('--sites', 'application: across three sites, two of them behind NAT').conflicts([
+        'swarm',
+        'adopt',
+      ]),
+    )
+    .addOption(
       new Option('--distribution <name>', 'application: of the hosts; default debian-12').choices([
         'debian-12',
         'debian-11',

@@ -21,6 +21,7 @@ export function registerSetupCommands(program: SkeinCommand): void {
   withHostOptions(program.command('init'))
     .description('create a cluster with this machine as its first manager')
     .option('--store <url>', 'keep the state in an external etcd: etcd://HOST:2379,HOST:2379')
+    .option('--public-address <address>', 'behind 1:1 NAT or forwarded ports: the address outside')
     .examples('skein init', 'skein init --address 192.0.2.1')
     .action(async (options: InitOptions) => (await import('./setup/init')).init(options));
   withHostOptions(program.command('join [token]'))
@@ -50,6 +51,12 @@ export function registerSetupCommands(program: SkeinCommand): void {
 }
 
 export function registerRoleCommands(host: SkeinCommand): void {
+  host
+    .command('relay <host>')
+    .description('let a host relay between hosts that do not reach each other')
+    .option('--off', 'stop relaying')
+    .examples('skein host relay h1')
+    .runs(() => import('./commands/host'), 'relay');
   for (const [verb, description] of [
     ['promote', 'make a host a manager: start NATS, consensus and the services there'],
     ['demote', 'make a manager a worker, and delete its secrets'],

@@ -18,6 +18,13 @@ export const hostAgentConfigSchema = z.object({
   hostName: nameSchema,
   /** Address of this host's tunnel endpoint. Gossip listens there too. */
   vtep: z.string().refine((text) => parseAddress(text).ok, 'expected an IPv4 or IPv6 address'),
+  /** Address outside this host's NAT. `auto`: as the NATS server sees it. Without it, the host is not behind NAT. */
+  publicAddress: z
+    .string()
+    .trim()
+    .toLowerCase()
+    .refine((text) => text === 'auto' || parseAddress(text).ok, 'expected auto or an IP address')
+    .optional(),
   gossipPort: wholeNumber({ min: 1, max: 65_535 }).default(7_946),
   gossipPreset: oneOf(['lan', 'wan', 'local']).default('lan'),
   /** Comma-separated keys, each base64 of 16, 24 or 32 bytes. The first encrypts gossip, all decrypt it. Empty: no encryption. */

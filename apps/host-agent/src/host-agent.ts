@@ -47,6 +47,7 @@ import { Gossip } from './membership/gossip';
 import { NameFeed } from './names/name-feed';
 import { NetlinkWatch } from './netlink-watch';
 import { hasIpv6, probeSockets } from './overlay-probes';
+import { PublicAddress } from './sites/public-address';
 import { isOfRuntime, Runtimes } from './runtimes/runtimes';
 import { serveStatus } from './status-socket';
 import { tunnelCheck, Underlay } from './underlay';
@@ -73,6 +74,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #guard: LeaseGuard;
   readonly #prober: Prober;
   readonly #underlay: Underlay;
+  readonly #publicAddress: PublicAddress;
   readonly #hostServices: HostServices;
   readonly #managers: ManagerFollower | undefined;
   #closeStatus: (() => void) | undefined;
@@ -192,9 +194,14 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     const folder = identityDir === undefined ? undefined : new ManagerFolder(identityDir);
     this.#managers =
       folder &&
-      new ManagerFollower({ hostId, folder, messenger, unsaved, time: systemTime, logger });
+      new ManagerFollower({ ...config, folder, messenger, unsaved, time: systemTime, logger });
     this.#heartbeats = this.#makeHeartbeatLoop();
-    messenger.onStatus((status) => status === 'connected' && this.#heartbeats.reconnected());
+    this.#publicAddress = new PublicAddress(config, () => messenger.seenAddress);
+    messenger.onStatus((status) => {
+      if (status !== 'connected') return;
+      if (this.#publicAddress.update()) this.#heartbeats.renew();
+      this.#heartbeats.reconnected();
+    });
   }
 
   async onApplicationBootstrap(): Promise<void> {
@@ -367,6 +374,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
         features: this.#underlay.features,
         bootId,
         labels: this.#config.hostLabels,
+        ...this.#publicAddress.registration,
         ...(this.#underlay.routes === null ? {} : { routes: this.#underlay.routes }),
       }),
       heartbeat: () => ({

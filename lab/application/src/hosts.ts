@@ -13,11 +13,16 @@ export const addressOf = (host: HostId): string => `192.0.2.${host.slice(1)}`;
 /** The hosts' router and name server. Their internet is the namespace with the bridge between them. */
 export const internetAddress = '192.0.2.254';
 
+/** With sites, each of these is behind a NAT that has the address `addressOf` it. */
+export const natHosts = ['h2', 'h3'] as const;
+export const privateAddressOf = (host: HostId): string => `192.168.1.${host.slice(1)}`;
+
 export interface HostsOptions {
   readonly home: string;
   readonly folder: string;
   /** Root file system of the hosts. */
   readonly system: string;
+  readonly hasSites: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -31,7 +36,7 @@ export class Hosts {
 
   constructor(options: HostsOptions) {
     this.#options = options;
-    this.#script = join(options.home, 'lab/application/hosts.sh');
+    this.#script = this.#file('hosts.sh');
   }
 
   async start(): Promise<void> {
@@ -51,6 +56,25 @@ export class Hosts {
     const first = await output('pgrep', '-P', await output('pgrep', '-P', String(world.pid)));
     this.#enter = ['nsenter', '-t', first, '--net', '--mount', '--pid'];
     await this.outside(`ip address add ${internetAddress}/24 dev br0`);
+    if (!this.#options.hasSites) return;
+    for (const host of natHosts) await this.site('add_site', host, addressOf(host));
+    // For the application's clients.
+    await this.site('forward', 'h3', privateAddressOf('h3'), '80');
+  }
+
+  /** Calls a function of sites.sh. A site has the name of its host. */
+  async site(name: string, host: HostId, ...args: readonly string[]): Promise<void> {
+    succeeded(await this.#inWorld(this.#file('sites.sh'), name, host, ...args));
+  }
+
+  /** Slows the link of a site until the input of the process is closed. */
+  delay(host: HostId, { delayMs, lossPercent }: { delayMs: number; lossPercent: number }) {
+    const call = [this.#file('sites.sh'), 'delay', host, String(delayMs), String(lossPercent)];
+    return this.startOutside([...call, process.execPath, this.#file('delay.mjs')]);
+  }
+
+  #file(name: string): string {
+    return join(this.#options.home, 'lab/application', name);
   }
 
   async stop(): Promise<void> {
@@ -62,10 +86,16 @@ export class Hosts {
 
   /** Resolves when systemd runs, not when its units do. */
   async boot(host: HostId): Promise<void> {
-    const { system } = this.#options;
-    succeeded(
-      await this.#inWorld(this.#script, 'boot', host, system, addressOf(host), internetAddress),
-    );
+    const { system, hasSites } = this.#options;
+    const place =
+      hasSites && host !== 'h1'
+        ? [privateAddressOf(host), '192.168.1.1', `lan-${host}`]
+        : [addressOf(host), internetAddress];
+    succeeded(await this.#inWorld(this.#script, 'boot', host, system, ...place));
+    if (!hasSites) return;
+    const prepare =
+      'cd "$world/$1/root"; cp "$(command -v wireguard-go)" usr/bin/; echo "nameserver $2" >etc/resolv.conf';
+    await this.outside(prepare, host, internetAddress);
   }
 
   async cutPower(...hosts: readonly HostId[]): Promise<void> {
@@ -100,7 +130,7 @@ export class Hosts {
   /** Starts a program in the internet. It ends with the hosts. */
   startOutside(command: readonly string[]): ChildProcessByStdio<Writable, Readable, null> {
     const [program = '', ...args] = [...this.#enter, ...command];
-    return spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
+    return spawn(program, args, { env: this.#env, stdio: ['pipe', 'pipe', 'inherit'] });
   }
 
   #inWorld(...command: readonly string[]): Promise<Outcome> {

@@ -1,4 +1,9 @@
 // An ordinary application on booted hosts with systemd, Docker and the Debian package, through restarts, a restore and a power cut.
 
-export { runApplication, stepNames, type ApplicationOptions, type ApplicationReport } from './run';
+export {
+  runApplication,
+  stepNamesOf,
+  type ApplicationOptions,
+  type ApplicationReport,
+} from './run';
 export type { Distribution } from './systems';

@@ -66,6 +66,7 @@ async function initAndJoin(operator: Operator): Promise<Installation> {
   const elapsed = (): number => Math.round((performance.now() - startedAt) / 100) / 10;
   const join = joinCommandIn(await hosts.on('h1', 'skein init'));
   const created = elapsed();
+  if (operator.variant.sites) await operator.skein('host relay h1');
   await hosts.on('h2', join);
   await hosts.on('h3', join);
   const joined = elapsed();

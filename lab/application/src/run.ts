@@ -20,6 +20,7 @@ import {
   move,
   redeploy,
 } from './service-steps';
+import { newAddress, punchHole, relay, slowLinks } from './site-steps';
 import { Operator, type Step, type Variant } from './step';
 import { besideSwarm } from './swarm';
 import { system, type Distribution } from './systems';
@@ -48,7 +49,18 @@ const steps = [
   powerCut,
   uninstall,
 ];
-export const stepNames: readonly string[] = steps.map(({ name }) => name);
+/** The last one makes managers of the hosts behind NAT. */
+const siteSteps = [
+  punchHole,
+  clientAddress,
+  newAddress,
+  relay,
+  restartAgents,
+  stopAgent,
+  slowLinks,
+];
+export const stepNamesOf = ({ sites }: Pick<Variant, 'sites'>): string[] =>
+  (sites ? siteSteps : steps).map(({ name }) => name);
 
 export interface ApplicationOptions {
   readonly home: string;
@@ -85,14 +97,14 @@ const secondsSince = (startedAt: number): number =>
 export async function runApplication(options: ApplicationOptions): Promise<ApplicationReport> {
   const { home, variant, distribution, only, signal, step: say, detail } = options;
   const folder = join(home, '.skein', 'application');
-  await demandMachine(signal);
+  await demandMachine(variant, signal);
   mkdirSync(folder, { recursive: true });
   const onSlow = (): void =>
     say('make a Debian system with debootstrap; this takes some minutes, once');
   const hostSystem = await system('host', distribution, { folder, signal, onSlow });
   const image = await system('image', 'debian-12', { folder, signal, onSlow });
   const work = mkdtempSync(join(folder, 'package-'));
-  const hosts = new Hosts({ home, folder, system: hostSystem, signal });
+  const hosts = new Hosts({ home, folder, system: hostSystem, hasSites: variant.sites, signal });
   try {
     const build = [process.execPath, join(home, 'tools/debian-package.mjs'), '--quick', work];
     const debianPackage = options.debianPackage ?? succeeded(await execute(build, { signal }));
@@ -113,7 +125,7 @@ export async function runApplication(options: ApplicationOptions): Promise<Appli
     for (const line of problems) detail(line);
     const isWanted = ({ name, isFor, isNeeded }: Step): boolean =>
       (isFor?.(variant) ?? true) && (isNeeded ?? only?.includes(name) ?? true);
-    for (const step of steps.filter(isWanted)) {
+    for (const step of (variant.sites ? siteSteps : steps).filter(isWanted)) {
       say(step.title);
       const report = await runStep(step, operator);
       signal.throwIfAborted();
@@ -185,7 +197,7 @@ async function logsOf(hosts: Hosts): Promise<string[]> {
   return logs.flatMap(({ stdout }) => stdout.split('\n')).filter((line) => line !== '');
 }
 
-async function demandMachine(signal: AbortSignal): Promise<void> {
+async function demandMachine({ sites }: Variant, signal: AbortSignal): Promise<void> {
   const has = async (...command: string[]): Promise<boolean> =>
     (await execute(command, { signal })).code === 0;
   const lacking = [
@@ -193,6 +205,9 @@ async function demandMachine(signal: AbortSignal): Promise<void> {
     ...((await has('debootstrap', '--version')) ? [] : ['debootstrap (apt install debootstrap)']),
     ...((await has('findmnt', '-t', 'cgroup2')) ? [] : ['a mounted cgroup2 file system']),
   ];
+  for (const program of sites ? ['wireguard-go', 'tcpdump'] : []) {
+    if (!(await has('sh', '-c', `command -v ${program}`))) lacking.push(program);
+  }
   if (lacking.length > 0)
     throw new SkeinError('unavailable', `verify application needs ${lacking.join(' and ')}`);
 }

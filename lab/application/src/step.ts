@@ -24,6 +24,8 @@ export interface Variant {
   readonly swarm: boolean;
   /** The cluster is set up as in release 0.1.0, and then adopted. */
   readonly adopt: boolean;
+  /** Each host is in a site of its own, and two are behind NAT. */
+  readonly sites: boolean;
 }
 
 export interface Sources {

@@ -4,7 +4,7 @@
 import { resolve } from 'node:path';
 import {
   runApplication,
-  stepNames,
+  stepNamesOf,
   type ApplicationReport,
   type Distribution,
 } from '@skein/application';
@@ -15,6 +15,7 @@ import { runProof, type ProofOptions } from './verify-run';
 export interface ApplicationChoices {
   readonly swarm?: boolean;
   readonly adopt?: boolean;
+  readonly sites?: boolean;
   readonly distribution?: Distribution;
   readonly only?: readonly string[] | undefined;
   readonly package?: string | undefined;
@@ -23,7 +24,8 @@ export interface ApplicationChoices {
 export async function verifyApplication(
   options: Omit<ProofOptions, 'seconds'> & ApplicationChoices,
 ): Promise<void> {
-  const { only, swarm = false, adopt = false, distribution = 'debian-12' } = options;
+  const { only, swarm = false, adopt = false, sites = false, distribution = 'debian-12' } = options;
+  const stepNames = stepNamesOf({ sites });
   const unknown = only?.find((name) => !stepNames.includes(name));
   if (unknown !== undefined) {
     const message = `Step '${unknown}' not found: the steps are ${stepNames.join(', ')}`;
@@ -34,7 +36,13 @@ export async function verifyApplication(
     'steps',
     { ...options, seconds: 0 },
     (run) =>
-      runApplication({ ...run, only, debianPackage, distribution, variant: { swarm, adopt } }),
+      runApplication({
+        ...run,
+        only,
+        debianPackage,
+        distribution,
+        variant: { swarm, adopt, sites },
+      }),
     reportText,
   );
 }

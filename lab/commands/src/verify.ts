@@ -59,7 +59,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   system: ['seconds', 'seed', 'store'],
   gateway: ['seconds', 'seed'],
   'etcd-api': ['requests', 'seed'],
-  application: ['only', 'package', 'swarm', 'adopt', 'distribution'],
+  application: ['only', 'package', 'swarm', 'adopt', 'sites', 'distribution'],
 };
 
 /** Throws `invalid_request` for an option that belongs to another part. */

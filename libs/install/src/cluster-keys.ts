@@ -105,10 +105,10 @@ export async function createCluster(nowMs: number) {
 export async function managerCertificate(
   { issuer }: Pick<ManagerSecrets, 'issuer'>,
   ca: string,
-  { id, address }: Manager,
+  { id, address, publicAddress }: Manager & { readonly publicAddress?: string | undefined },
   nowMs: number,
 ): Promise<CertificateAndKey> {
-  const names = [id, address, 'localhost', '127.0.0.1'];
+  const names = [id, address, publicAddress ?? [], 'localhost', '127.0.0.1'].flat();
   const { certificate, key } = await createServerCertificate(issuer, { names, nowMs });
   return { certificate: [...new Set([certificate, issuer.certificate, ca])].join(''), key };
 }

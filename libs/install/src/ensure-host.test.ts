@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createCluster, managerCertificate } from './cluster-keys';
 import { readSetup, writeHost } from './ensure-host';
-import { defaultPorts } from './host-description';
+import { certifiedAs, defaultPorts } from './host-description';
 import type { HostSetup } from './host-files';
 import { planUnits } from './units';
 
@@ -42,6 +42,24 @@ const disturbed = (setup: HostSetup): string[] =>
     .map((words) => words.join(' '));
 
 describe('the files of a host', () => {
+  it('give a manager behind NAT its public address, and its own NATS server at the private one', async () => {
+    const managers = [{ id: 'h1', address: '203.0.113.1' }, h2];
+    const host = { ...manager.host, managers, isBehindNat: true as const };
+    writeHost({ ...manager, host }, root);
+    expect(allText()).toContain('SKEIN_PUBLIC_ADDRESS=203.0.113.1');
+    expect(allText()).not.toContain('nats://203.0.113.1');
+    const { secrets, access } = cluster;
+    const { certificate } = await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);
+    expect(new X509Certificate(certificate).subjectAltName).toMatch(/192\.0\.2\.1.*203\.0\.113\.1/);
+  });
+
+  it('let only a worker that has joined from behind NAT ask for its public address', () => {
+    writeHost(worker, root);
+    expect(allText()).not.toContain('SKEIN_PUBLIC_ADDRESS');
+    writeHost({ ...worker, host: { ...worker.host, hostId: 'h3', isBehindNat: true } }, root);
+    expect(allText()).toContain('SKEIN_PUBLIC_ADDRESS=auto');
+  });
+
   it('are read back as they were written, and a second run changes nothing', () => {
     for (const setup of [worker, manager]) {
       writeHost(setup, root);

@@ -12,6 +12,8 @@ export const hostDescriptionSchema = z.object({
   hostId: idSchema,
   /** Address on the underlay network. */
   address: z.string(),
+  /** The cluster saw another address when it joined. */
+  isBehindNat: z.literal(true).optional(),
   role: z.enum(['manager', 'worker']),
   clusterId: z.string(),
   managers: z.array(managerAddressSchema).min(1),
@@ -40,5 +42,28 @@ export const defaultPorts: Ports = {
 export const hostAndPort = (address: string, port: number): string =>
   isIPv6(address) ? `[${address}]:${port}` : `${address}:${port}`;
 
-export const natsUrlsOf = ({ managers, ports }: Pick<HostDescription, 'managers' | 'ports'>) =>
-  managers.map(({ address }) => `nats://${hostAndPort(address, ports.nats)}`).join(',');
+type Place = Pick<HostDescription, 'hostId' | 'address' | 'managers' | 'isBehindNat'>;
+
+/** Of a manager behind NAT. The list of managers has the addresses at which others reach them. */
+export function publicAddressOf({
+  hostId,
+  address,
+  managers,
+  isBehindNat,
+}: Place): string | undefined {
+  const listed = managers.find(({ id }) => id === hostId)?.address;
+  return isBehindNat && listed !== address ? listed : undefined;
+}
+
+export const certifiedAs = (host: Place) => ({
+  id: host.hostId,
+  address: host.address,
+  publicAddress: publicAddressOf(host),
+});
+
+/** A manager reaches its own server without its NAT. */
+export const natsUrlsOf = (host: Place & Pick<HostDescription, 'ports'>) =>
+  host.managers
+    .map(({ id, address }) => (id === host.hostId && host.isBehindNat ? host.address : address))
+    .map((address) => `nats://${hostAndPort(address, host.ports.nats)}`)
+    .join(',');

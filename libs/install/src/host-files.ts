@@ -4,7 +4,13 @@ import type { CertificateAndKey } from '@skein/authority';
 import type { Enrolment } from '@skein/contracts';
 import { agentSettings, authorityPath } from './agent-files';
 import type { ClusterAccess, ManagerSecrets } from './cluster-keys';
-import { descriptionName, hostAndPort, natsUrlsOf, type HostDescription } from './host-description';
+import {
+  descriptionName,
+  hostAndPort,
+  natsUrlsOf,
+  publicAddressOf,
+  type HostDescription,
+} from './host-description';
 import { joinTokenOf, managerFiles, signedNames, type Files } from './manager-files';
 import { settingsFile } from './settings';
 
@@ -44,6 +50,7 @@ export function hostFiles({ host, access, manager }: HostSetup): Files {
       ...agentSettings({ hostId, vtep, natsUrls, hasAuthority: true, hasDocker: true, labels: {} }),
       SKEIN_GOSSIP_PORT: String(ports.gossip),
       SKEIN_VXLAN_PORT: String(ports.vxlan),
+      ...(host.isBehindNat && { SKEIN_PUBLIC_ADDRESS: publicAddressOf(host) ?? 'auto' }),
       SKEIN_GOSSIP_KEYS: access.gossipKeys.join(',') || undefined,
       SKEIN_JOIN_TOKEN: joinSecret && joinTokenOf(joinSecret, hostId).text,
     },

@@ -12,7 +12,7 @@ export type Files = Readonly<Record<string, string | Settings>>;
 
 export type ManagerPlace = Pick<
   HostDescription,
-  'hostId' | 'address' | 'managers' | 'ports' | 'voters' | 'isVoter'
+  'hostId' | 'address' | 'managers' | 'ports' | 'voters' | 'isVoter' | 'isBehindNat'
 >;
 type ServiceKeys = ManagerSecrets['keys'];
 

@@ -3,6 +3,7 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { userCredentials, userNames } from '@skein/authority';
 import { managerCertificate, type ManagerSecrets } from './cluster-keys';
+import { certifiedAs } from './host-description';
 import type { HostSetup } from './host-files';
 
 /** Long enough to notice and correct a renewal that fails. */
@@ -21,10 +22,9 @@ export async function renewed(setup: HostSetup, nowMs: number): Promise<HostSetu
     expiryOf(manager.certificate.certificate) - nowMs > renewBeforeMs &&
     Date.parse(own.validFrom) <= nowMs &&
     own.verify(new X509Certificate(secrets.issuer.certificate).publicKey);
-  const place = { id: host.hostId, address: host.address };
   const certificate = isRight
     ? manager.certificate
-    : await managerCertificate(secrets, access.ca, place, nowMs);
+    : await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);
   return { ...setup, manager: { secrets, certificate } };
 }
 

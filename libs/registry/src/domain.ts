@@ -19,6 +19,7 @@ import { Enrolments } from './hosts/enrolments';
 import { DownSightings } from './hosts/down-sightings';
 import { FenceReclaim } from './hosts/fence-reclaim';
 import { defaultHostLeaseMs } from './hosts/host-lease';
+import { HostSites } from './hosts/host-sites';
 import { HostRegistry, type Admit } from './hosts/host-registry';
 import { HostRemoval, type HostRemovalOptions } from './hosts/host-removal';
 import { HostRelease } from './hosts/host-release';
@@ -166,6 +167,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
       silentInMs,
     }),
     enrolments,
+    sites: new HostSites({ registry, view, time }),
     declaredNetworks,
     networkUpdates: new NetworkUpdates({ view, feeds, messenger }),
     ownEndpoints,

@@ -34,7 +34,10 @@ export async function matrix({ api, out }: Session) {
     const heads = ['from \\ to', ...hosts.map(({ name }) => name)];
     const shown = out.table(heads, rows, 'no hosts; a host registers when its agent starts');
     const faulty = pairs.filter(({ state }) => state !== 'ok');
-    return [shown, ...faulty.map((pair) => sentence(pair, known))].join('\n');
+    const legend = pairs.some(({ path }) => path)
+      ? [colors.dim('in brackets: the time since the last handshake')]
+      : [];
+    return [shown, ...legend, ...faulty.map((pair) => sentence(pair, known))].join('\n');
   });
 }
 
@@ -43,7 +46,13 @@ function cell(from: NamedHost, to: NamedHost, pair: Pair | undefined): string {
   if (pair === undefined) return colors.dim('·');
   const time =
     pair.state !== 'ok' || pair.rttMs === undefined ? '' : ` ${pair.rttMs.toFixed(1)} ms`;
-  return (colours[pair.state] ?? colors.red)(`${pair.state}${time}`);
+  return `${(colours[pair.state] ?? colors.red)(`${pair.state}${time}`)} ${pathText(pair)}`;
+}
+
+function pathText({ path, relay, handshakeAgoMs }: Pair): string {
+  if (path === undefined) return 'clear';
+  const age = handshakeAgoMs === undefined ? 'never' : `${Math.round(handshakeAgoMs / 1_000)} s`;
+  return `${path === 'relayed' ? `relayed by ${relay}` : path} (${age})`;
 }
 
 /** The fault between two hosts and what to check. A fault that one of the hosts reports comes first. */

@@ -34,6 +34,7 @@ export async function show({ api, out }: Session, host: string) {
       ['reason', found.reason],
       ['recent downs', flapText(found)],
       ['vtep', found.vtep],
+      ['behind NAT at', found.publicAddress],
       ['gossip', found.gossip],
       ['udp blocked', blockedText(found.udpBlockedFrom)],
       ['underlay mtu', found.underlayMtu],
@@ -119,6 +120,19 @@ export async function undrain({ api, out }: Session, host: string) {
   out.show(done, () => `${done.host.name} accepts new endpoints again`);
 }
 
+export async function relay({ api, out }: Session, host: string, { off }: { off?: boolean }) {
+  const done = await api.post(
+    `/v1/hosts/{host}:${off === true ? 'stop' : 'start'}-relay`,
+    {},
+    { host },
+  );
+  out.show(done, () =>
+    off === true
+      ? `${done.name} does not relay`
+      : `${done.name} relays for hosts that do not reach each other; all of them must reach its tunnel ports at ${done.publicAddress ?? done.vtep}`,
+  );
+}
+
 function holdingsText(
   out: Session['out'],
   held: HostHoldings | undefined,
@@ -161,10 +175,10 @@ function blockedText(from: readonly string[] | undefined): string | undefined {
   );
 }
 
-function stateText({ state, isDraining, brokenPathsTo }: HostView): string {
+function stateText({ state, isDraining, isRelay, brokenPathsTo }: HostView): string {
   const broken = brokenPathsTo && colors.red(`, ${counted(brokenPathsTo.length, 'broken path')}`);
   const text = state === 'up' ? colors.green(state) + (broken ?? '') : colors.red(state);
-  return isDraining === true ? `${text}, drained` : text;
+  return [text, ...(isDraining ? ['drained'] : []), ...(isRelay ? ['relay'] : [])].join(', ');
 }
 
 function opinionsText(opinions: HostView['opinions']): string | undefined {

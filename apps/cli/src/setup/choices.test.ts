@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { candidatesOf, givenAddress, hostIdOf } from './choices';
+import { candidatesOf, givenAddress, givenPublicAddress, hostIdOf } from './choices';
 import { firewallAdvice } from './machine-checks';
 
 const own = [
@@ -10,6 +10,20 @@ const own = [
     (device, at) => ({ device, address: `172.${17 + at}.0.1` }),
   ),
 ];
+
+describe('the public address of a first manager', () => {
+  it.each([
+    [' 203.0.113.1/32 ', '203.0.113.1'],
+    ['[2001:DB8:0::1]', '2001:db8::1'],
+  ])('can be given as %j', (given, address) => expect(givenPublicAddress(given)).toBe(address));
+
+  it.each(['', 'example.test', '203.0.113.1:8480', '0.0.0.0', '127.0.0.1', '224.0.0.1', '::'])(
+    'is not %j',
+    (given) => {
+      expect(() => givenPublicAddress(given)).toThrow('is not an IP address at which');
+    },
+  );
+});
 
 describe('the address of a new host', () => {
   it('is not that of a bridge for containers, and IPv6 only without IPv4', () => {

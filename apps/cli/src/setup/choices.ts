@@ -4,7 +4,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { plainValue } from '@skein/basics';
 import { nameSchema } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import type { HostDescription } from '@skein/install';
+import { publicAddressOf, type HostDescription } from '@skein/install';
 import { formatAddress, parseAddress } from '@skein/ip';
 import { stderr } from '@skein/machine';
 import { invalidField } from '../invalid-field';
@@ -65,6 +65,16 @@ export function givenAddress(given: string, own = ownAddresses()): string {
   throw invalidField('address', `${problem}; it has ${listed(candidatesOf(own))}`);
 }
 
+export function givenPublicAddress(given: string): string {
+  const text = plainValue(given);
+  const parsed = parseAddress(text.replace(/\/(32|128)$/, '').replace(/^\[(.*)\]$/, '$1'));
+  const address = parsed.ok ? formatAddress(parsed.value) : '';
+  if (parsed.ok && !/^(0\.|127\.|169\.254\.|2(2[4-9]|[3-5]\d)\.|fe80:|ff|::1?$)/.test(address))
+    return address;
+  const problem = `'${text}' is not an IP address at which other hosts can reach this machine`;
+  throw invalidField('public-address', problem);
+}
+
 /** `usual`: the address that this machine already uses in another cluster. */
 export async function chooseAddress(usual: string | undefined, mayAsk: boolean): Promise<string> {
   const own = ownAddresses();
@@ -85,12 +95,14 @@ export async function chooseAddress(usual: string | undefined, mayAsk: boolean):
 /** For a repeated command: it changes no choice of the first. */
 export function demandSameChoices(
   host: HostDescription,
-  { address, hostId, gossipPort, store }: HostOptions & { readonly store?: string | undefined },
+  options: HostOptions & { readonly [Field in 'store' | 'publicAddress']?: string | undefined },
 ): void {
+  const { address, hostId, gossipPort, store, publicAddress } = options;
   const choices = [
     ['address', address === undefined ? undefined : givenAddress(address), host.address],
     ['host-id', hostId === undefined ? undefined : hostIdOf(hostId), host.hostId],
     ['gossip-port', gossipPort, host.ports.gossip],
+    ['public-address', publicAddress, publicAddressOf(host) ?? host.address],
     ['store', store, host.store ?? 'its own'],
   ] as const;
   for (const [field, given, kept] of choices) {

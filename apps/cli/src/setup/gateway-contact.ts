@@ -179,6 +179,6 @@ export async function demandDatagrams(
   const names = [...missing].map((port) => `${port}/udp`).join(' and ');
   throw checkFailed(
     `Packets from ${manager} to port ${names} of this machine (${address}) do not arrive`,
-    `Open ${names} in the firewalls between all hosts. There must be no NAT between them.`,
+    `Open ${names} in the firewalls between all hosts.`,
   );
 }

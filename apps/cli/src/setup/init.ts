@@ -6,6 +6,7 @@ import { parseEtcdAddress, plainValue } from '@skein/basics';
 import { colors, Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import {
+  certifiedAs,
   clusterIdOf,
   configFolder,
   createCluster,
@@ -26,6 +27,7 @@ import {
   demandSameChoices,
   dryRunText,
   givenAddress,
+  givenPublicAddress,
   hostIdOf,
   type HostOptions,
 } from './choices';
@@ -47,6 +49,7 @@ import { untilAnswered } from './until-answered';
 
 export interface InitOptions extends HostOptions {
   readonly store?: string | undefined;
+  readonly publicAddress?: string | undefined;
 }
 
 /** Enough for the first day of a cluster. */
@@ -54,7 +57,12 @@ const firstToken = { uses: 100, ttlMs: 86_400_000 };
 const rootKeysPath = join(configFolder, rootKeysName);
 
 export async function init(given: InitOptions): Promise<void> {
-  const options = { ...given, store: given.store === undefined ? undefined : storeOf(given.store) };
+  const options = {
+    ...given,
+    store: given.store === undefined ? undefined : storeOf(given.store),
+    publicAddress:
+      given.publicAddress === undefined ? undefined : givenPublicAddress(given.publicAddress),
+  };
   const steps = new Steps(new Output(options.json === true));
   demandRootAndSystemd();
   const docker = await findDocker();
@@ -70,13 +78,15 @@ export async function init(given: InitOptions): Promise<void> {
     const { warnings } = steps;
     return steps.out.show({ hostId, address, ports, warnings }, () => dryRunText(place));
   }
-  if (existing === undefined) await create(steps, place, options.store);
+  if (existing === undefined) await create(steps, place, options);
   else await bringUp(steps, existing);
 
   const api = new Api(managerGateway()!);
   await untilAnswered(() => setDefaults(api));
   await api.post('/v1/managers', {
-    managers: existing?.host.managers ?? [{ id: hostId, address }],
+    managers: existing?.host.managers ?? [
+      { id: hostId, address: options.publicAddress ?? address },
+    ],
   });
   // Records its key, with which it fetches rotated secrets.
   await api.post('/v1/hosts/{host}:promote', {}, { host: hostId });
@@ -151,18 +161,17 @@ async function check(steps: Steps, options: InitOptions, docker?: Docker): Promi
   return { hostId, address, ports };
 }
 
-async function create(steps: Steps, place: Place, store: string | undefined): Promise<void> {
-  const { hostId: id, address } = place;
+async function create(steps: Steps, place: Place, options: InitOptions): Promise<void> {
+  const { store, publicAddress: address = place.address } = options;
+  const id = place.hostId;
   const { rootKeys, secrets, access } = await createCluster(Date.now());
-  const certificate = await managerCertificate(secrets, access.ca, { id, address }, Date.now());
-  const setup: HostSetup = {
-    host: {
-      ...{ format: 1, ...place, role: 'manager', clusterId: clusterIdOf(access.ca) },
-      ...{ managers: [{ id, address }], voters: [id], store },
-    },
-    access,
-    manager: { secrets, certificate },
+  const host: HostSetup['host'] = {
+    ...{ format: 1, ...place, role: 'manager', clusterId: clusterIdOf(access.ca) },
+    ...{ managers: [{ id, address }], voters: [id], store },
+    ...(address !== place.address && { isBehindNat: true }),
   };
+  const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), Date.now());
+  const setup: HostSetup = { host, access, manager: { secrets, certificate } };
   await orUndo(steps, setup, async () => {
     putFile('/', {
       path: rootKeysPath,

@@ -18,6 +18,7 @@ import { bringUp, orUndo } from './bring-up';
 import { demandSameChoices, dryRunText, givenAddress, hostIdOf, type HostOptions } from './choices';
 import { contactCluster, demandDatagrams, demandReachable, listenerAt } from './gateway-contact';
 import {
+  checkFailed,
   checkFirewall,
   checkKernel,
   chooseGossipPort,
@@ -146,24 +147,40 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   const gossip = chooseGossipPort(address, { given: options.gossipPort, ofCluster });
   const ports = { ...enrolment.ports, gossip };
   demandFreePorts(address, ports, isManager);
-  await checkFirewall(steps, portsToOpen(ports, isManager));
+  const { seenAddress = address, hostsWithoutTunnel } = enrolment;
+  const publicAddress = seenAddress === address ? undefined : seenAddress;
+  const neighbors = peers.filter((peer) => peer.publicAddress === publicAddress);
+  if (publicAddress !== undefined && hostsWithoutTunnel !== undefined) {
+    throw checkFailed(
+      `This machine is behind NAT, at ${publicAddress}, and ${hostsWithoutTunnel.join(', ')} cannot make a tunnel to it`,
+      "Upgrade Skein there. 'skein doctor' tells whether a host has WireGuard.",
+    );
+  }
+  const isAlone = publicAddress !== undefined && neighbors.length === 0 && !isManager;
+  const open = isAlone ? [] : portsToOpen(ports, isManager);
+  await checkFirewall(steps, open);
   const ofManagers = (port: number) => managers.map((each) => ({ ...each, name: each.id, port }));
-  const ofPeers = peers.map((peer) => ({ name: peer.host, ...listenerAt(peer.gossip) }));
+  const ofPeers = neighbors.map((peer) => ({ name: peer.host, ...listenerAt(peer.gossip) }));
   const groups = [ofManagers(ports.nats), ofPeers, isManager ? ofManagers(ports.routes) : []];
   const reached = Promise.all(groups.map((group) => demandReachable(group, address)));
   for (const fault of (await out.progress('checking ports', reached)).flat()) steps.warn(fault);
   const probe = (probePorts: number[]) => api.post('/v1/enrolments', { ...request, probePorts });
-  await out.progress('checking ports', demandDatagrams(contact, [gossip, ports.vxlan], probe));
+  if (publicAddress === undefined) {
+    await out.progress('checking ports', demandDatagrams(contact, [gossip, ports.vxlan], probe));
+  } else steps.done(`This machine is behind NAT, at ${publicAddress}`);
   for (const { network, route } of enrolment.overlaps) {
     steps.warn(
       `This machine routes ${route}, which overlaps network ${network}: its containers cannot reach those addresses`,
     );
   }
   steps.done(
-    `Checked kernel, clock, firewall, routes and ports: ${portsToOpen(ports, isManager).join(' ')}`,
+    `Checked kernel, clock, firewall, routes and ports: ${open.join(' ') || 'none must be open'}`,
   );
   return {
-    host: { format: 1, hostId, address, role: 'worker', clusterId, managers, ports, store },
+    host: {
+      ...{ format: 1, hostId, address, role: 'worker', clusterId, managers, ports, store },
+      ...(publicAddress !== undefined && { isBehindNat: true }),
+    },
     access: { ca, joinCredentials, gossipKeys },
   };
 }

@@ -7,7 +7,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { publicKeyOf } from '@skein/authority';
 import { fields, time, type Output } from '@skein/cli-output';
 import { hostIdentityRecordSchema, keys, SkeinError, type ManagerEntry } from '@skein/contracts';
-import { ensureHost, ensureUnits, stateDir, systemctl, type HostSetup } from '@skein/install';
+import {
+  ensureHost,
+  ensureUnits,
+  publicAddressOf,
+  stateDir,
+  systemctl,
+  type HostSetup,
+} from '@skein/install';
 import { homeFolder, readValue } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
@@ -95,7 +102,8 @@ function managersAfter({ host }: HostSetup, { store }: LoadedBackup) {
     return known !== undefined && known === (publicKey ?? known);
   };
   const saved = savedList().managers;
-  const { hostId: id, address } = host;
+  const { hostId: id } = host;
+  const address = publicAddressOf(host) ?? host.address;
   const own = { ...saved.find((each) => each.id === id), id, address, state: 'active' } as const;
   if (
     !isKnown({ ...own, publicKey: publicKeyOf(Buffer.from(readValue(join(stateDir, 'host.nk')))) })

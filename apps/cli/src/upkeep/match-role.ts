@@ -3,6 +3,7 @@
 import { rmSync } from 'node:fs';
 import type { ManagerEntry } from '@skein/contracts';
 import {
+  certifiedAs,
   describedBy,
   ensureHost,
   ensureUnits,
@@ -61,8 +62,7 @@ export async function matchRole(list: readonly ManagerEntry[]): Promise<void> {
 }
 
 export async function becomeManager({ host, access }: HostSetup, secrets: ManagerSecrets) {
-  const place = { id: host.hostId, address: host.address };
-  const certificate = await managerCertificate(secrets, access.ca, place, Date.now());
+  const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), Date.now());
   await ensureUnits(homeFolder(), findNatsServer());
   await startManager(
     await renewed({ host, access, manager: { secrets, certificate } }, Date.now()),

@@ -52,7 +52,7 @@ export class EnrolmentsController {
     const enrolment = this.file.read();
     const checked = await ask(checkJoinContract, asked);
     const unprobedPorts = await probe(request.socket, probePorts);
-    return { ...enrolment, ...checked, unprobedPorts };
+    return { ...enrolment, ...checked, unprobedPorts, seenAddress: request.socket.remoteAddress };
   }
 }
 

@@ -14,6 +14,7 @@ import {
   readmitHostContract,
   referenceSchema,
   removeHostContract,
+  setRelayContract,
   type RemovedHostRecord,
 } from '@skein/contracts';
 import { STORE } from '@skein/service-boot';
@@ -74,21 +75,34 @@ function drainOptions(isDraining: boolean) {
       remaining: { ...holdingsExample, state: 'up' },
     },
     errors: ['host_not_found', 'unknown_outcome'],
-    resume: async <Reply>(
-      earlier: Resumption<Reply>,
-      { params }: OfHost,
-      { ask }: RouteContext,
-    ) => {
-      const { id } = await ask(getHostContract, params);
-      const states: boolean[] = [];
-      for await (const { type, kv } of earlier.changes({ key: keys.host(id) })) {
-        if (type === 'put')
-          states.push(hostRecordSchema.parse(JSON.parse(kv.value)).isDraining === true);
-      }
-      if (states.includes(isDraining) && states.at(-1) !== isDraining) throw undoneSince();
-      return earlier.run();
-    },
+    resume: resumeMark('isDraining', isDraining),
   } as const;
+}
+
+function relayOptions(isRelay: boolean) {
+  return {
+    role: 'operator',
+    params: hostParams,
+    ...emptyBody,
+    returns: 'The host.',
+    reply: hostSchema,
+    example: isRelay ? { ...hostExample, isRelay } : hostExample,
+    errors: ['host_not_found', 'feature_missing', 'unknown_outcome'],
+    resume: resumeMark('isRelay', isRelay),
+  } as const;
+}
+
+/** A repeated request must not undo a later one. */
+function resumeMark(mark: 'isDraining' | 'isRelay', wanted: boolean) {
+  return async <Reply>(earlier: Resumption<Reply>, { params }: OfHost, { ask }: RouteContext) => {
+    const { id } = await ask(getHostContract, params);
+    const states: boolean[] = [];
+    for await (const { type, kv } of earlier.changes({ key: keys.host(id) })) {
+      if (type === 'put') states.push(hostRecordSchema.parse(JSON.parse(kv.value))[mark] === true);
+    }
+    if (states.includes(wanted) && states.at(-1) !== wanted) throw undoneSince();
+    return earlier.run();
+  };
 }
 
 const removeQuery = z.strictObject({
@@ -195,6 +209,22 @@ export class HostsController {
   })
   undrainHost({ params }: OfHost, { ask }: RouteContext) {
     return ask(drainHostContract, { ...params, isDraining: false });
+  }
+
+  @Route('POST', '/v1/hosts/{host}:start-relay', {
+    summary: 'Lets a host relay the encrypted packets of hosts that do not reach each other.',
+    ...relayOptions(true),
+  })
+  startRelay({ params }: OfHost, { ask }: RouteContext) {
+    return ask(setRelayContract, { ...params, isRelay: true });
+  }
+
+  @Route('POST', '/v1/hosts/{host}:stop-relay', {
+    summary: 'Stops using a host as a relay.',
+    ...relayOptions(false),
+  })
+  stopRelay({ params }: OfHost, { ask }: RouteContext) {
+    return ask(setRelayContract, { ...params, isRelay: false });
   }
 
   @Route('GET', '/v1/hosts/{host}/networks', {

@@ -77,7 +77,7 @@ export class ManagersController {
     ...changeOptions,
     errors: [
       ...(['host_not_found', 'host_not_up', 'host_not_joined', 'joining_disabled'] as const),
-      ...(['change_in_progress', 'limit_reached'] as const),
+      ...(['change_in_progress', 'limit_reached', 'invalid_configuration'] as const),
     ],
   })
   promoteHost({ params }: OfHost, { ask }: RouteContext) {

@@ -98,6 +98,8 @@ describe('route table', () => {
       'POST /v1/hosts/{host}:drain',
       'POST /v1/hosts/{host}:promote',
       'POST /v1/hosts/{host}:readmit',
+      'POST /v1/hosts/{host}:start-relay',
+      'POST /v1/hosts/{host}:stop-relay',
       'POST /v1/hosts/{host}:undrain',
       'POST /v1/join-tokens',
       'POST /v1/kv/txn',

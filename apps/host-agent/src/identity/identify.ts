@@ -14,17 +14,18 @@ import { joinClient } from './join-client';
 
 /** Resolves when there is a credential to connect with. */
 export async function identify(
-  { hostId, identityDir, joinToken }: HostAgentConfig,
+  config: HostAgentConfig,
   common: CommonConfiguration,
   logger: Logger,
   { unsaved }: { readonly unsaved: UnsavedFiles },
 ): Promise<Identity | undefined> {
+  const { hostId, identityDir, joinToken } = config;
   const credentials = credentialsOf(common);
   if (identityDir === undefined || credentials === undefined) return undefined;
   const saved = IdentityFolder.open(identityDir, unsaved);
   const { publicKey, seed } = saved;
   const managers = new ManagerFolder(identityDir);
-  const first = knownServers(managers, common.natsUrl);
+  const first = knownServers(managers, config, common.natsUrl);
   let connected: Messenger | undefined;
   const servers = (): string[] => connected?.servers.all ?? first;
   const client = joinClient({

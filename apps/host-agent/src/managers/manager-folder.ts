@@ -7,11 +7,15 @@ import {
   managerListSchema,
   upkeepFiles,
   upkeepResultSchema,
+  type ManagerEntry,
   type ManagerList,
   type UpkeepResult,
 } from '@skein/contracts';
 import { readJson } from '@skein/machine';
 import type * as z from 'zod';
+import type { HostAgentConfig } from '../host-agent.config';
+
+export type OwnPlace = Pick<HostAgentConfig, 'hostId' | 'vtep' | 'publicAddress'>;
 
 export class ManagerFolder {
   constructor(private readonly folder: string) {}
@@ -52,15 +56,24 @@ export class ManagerFolder {
 }
 
 /** All NATS servers of a cluster have the same port as the `configured` ones. */
-export function natsServerAt(address: string, configured: readonly string[]): string {
+export function natsServerOf(
+  manager: ManagerEntry,
+  own: OwnPlace,
+  configured: readonly string[],
+): string {
+  // The list has the address outside a manager's NAT, which may not lead back.
+  const address =
+    manager.id === own.hostId && own.publicAddress !== undefined ? own.vtep : manager.address;
   const port = /:(\d+)$/.exec(configured[0] ?? '')?.[1] ?? '4222';
   return `nats://${isIPv6(address) ? `[${address}]` : address}:${port}`;
 }
 
 /** For the first connection: the settings may be older than the saved list, or an operator's correction of it. */
-export function knownServers(folder: ManagerFolder, configured: readonly string[]): string[] {
+export function knownServers(
+  folder: ManagerFolder,
+  own: OwnPlace,
+  configured: readonly string[],
+): string[] {
   const saved = (folder.list?.managers ?? []).filter(({ state }) => state === 'active');
-  return [
-    ...new Set([...configured, ...saved.map((each) => natsServerAt(each.address, configured))]),
-  ];
+  return [...new Set([...configured, ...saved.map((each) => natsServerOf(each, own, configured))])];
 }

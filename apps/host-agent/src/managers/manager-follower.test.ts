@@ -7,6 +7,7 @@ import { silentLogger, type Messenger } from '@skein/messaging';
 import { knownServers, ManagerFolder } from './manager-folder';
 import { ManagerFollower } from './manager-follower';
 
+const own = { hostId: 'h2', vtep: '192.0.2.2' };
 const url = (at: number): string => `nats://192.0.2.${at}:4333`;
 const entry = (at: number, state: ManagerEntry['state']) => ({
   id: `h${at}`,
@@ -25,7 +26,7 @@ beforeEach(() => {
   [reports, servers, nowMs] = [[], [], 0];
   list = { revision: 5, managers: [entry(1, 'active'), entry(2, 'joining')] };
   follower = new ManagerFollower({
-    ...{ hostId: 'h2', folder: new ManagerFolder(path), logger: silentLogger },
+    ...{ ...own, folder: new ManagerFolder(path), logger: silentLogger },
     messenger: {
       request: (async (_, report) => reports.push(report) && list) as Messenger['request'],
       servers: { all: [url(1)], current: url(1) },
@@ -73,9 +74,9 @@ describe('an agent', () => {
 
   it('starts with the saved managers too', async () => {
     await follower.answered(true);
-    expect(knownServers(new ManagerFolder(path), [url(9)])).toEqual([url(9), url(1)]);
+    expect(knownServers(new ManagerFolder(path), own, [url(9)])).toEqual([url(9), url(1)]);
     writeFileSync(join(path, upkeepFiles.list), '{');
-    expect(knownServers(new ManagerFolder(path), [url(9)])).toEqual([url(9)]);
+    expect(knownServers(new ManagerFolder(path), own, [url(9)])).toEqual([url(9)]);
   });
 
   it('reports each result once, and repeats an upkeep until it succeeds', async () => {

@@ -4,10 +4,9 @@ import type { Time } from '@skein/basics';
 import { followManagersContract, SkeinError, type ManagerList } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import type { UnsavedFiles } from '../unsaved-files';
-import { natsServerAt, type ManagerFolder } from './manager-folder';
+import { natsServerOf, type ManagerFolder, type OwnPlace } from './manager-folder';
 
-export interface ManagerFollowerOptions {
-  readonly hostId: string;
+export interface ManagerFollowerOptions extends OwnPlace {
   readonly folder: Pick<ManagerFolder, keyof ManagerFolder>;
   readonly messenger: Pick<Messenger, 'request' | 'servers' | 'useServers'>;
   readonly unsaved: Pick<UnsavedFiles, 'save'>;
@@ -80,7 +79,7 @@ export class ManagerFollower {
     const inState = (...states: string[]): string[] =>
       managers
         .filter(({ state }) => states.includes(state))
-        .map(({ address }) => natsServerAt(address, all));
+        .map((each) => natsServerOf(each, this.#options, all));
     const leaving = inState('leaving', 'left');
     const servers = [
       ...new Set([...inState('active'), ...(current === undefined ? [] : [current])]),

@@ -9,7 +9,7 @@ import type { Time } from '@skein/basics';
 import { GossipKeyFile } from './gossip-keys';
 import { kernelAnswers } from './kernel-answers';
 import { formatAddress, parseAddress } from './swim-udp/socket-address';
-import { SwimUdp, type Peer } from './swim-udp/swim-udp';
+import { SwimUdp, type Detour, type Peer } from './swim-udp/swim-udp';
 
 export interface GossipOptions {
   readonly hostId: string;
@@ -21,7 +21,9 @@ export interface GossipOptions {
   readonly keys: readonly string[];
   /** A file with keys. It overrides `keys` and is read again when it changes. */
   readonly keysFile: string | undefined;
-  readonly share: () => Pick<Share, 'hosts' | 'services'>;
+  /** To the hosts of other sites. */
+  readonly detour?: Detour;
+  readonly share: () => Pick<Share, 'hosts' | 'services' | 'peers'>;
   readonly onLostHosts: LostHostsOptions['onChange'];
   readonly time: Time;
   readonly logger: Logger;
@@ -46,7 +48,7 @@ export class Gossip {
       ...{ onChange, time, logger },
       services: () => share().services ?? [],
       suspects: () => this.#suspects(),
-      answers: (address) => kernelAnswers(address, answerMs),
+      answers: (address) => kernelAnswers(address, answerMs, options.detour),
     });
   }
 
@@ -57,10 +59,10 @@ export class Gossip {
   }
 
   async start(): Promise<void> {
-    const { hostId: name, bootId, vtep: host, port, preset, logger } = this.#options;
+    const { hostId: name, bootId, vtep: host, port, preset, detour, logger } = this.#options;
     const config = swimConfig(preset);
     const keys = bytesOf(this.#startKeyFile() ?? this.#options.keys);
-    this.#swim = await SwimUdp.start({ name, bootId, config, bind: { host, port }, keys });
+    this.#swim = await SwimUdp.start({ name, bootId, config, bind: { host, port }, keys, detour });
     this.#swim.onEvent((event) => {
       if (!('member' in event)) return;
       logger.info({ event: event.kind, member: event.member.name }, 'gossip');
@@ -84,6 +86,15 @@ export class Gossip {
     if (others.length > 0) this.#swim?.join(others);
   }
 
+  /** Contacts those that are not alive, whose paths have begun to work. */
+  rejoin(addresses: readonly string[]): void {
+    const alive = new Set(
+      this.members().flatMap(({ state, address }) => (state === 'alive' ? address : [])),
+    );
+    const others = addresses.filter((text) => parseAddress(text) !== null && !alive.has(text));
+    if (others.length > 0) this.#swim?.join(others);
+  }
+
   get localHealth(): number {
     return this.#swim?.localHealth ?? 0;
   }
@@ -96,9 +107,11 @@ export class Gossip {
     const { hostId, port, share } = this.#options;
     const suspects = new Map<string, string>();
     // Gossip forgets dead members, and a restarted agent has never known them.
-    for (const { id, vtep: host, live } of share().hosts) {
+    const { hosts, peers = [] } = share();
+    for (const { id, vtep: host, live } of hosts) {
       if (!live && id !== hostId) suspects.set(id, formatAddress({ host, port }));
     }
+    for (const { id, gossip } of peers) if (gossip && suspects.has(id)) suspects.set(id, gossip);
     for (const { name, address, state } of this.members()) {
       if (state !== 'alive' || suspects.has(name)) suspects.set(name, address);
     }

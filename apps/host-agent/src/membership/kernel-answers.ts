@@ -2,15 +2,21 @@
 
 import { connect } from 'node:net';
 import { parseAddress } from './swim-udp/socket-address';
+import type { Detour } from './swim-udp/swim-udp';
 
 /** Errors of this host's own resources say nothing about the other. */
 const unreachable: ReadonlySet<unknown> = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']);
 
-export function kernelAnswers(address: string, timeoutMs: number): Promise<boolean> {
+export function kernelAnswers(
+  address: string,
+  timeoutMs: number,
+  detour?: Pick<Detour, 'connect'>,
+): Promise<boolean> {
   const target = parseAddress(address);
   if (target === null) return Promise.resolve(true);
   return new Promise((resolve) => {
-    const socket = connect(target);
+    const indirect = detour?.connect(address);
+    const socket = indirect ?? connect(target);
     const end = (hasAnswered: boolean): void => {
       clearTimeout(timer);
       socket.destroy();
@@ -18,6 +24,8 @@ export function kernelAnswers(address: string, timeoutMs: number): Promise<boole
     };
     // If this process has stalled, the answer is read before the immediate.
     const timer = setTimeout(() => setImmediate(end, false), timeoutMs);
+    // A socket that is made from a descriptor does not report its connection, but its first write waits for it.
+    indirect?.write(Uint8Array.of(0), (error) => error ?? end(true));
     socket.on('connect', () => end(true));
     socket.on('error', ({ code }: NodeJS.ErrnoException) => end(!unreachable.has(code)));
   });

@@ -38,6 +38,7 @@ const SOL_SOCKET = 1;
 const SO_REUSEADDR = 2;
 const SO_REUSEPORT = 15;
 const SO_PEERCRED = 17;
+const SO_BINDTODEVICE = 25;
 const SOL_IP = 0;
 const IP_FREEBIND = 15;
 
@@ -96,6 +97,26 @@ export function clientSocket(
   } catch (thrown) {
     closeSync(socket);
     throw thrown;
+  }
+}
+
+/** Sends an empty IPv4 datagram to each address by this device of the thread's namespace, whatever the routes say. Some may be lost. */
+export function sendByDevice(
+  libc: Libc,
+  { device, source }: { readonly device: string; readonly source: string },
+  addresses: readonly string[],
+  port: number,
+): void {
+  const socket = boundSocket(libc, SOCK_DGRAM, source, 0, false);
+  try {
+    const name = Buffer.from(device);
+    check(libc, device, libc.setsockopt(socket, SOL_SOCKET, SO_BINDTODEVICE, name, name.length));
+    for (const each of addresses) {
+      const to = socketAddress(AF_INET, each, port);
+      libc.sendto(socket, name, 0, 0, to, to.length);
+    }
+  } finally {
+    closeSync(socket);
   }
 }
 

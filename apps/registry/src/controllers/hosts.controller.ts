@@ -15,6 +15,7 @@ import {
   removeHostContract,
   renewCredentialContract,
   revokeJoinTokenContract,
+  setRelayContract,
   useNetworksContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -73,8 +74,9 @@ export class RegistryHostsController {
   }
 
   @Serve(heartbeatContract, { role: 'active' })
-  heartbeat(request: ParsedRequestOf<typeof heartbeatContract>) {
-    const { registry, enrolments } = this.current.domain;
+  heartbeat(request: ParsedRequestOf<typeof heartbeatContract>, context: RequestContext) {
+    const { registry, enrolments, sites } = this.current.domain;
+    sites.heard(request, context);
     return {
       ...registry.heartbeat(request),
       ...(enrolments.isNew(request) && { isEnrolmentNew: true as const }),
@@ -105,6 +107,12 @@ export class RegistryHostsController {
     const { registry, queries, removal } = this.current.domain;
     const host = await registry.drain(request, context);
     return { host: queries.host(host), remaining: await removal.preview(host.id, context) };
+  }
+
+  @Serve(setRelayContract, { role: 'active' })
+  async setRelay(request: ParsedRequestOf<typeof setRelayContract>, context: RequestContext) {
+    const { sites, queries } = this.current.domain;
+    return queries.host(await sites.setRelay(request, context));
   }
 
   @Serve(removeHostContract, { role: 'active' })

@@ -28,3 +28,4 @@ export type { Repair } from './repairs';
 export { PushParts, ShareIntake, type ProgramRequest, type ServiceChange } from './share-intake';
 export { statusRows } from './status-rows';
 export { LostHosts, type LostHostsOptions } from './lost-hosts';
+export { PathFinder, pingEveryMs } from './path-finder';

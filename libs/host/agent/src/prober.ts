@@ -1,7 +1,7 @@
 // Measures the paths in the overlay: regularly sends probes to each live host with which this host shares a network,
 // both as large as the overlay allows and small ones. It only measures and changes nothing.
 
-import type { Reachability, Share, TriedWay } from '@skein/contracts';
+import type { PathFacts, Reachability, Share, TriedWay } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import type { Time } from '@skein/basics';
 import { probeOf } from '@skein/vxlan';
@@ -24,6 +24,8 @@ export interface ProberOptions {
   readonly self: string;
   readonly netnsPrefix: string;
   readonly open: OpenProbeSocket;
+  /** Default: all paths are clear. */
+  readonly pathTo?: (host: string, networkId: string) => PathFacts | undefined;
   readonly time: Pick<Time, 'after' | 'monotonicMs'>;
   readonly logger: Logger;
 }
@@ -130,7 +132,7 @@ export class Prober {
     }
   }
 
-  /** The worst path to each host. Omits hosts without a result. */
+  /** The worst path to each host; of equal ones, a clear one. Omits hosts without a result. */
   report(): Reachability[] {
     const worst = new Map<string, Reachability>();
     for (const { paths } of this.#places.values()) {
@@ -139,10 +141,13 @@ export class Prober {
         if (state === null) continue;
         const { host, networkId: network, rttMs } = path;
         const known = worst.get(host);
-        if (known !== undefined && badness[known.state] >= badness[state]) continue;
+        const facts = this.#options.pathTo?.(host, network);
+        const rank = (each: Reachability['state'], isClear: boolean) =>
+          2 * badness[each] + Number(isClear);
+        if (known && rank(known.state, !known.path) >= rank(state, !facts?.path)) continue;
         const size = path.size?.settled ?? null;
         worst.set(host, {
-          ...{ host, network, state },
+          ...{ host, network, state, ...facts },
           ...(rttMs === null ? {} : { rttMs }),
           ...(size === null ? {} : { mtu: size + headersBytes }),
         });
@@ -161,6 +166,7 @@ export class Prober {
         const triedAt = tries.at(-1)?.sentAt;
         return {
           ...{ networkId: path.networkId, host, state: stateOf(path), mtu },
+          ...this.#options.pathTo?.(host, path.networkId),
           ...(size === null ? {} : { carriesMtu: size + headersBytes }),
           ...(rttMs === null ? {} : { rttMs }),
           ...(triedAt === undefined ? {} : { triedAgoMs: round(now - triedAt) }),

@@ -42,5 +42,7 @@ export const enrolmentReplySchema = enrolmentSchema.extend({
   ...checkJoinContract.reply.shape,
   /** The `probePorts` that the manager could not send to. Skein's own rules forbid the VXLAN port of an address that has been a host's. */
   unprobedPorts: z.array(portSchema).optional(),
+  /** The address that the request came from. Behind NAT, it is not the caller's own. */
+  seenAddress: z.string().optional(),
 });
 export type EnrolmentReply = z.output<typeof enrolmentReplySchema>;

@@ -17,7 +17,7 @@ import { page, pageReply } from './page';
 import { ifRevisionsSchema } from './precondition';
 import { reachabilitySchema } from './reachability';
 import { digestSchema } from './share';
-import { featuresSchema, hostRecordSchema } from './state';
+import { featuresSchema, hostRecordSchema, publicPortsSchema } from './state';
 
 const service = 'registry';
 
@@ -78,6 +78,8 @@ export const opinionSchema = z.object({
   incarnation: z.int(),
   /** It answers over TCP, but no UDP packets reach it, neither directly nor through other members. */
   udpBlocked: z.literal(true).optional(),
+  /** Where its tunnel packets come from, if that is its public address. */
+  publicPorts: publicPortsSchema.optional(),
 });
 export type Opinion = z.output<typeof opinionSchema>;
 
@@ -100,6 +102,8 @@ export const registerHostContract = defineContract({
     routes: z.array(cidrSchema).max(256).optional(),
     /** What its release and its kernel can do. Older registries refuse the field. */
     features: featuresSchema.optional(),
+    /** Its address outside its NAT. Absent: it is not behind NAT. Older registries refuse the field. */
+    publicAddress: addressSchema.optional(),
   }),
   speaker: 'id',
   reply: z.object({
@@ -237,6 +241,14 @@ export const drainHostContract = defineContract({
     'Drains a host, or ends the drain: a drained host accepts no new endpoints and keeps those it has. Lists them.',
   request: z.strictObject({ host: referenceSchema, isDraining: z.boolean() }),
   reply: z.object({ host: hostViewSchema, remaining: hostHoldingsSchema }),
+  idempotent: true,
+});
+export const setRelayContract = defineContract({
+  service,
+  verb: 'set-relay',
+  description: 'Lets a host relay between hosts that do not reach each other, or ends that.',
+  request: z.strictObject({ host: referenceSchema, isRelay: z.boolean() }),
+  reply: hostViewSchema,
   idempotent: true,
 });
 export const hostNetworksContract = defineContract({

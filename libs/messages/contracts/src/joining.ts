@@ -112,7 +112,11 @@ export const checkJoinContract = defineContract({
   }),
   reply: z.object({
     /** Some hosts that are up, with `address:port` of their gossip. */
-    peers: z.array(z.object({ host: idSchema, gossip: z.string() })),
+    peers: z.array(
+      z.object({ host: idSchema, gossip: z.string(), publicAddress: z.string().optional() }),
+    ),
+    /** Names of some hosts that are up and cannot make a tunnel. Absent: none. */
+    hostsWithoutTunnel: z.array(z.string()).optional(),
     /** Networks with a subnet that the host routes elsewhere. */
     overlaps: z.array(z.object({ network: z.string(), route: z.string() })),
   }),

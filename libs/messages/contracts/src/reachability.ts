@@ -11,6 +11,17 @@ import { idSchema, nameSchema, revisionSchema } from './names';
  */
 export const reachabilityStateSchema = z.enum(['ok', 'damaged', 'small', 'none']);
 
+/** How frames travel to another host. */
+const pathFields = {
+  /** `encrypted`: in the tunnel. `relayed`: also through a third host, which cannot read them. Absent: in clear. */
+  path: z.enum(['encrypted', 'relayed']).optional(),
+  /** With `relayed`: the id of that host. */
+  relay: idSchema.optional(),
+  /** Age of the tunnel's last handshake. Absent: there was none. */
+  handshakeAgoMs: z.number().min(0).optional(),
+};
+export type PathFacts = z.output<z.ZodObject<typeof pathFields>>;
+
 /** One host's result for another: the worst one among the networks in which both have endpoints. */
 export const reachabilitySchema = z.object({
   host: idSchema,
@@ -20,6 +31,7 @@ export const reachabilitySchema = z.object({
   rttMs: z.number().min(0).optional(),
   /** With `small`: the largest MTU that worked in both directions. Absent: not measured yet. */
   mtu: z.int().optional(),
+  ...pathFields,
 });
 export type Reachability = z.output<typeof reachabilitySchema>;
 
@@ -37,6 +49,7 @@ export const triedWaySchema = z.object({
   rttMs: z.number().min(0).optional(),
   triedAgoMs: z.number().min(0).optional(),
   answeredAgoMs: z.number().min(0).optional(),
+  ...pathFields,
 });
 export type TriedWay = z.output<typeof triedWaySchema>;
 

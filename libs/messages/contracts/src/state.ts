@@ -241,6 +241,9 @@ export const hostTunnelSchema = z.object({
 });
 export type HostTunnel = z.output<typeof hostTunnelSchema>;
 
+/** By slot: the port of a host's tunnel outside its NAT. */
+export const publicPortsSchema = z.partialRecord(z.enum(['0', '1']), z.int().min(1).max(65_535));
+
 export const hostRecordSchema = z.object({
   /** The host's stable id, also a token of its subjects. */
   id: idSchema,
@@ -264,6 +267,11 @@ export const hostRecordSchema = z.object({
   features: featuresSchema.optional(),
   /** Absent until it first needs the tunnel. */
   tunnel: hostTunnelSchema.optional(),
+  /** Its address outside its NAT. Absent: it is not behind NAT. */
+  publicAddress: addressSchema.optional(),
+  publicPorts: publicPortsSchema.optional(),
+  /** It forwards the encrypted packets of hosts that do not reach each other. */
+  isRelay: z.literal(true).optional(),
   /** It accepts no new endpoints. */
   isDraining: z.literal(true).optional(),
   /** How often it went down recently. Decreases while it stays up. */

@@ -18,6 +18,7 @@ import type {
   deleteEndpointContract,
   deleteNetworkContract,
   drainHostContract,
+  setRelayContract,
   EndpointView,
   EnrolmentReply,
   eventsContract,
@@ -134,6 +135,8 @@ export interface PostReplies {
   '/v1/hosts/{host}:drain': ReplyOf<typeof drainHostContract>;
   '/v1/hosts/{host}:promote': ReplyOf<typeof changeRoleContract>;
   '/v1/hosts/{host}:readmit': ReplyOf<typeof readmitHostContract>;
+  '/v1/hosts/{host}:start-relay': ReplyOf<typeof setRelayContract>;
+  '/v1/hosts/{host}:stop-relay': ReplyOf<typeof setRelayContract>;
   '/v1/hosts/{host}:undrain': ReplyOf<typeof drainHostContract>;
   '/v1/join-tokens': ReplyOf<typeof createJoinTokenContract> & { readonly clusterToken?: string };
   '/v1/kv/txn': ReplyOf<typeof transactionContract>;
@@ -154,6 +157,8 @@ export interface PostReplies {
 export interface PostBodies {
   '/v1/cluster/leader': RequestOf<typeof transferLeadershipContract>;
   '/v1/hosts/{host}:drain': Record<string, never>;
+  '/v1/hosts/{host}:start-relay': Record<string, never>;
+  '/v1/hosts/{host}:stop-relay': Record<string, never>;
   '/v1/hosts/{host}:undrain': Record<string, never>;
   '/v1/networks': RequestOf<typeof createNetworkContract>;
   '/v1/networks/{network}/endpoints': RequestOf<

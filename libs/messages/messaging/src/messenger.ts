@@ -84,6 +84,11 @@ export class Messenger extends Conversations {
     });
   }
 
+  /** The address of this process, as the server sees it. */
+  get seenAddress(): string | undefined {
+    return this.#connection.info?.client_ip;
+  }
+
   /** As `nats://host:port`. */
   get servers(): { readonly all: string[]; readonly current: string | undefined } {
     const current = this.#connection.getServer();

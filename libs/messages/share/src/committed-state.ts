@@ -13,6 +13,7 @@ import { PeerShares } from './peer-shares';
 import { hasPolicy } from './policy';
 import { ServiceShares } from './service-shares';
 import type { ServiceState } from './service-state';
+import { SitePeers } from './site-peers';
 import { TouchedByHost, type Touched } from './touched';
 import { usesTunnel } from './tunnel';
 
@@ -42,6 +43,7 @@ export class CommittedState<
   readonly #hosts = new Map<string, HostState<Host>>();
   readonly #endpoints = new Map<string, Endpoint>();
   readonly peers = new PeerShares((id) => this.host(id));
+  readonly #sites = new SitePeers(this.peers);
   readonly #services = new ServiceShares({
     peers: this.peers,
     hostIds: () => this.#hosts.keys(),
@@ -331,6 +333,7 @@ export class CommittedState<
       for (const each of host.networks) this.#touchNetwork(id, each, touched);
     this.#services.hostChanged(id);
     this.peers.hostChanged(id, touched);
+    this.#sites.hostChanged(id, record, touched);
     this.#left.hosts.add(id);
   }
 

@@ -47,6 +47,12 @@ export interface HostFact {
   /** Absent: its agent reports none. */
   readonly features?: readonly string[] | undefined;
   readonly tunnel?: TunnelFact | undefined;
+  readonly gossip?: string | undefined;
+  /** Absent: it is not behind NAT. */
+  readonly publicAddress?: string | undefined;
+  /** By slot: the port of its tunnel outside its NAT. Absent: the same as inside. */
+  readonly publicPorts?: Readonly<Partial<Record<'0' | '1', number>>> | undefined;
+  readonly isRelay?: true | undefined;
 }
 
 export type UnreadyFact = 'starting' | 'unhealthy' | 'paused' | 'stopping' | 'stopped';

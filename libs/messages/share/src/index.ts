@@ -37,6 +37,7 @@ export * from './service-check';
 export * from './service-labels';
 export * from './service-options';
 export * from './tunnel';
+export { isIndirect } from './sites';
 export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
 export { KeptShare } from './kept-share';
 export { isUntouched, mergeTouched, nothingTouched, type Touched } from './touched';

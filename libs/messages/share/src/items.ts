@@ -22,7 +22,7 @@ export const overheadBytes = { ipv4: 50, ipv6: 70 } as const;
 /** The overlay's MTU while no host takes part, based on an IPv4 underlay of 1500. */
 export const defaultOverlayMtu = 1_450;
 
-type Underlay = Pick<HostFact, 'underlayMtu' | 'vtep'>;
+type Underlay = Pick<HostFact, 'underlayMtu' | 'vtep' | 'publicAddress'>;
 const familyOf = ({ vtep }: Underlay) => (vtep.includes(':') ? 'ipv6' : 'ipv4');
 
 /** Largest packet that a host can send in the overlay. */
@@ -37,7 +37,8 @@ export function tunnelMtuOf(host: Underlay): number {
 
 /** Largest packet that a host can send in this network. Inside the tunnel, VXLAN always uses IPv4. */
 export function mtuIn(network: Parameters<typeof usesTunnel>[0], host: Underlay): number {
-  return usesTunnel(network) ? tunnelMtuOf(host) - overheadBytes.ipv4 : overlayMtuOf(host);
+  const mayTunnel = usesTunnel(network) || host.publicAddress !== undefined;
+  return mayTunnel ? tunnelMtuOf(host) - overheadBytes.ipv4 : overlayMtuOf(host);
 }
 
 /**

@@ -3,6 +3,7 @@
 
 import { addHash, hashPeer, subtractHash, zeroHash, type Hash } from './digest';
 import type { HostFact } from './facts';
+import { siteFields } from './sites';
 import type { TouchedByHost } from './touched';
 import { pairFields, sharedPeer, type TunnelPeer } from './tunnel';
 
@@ -28,6 +29,9 @@ export class PeerShares {
   readonly #groups = new Map<string, Group>();
   readonly #members = new Map<string, Member>();
 
+  /** The id of the host that relays between sites. Whoever changes it calls `hostChanged` for the hosts behind NAT. */
+  relay: string | undefined;
+
   constructor(private readonly hostOf: (id: string) => HostFact | undefined) {}
 
   /** With the host itself. */
@@ -38,7 +42,7 @@ export class PeerShares {
   itemFor(hostId: string, peerId: string): TunnelPeer | undefined {
     if (this.#members.get(hostId)?.hashes.has(peerId) !== true) return undefined;
     const [viewer, peer] = [this.hostOf(hostId), this.hostOf(peerId)] as [HostFact, HostFact];
-    return { ...sharedPeer(peer), ...pairFields(viewer, peer) };
+    return { ...sharedPeer(peer), ...this.#pairFields(viewer, peer) };
   }
 
   hashOf(hostId: string): Hash {
@@ -54,6 +58,13 @@ export class PeerShares {
     // Additions first, so that a pair that stays is never touched.
     this.#countPairs(after, before, 1, touched);
     this.#countPairs(before, after, -1, touched);
+  }
+
+  /** Adds or takes back one reason for two hosts to be peers. */
+  countPair(one: string, two: string, by: 1 | -1, touched?: TouchedByHost): void {
+    for (const viewer of [one, two])
+      for (const peer of [one, two]) this.#count(viewer, peer, by, touched);
+    for (const id of [one, two]) if (this.#member(id).reasons.size === 0) this.#members.delete(id);
   }
 
   /** A host that has a key keeps its own item, so that it can rotate without peers. */
@@ -110,9 +121,14 @@ export class PeerShares {
   #hashFor(viewer: Member, peer: Member): Hash | undefined {
     const [own, record] = [this.hostOf(viewer.id), this.hostOf(peer.id)];
     if (own?.features === undefined || record === undefined) return undefined;
-    const fields = pairFields(own, record);
+    const fields = this.#pairFields(own, record);
     if (fields !== undefined) return hashPeer({ ...sharedPeer(record), ...fields });
     return (peer.commonHash ??= hashPeer(sharedPeer(record)));
+  }
+
+  #pairFields(viewer: HostFact, peer: HostFact): Partial<TunnelPeer> | undefined {
+    const [ofKeys, ofSites] = [pairFields(viewer, peer), siteFields(viewer, peer, this.relay)];
+    return ofKeys && ofSites ? { ...ofKeys, ...ofSites } : (ofKeys ?? ofSites);
   }
 
   #member(id: string): Member {

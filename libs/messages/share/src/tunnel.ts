@@ -45,8 +45,11 @@ export const tunnelPeerSchema = z.object({
   ),
   /** There is no direct clear path: clear networks and gossip use the tunnel. */
   isIndirect: z.literal(true).optional(),
+  /** With `isIndirect`: the `address:port` by which gossip knows it. */
+  gossip: z.string().optional(),
   /** The id of the relay for this pair. It is a peer too. */
   relay: z.string().optional(),
+  /** Only in a host's own item. */
   isRelay: z.literal(true).optional(),
   /** Only in a host's own item: it must make a new key. */
   isRotationDue: z.literal(true).optional(),

@@ -14,9 +14,18 @@ interface ProbedPath {
   readonly mtu?: number | undefined;
   /** The network's name. */
   readonly network: string;
+  /** Absent: clear. */
+  readonly path?: 'encrypted' | 'relayed' | undefined;
 }
 
-export function pathRemedy({ state, mtu, network }: ProbedPath): string {
+const silentTunnel = {
+  encrypted:
+    'no frames arrive through the tunnel: check the firewalls for its two ports (UDP); hosts behind NAT may need a relay: `skein host relay HOST`',
+  relayed: 'no frames arrive through the relay: both hosts must reach its two tunnel ports (UDP)',
+};
+
+export function pathRemedy({ state, mtu, network, path }: ProbedPath): string {
+  if (state === 'none' && path !== undefined) return silentTunnel[path];
   if (mtu === undefined) return remedies[state];
   // This lasts only in networks with a configured MTU. For others the agents set a measured one.
   return `frames larger than an MTU of ${mtu} are lost: fix the underlay, or run \`skein network update ${network} --mtu ${mtu}\``;

@@ -68,7 +68,7 @@ describe('the steps of a path', () => {
     });
     expect(steps.at(-2)).toMatchObject({
       detail:
-        'Host h1 reaches h2 with full-size frames, MTU 1450, round trip 0.2 ms, last 0.4 s ago',
+        'Host h1 reaches h2 with full-size frames, MTU 1450, round trip 0.2 ms, last 0.4 s ago; the path is clear',
       facts: { host: 'h1', to: 'h2', state: 'ok', rttMs: 0.2 },
     });
   });

@@ -34,17 +34,25 @@ export function probeStep(network: NetworkEntry, at: HostEnd, target: HostEnd): 
     ({ networkId, host }) => networkId === network.id && host === target.hostId,
   );
   if (way === undefined || way.state === null) {
-    return step('probe', true, `Host ${from} has not tested the path to ${to} often enough yet`, {
-      ...facts,
-      state: null,
-    });
+    return step(
+      'probe',
+      true,
+      `Host ${from} has not tested the path to ${to} often enough yet${way ? pathText(way) : ''}`,
+      {
+        ...facts,
+        state: null,
+      },
+    );
   }
   const { networkId: _network, host: _host, ...found } = way;
   const isOk = way.state === 'ok';
   const remedy = isOk
     ? ''
-    : `; ${pathRemedy({ state: way.state, mtu: way.carriesMtu, network: network.name })}`;
-  return step('probe', isOk, describe(way, from, to) + remedy, { ...facts, ...found });
+    : `; ${pathRemedy({ state: way.state, mtu: way.carriesMtu, network: network.name, path: way.path })}`;
+  return step('probe', isOk, describe(way, from, to) + pathText(way) + remedy, {
+    ...facts,
+    ...found,
+  });
 }
 
 const nameOf = ({ hostId, host }: HostEnd): string => host?.name ?? hostId;
@@ -65,6 +73,14 @@ function describe(way: TriedWay, from: string, to: string): string {
     default:
       return `Host ${to} does not answer probes from ${from} over the overlay${last}`;
   }
+}
+
+function pathText({ path, relay, handshakeAgoMs }: TriedWay): string {
+  if (path === undefined) return '; the path is clear';
+  const how = path === 'relayed' ? `relayed by ${relay}, which cannot read it` : path;
+  const handshake =
+    handshakeAgoMs === undefined ? 'no handshake yet' : `last handshake ${ago(handshakeAgoMs)}`;
+  return `; the path is ${how}, ${handshake}`;
 }
 
 const ago = (ms: number): string =>

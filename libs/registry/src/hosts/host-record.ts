@@ -30,7 +30,7 @@ export function registered(
   const goesOn = known !== undefined && isSameBoot;
   const former = (before?.formerBoots ?? []).filter((each) => each !== bootId);
   if (before !== undefined && !isSameBoot) former.push(before.bootId);
-  const kept = known === undefined ? {} : carriedOver(known);
+  const kept = known === undefined ? {} : carriedOver(known, registration);
   return {
     ...kept,
     ...registration,
@@ -42,8 +42,14 @@ export function registered(
 }
 
 /** Not the features: an agent that reports none may be an older one than before. */
-function carriedOver({ isDraining, flaps, routes, tunnel }: HostEntry): Partial<HostRecord> {
+function carriedOver(
+  known: HostEntry,
+  { publicAddress }: Partial<Registration>,
+): Partial<HostRecord> {
+  const { isDraining, flaps, routes, tunnel, isRelay, publicPorts } = known;
   return {
+    ...(isRelay === undefined ? {} : { isRelay }),
+    ...(publicPorts === undefined || publicAddress !== known.publicAddress ? {} : { publicPorts }),
     ...(isDraining === undefined ? {} : { isDraining }),
     ...(flaps === undefined ? {} : { flaps }),
     ...(routes === undefined ? {} : { routes }),

@@ -6,6 +6,7 @@ import {
   removedHostRecordSchema,
   SkeinError,
   type Compare,
+  type HostRecord,
   type KeyValue,
   type ParsedRequestOf,
   type RemovedHostRecord,
@@ -15,6 +16,7 @@ import {
   type registerHostContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
+import { isIndirect } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import type { Feeds } from '../feeds/feeds';
@@ -154,13 +156,23 @@ export class HostRegistry {
 
   /** Starts or ends draining, and returns the host. A drained host accepts no new endpoints, also after a restart. */
   drain(request: Drain, context: RequestContext): Promise<HostEntry> {
+    return this.change(request.host, context, ({ isDraining: _, ...kept }) =>
+      request.isDraining ? { ...kept, isDraining: true } : kept,
+    );
+  }
+
+  /** Commits a changed record, and returns the host. */
+  change(
+    reference: string,
+    context: RequestContext,
+    changed: (record: HostRecord) => HostRecord,
+  ): Promise<HostEntry> {
     return this.#mutex.pass(async () => {
       const { store, view, fence } = this.#options;
       for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-        const known = await view.findHost(request.host, context.deadline);
-        const isDone = (known.isDraining === true) === request.isDraining;
-        const { isDraining: _, ...kept } = recordOf(known);
-        const record = request.isDraining ? { ...kept, isDraining: true as const } : kept;
+        const known = await view.findHost(reference, context.deadline);
+        const record = changed(recordOf(known));
+        const isDone = isSameRecord(record, recordOf(known));
         // Also compared without a change, because this view may be old.
         const { succeeded, revision } = await store.txn(
           { compare: [fence(), unchanged(known)], success: isDone ? [] : [putHost(record)] },
@@ -222,7 +234,7 @@ export class HostRegistry {
       host: recordOf(entry),
       revision: entry.revision,
       minRevision,
-      peers: this.#peersOf(entry.id),
+      peers: this.#peersOf(entry),
     };
   }
 
@@ -295,19 +307,23 @@ export class HostRegistry {
   }
 
   #refuseConflict({ id, name, vtep }: NewHost): void {
+    const hint =
+      'Each host needs an address of its own, also behind another NAT. Give this machine another or a second address, and choose it with --address.';
     for (const other of this.#options.view.state.hosts()) {
       if (other.id === id) continue;
       const field = other.name === name ? 'name' : other.vtep === vtep ? 'vtep' : undefined;
       if (field === undefined) continue;
       throw new SkeinError('host_conflict', `Host ${other.id} already uses this ${field}`, {
         field,
-        facts: { host: other.id, [field]: other[field] },
+        facts: { host: other.id, [field]: other[field], ...(field === 'vtep' && { hint }) },
       });
     }
   }
 
-  #peersOf(hostId: string): { host: string; gossip: string }[] {
-    const others = this.#options.view.state.hosts().filter(({ id }) => id !== hostId);
+  /** Only those of its site. It joins the others when their tunnels work. */
+  #peersOf(host: HostEntry): { host: string; gossip: string }[] {
+    const all = this.#options.view.state.hosts();
+    const others = all.filter((each) => each.id !== host.id && !isIndirect(each, host));
     const up = others.filter(({ state }) => state === 'up');
     return (up.length > 0 ? up : others).map(({ id, gossip }) => ({ host: id, gossip }));
   }

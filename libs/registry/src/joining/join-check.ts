@@ -1,6 +1,11 @@
 // Tells a machine before it joins whether its registration would be refused, and what it should know of the cluster. Changes nothing.
 
-import type { checkJoinContract, ParsedRequestOf, ReplyOf } from '@skein/contracts';
+import {
+  featuresOf,
+  type checkJoinContract,
+  type ParsedRequestOf,
+  type ReplyOf,
+} from '@skein/contracts';
 import { cidr, overlaps } from '@skein/ip';
 import type { RequestContext } from '@skein/messaging';
 import type { Domain } from '../domain';
@@ -16,6 +21,7 @@ export async function checkNewHost(
 ): Promise<ReplyOf<typeof checkJoinContract>> {
   await registry.demandWelcome({ id: host, name: host, vtep, bootId }, context);
   const up = view.state.hosts().filter(({ id, state }) => state === 'up' && id !== host);
+  const older = up.filter((each) => !featuresOf(each).includes('encryption'));
   const routed = routes.map((route) => ({ route, prefix: cidr(route) }));
   const clashes = view.state.networks().flatMap(({ name: network, subnets }) =>
     subnets.flatMap((subnet) => {
@@ -26,7 +32,12 @@ export async function checkNewHost(
     }),
   );
   return {
-    peers: up.slice(0, maxPeers).map(({ id, gossip }) => ({ host: id, gossip })),
+    peers: up
+      .slice(0, maxPeers)
+      .map(({ id, gossip, publicAddress }) => ({ host: id, gossip, publicAddress })),
+    ...(older.length > 0 && {
+      hostsWithoutTunnel: older.slice(0, maxPeers).map(({ name }) => name),
+    }),
     overlaps: clashes.slice(0, maxOverlaps),
   };
 }

@@ -47,6 +47,8 @@ const promotionWithinMs = 3_600_000;
 
 const isStaying = ({ state }: ManagerEntry): boolean => state === 'joining' || state === 'active';
 
+const addressOf = ({ publicAddress, vtep }: HostEntry): string => publicAddress ?? vtep;
+
 export class Managers {
   readonly #options: ManagersOptions;
   readonly #mutex = new Mutex();
@@ -167,7 +169,7 @@ export class Managers {
     const unlisted = votersOf(consensus)
       .filter(({ id }) => !managers.some((each) => each.id === id))
       .flatMap(({ id }) => view.state.host(id) ?? [])
-      .map(({ id, vtep: address }): ManagerEntry => ({ id, address, state: 'active' }));
+      .map((host): ManagerEntry => ({ id: host.id, address: addressOf(host), state: 'active' }));
     if (unlisted.length > 0) return this.#write([...managers, ...unlisted]);
     const haveAgentsMoved = this.#haveAgentsMoved();
     const steps = managers.flatMap((entry) => {
@@ -212,7 +214,9 @@ export class Managers {
   }
 
   /** Promoting a manager again makes it fetch the secrets again. */
-  async #promote({ id, vtep, state }: HostEntry, by: 'admin' | 'token'): Promise<void> {
+  async #promote(host: HostEntry, by: 'admin' | 'token'): Promise<void> {
+    const { id, state } = host;
+    const address = addressOf(host);
     const { store, time } = this.#options;
     const key = keys.hostIdentity(id);
     const kv = await store.get(key);
@@ -233,10 +237,15 @@ export class Managers {
     if (entry === undefined && managers.length >= maxManagers) {
       throw new SkeinError('limit_reached', `A cluster can have ${maxManagers} managers at most`);
     }
+    const twin = managers.find((each) => each.id !== id && each.address === address);
+    if (entry === undefined && twin !== undefined) {
+      const message = `Host ${id} is behind the same NAT as manager ${twin.id}: each manager needs a public address of its own`;
+      throw new SkeinError('invalid_configuration', message, { facts });
+    }
     // The right of its token is spent, so that a demoted host can't promote itself.
     const { manager: _, ...spent } = identity;
     const promoted: ManagerEntry = {
-      ...(entry ?? { id, address: vtep, state: 'joining' }),
+      ...(entry ?? { id, address, state: 'joining' }),
       publicKey: identity.publicKey,
     };
     await this.#write(

@@ -102,6 +102,14 @@ function Troubles({ reachability }: { readonly reachability: Reachability }) {
   );
 }
 
+const ago = (ms: number): string => `${Math.round(ms / 1_000)} s ago`;
+
+function pathText({ path, relay, handshakeAgoMs }: Pair): string {
+  if (path === undefined) return 'clear';
+  const how = path === 'relayed' ? `relayed by ${relay}` : path;
+  return `${how}, ${handshakeAgoMs === undefined ? 'no handshake' : `handshake ${ago(handshakeAgoMs)}`}`;
+}
+
 function Way(props: {
   readonly isSelf: boolean;
   readonly pair: Pair | undefined;
@@ -115,15 +123,21 @@ function Way(props: {
         <span className="unseen">{isSelf ? 'itself' : 'no shared network'}</span>
       </td>
     );
-  const { state, rttMs, network } = pair;
+  const { state, rttMs, network, path, handshakeAgoMs } = pair;
   return (
-    <td title={`${words[state]}, in ${network}`}>
+    <td title={`${words[state]}, in ${network}; ${pathText(pair)}`}>
       <span className={`way ${state}`} aria-hidden="true">
         {signs[state]}
       </span>
       <span className="unseen">{words[state]}</span>
       {isShort || state !== 'ok' || rttMs === undefined ? null : (
         <span className="soft"> {rttMs < 10 ? rttMs.toFixed(2) : Math.round(rttMs)} ms</span>
+      )}
+      {isShort ? null : (
+        <div className="soft">
+          {path ?? 'clear'}
+          {handshakeAgoMs === undefined ? '' : `, handshake ${ago(handshakeAgoMs)}`}
+        </div>
       )}
     </td>
   );

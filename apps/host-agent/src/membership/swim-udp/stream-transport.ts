@@ -25,7 +25,7 @@ export class StreamTransport {
   constructor(handlers: StreamHandlers, timeoutMs: number) {
     this.#handlers = handlers;
     this.#timeoutMs = timeoutMs;
-    this.#server = createServer({ allowHalfOpen: true }, (socket) => this.#serve(socket));
+    this.#server = createServer({ allowHalfOpen: true }, (socket) => this.serve(socket));
     this.#server.maxConnections = maxStreams;
   }
 
@@ -45,11 +45,15 @@ export class StreamTransport {
   }
 
   /** Opens a connection, sends the frame and passes on the reply if it arrives in time. */
-  send(to: SocketAddress, frame: Uint8Array): void {
+  send(
+    to: SocketAddress,
+    frame: Uint8Array,
+    open: () => Socket | undefined = () => undefined,
+  ): void {
     if (this.#sockets.size >= maxStreams) {
       return this.#handlers.failed('connect', new Error('too many open streams'));
     }
-    const socket = connect({ host: to.host, port: to.port, allowHalfOpen: true });
+    const socket = open() ?? connect({ host: to.host, port: to.port, allowHalfOpen: true });
     this.#own(socket, 'connect');
     this.#collect(socket, (answer) => {
       this.#handlers.answered(answer, formatAddress(to));
@@ -65,7 +69,8 @@ export class StreamTransport {
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
 
-  #serve(socket: Socket): void {
+  /** Also for a connection that another server has accepted. */
+  serve(socket: Socket): void {
     const { remoteAddress: host = '', remotePort: port = 0 } = socket;
     this.#own(socket, 'serve');
     let isServed = false;

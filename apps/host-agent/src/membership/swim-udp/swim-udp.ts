@@ -3,6 +3,7 @@
 
 import { performance } from 'node:perf_hooks';
 import { randomInt } from 'node:crypto';
+import type { Socket } from 'node:net';
 import {
   createSwim,
   decodeSwimFrame,
@@ -26,6 +27,18 @@ import { DatagramTransport } from './datagram-transport';
 import { formatAddress, parseAddress, type SocketAddress } from './socket-address';
 import { StreamTransport } from './stream-transport';
 
+/** Carries the frames of members that this one does not reach directly. Addresses are those that the members advertise. */
+export interface Detour {
+  /** False: the member is reached directly. */
+  send(to: string, packet: Uint8Array): boolean;
+  /** Undefined: the member is reached directly. */
+  connect(to: string): Socket | undefined;
+  listen(on: {
+    readonly packet: (packet: Uint8Array, from: string) => void;
+    readonly stream: (socket: Socket) => void;
+  }): void;
+}
+
 export interface SwimUdpOptions {
   /** Unique in the cluster. Skein uses the host's id. */
   readonly name: string;
@@ -42,6 +55,7 @@ export interface SwimUdpOptions {
    * unencrypted frames are refused. `setKeys` changes them on a running cluster.
    */
   readonly keys?: readonly Uint8Array[];
+  readonly detour?: Detour | undefined;
   readonly onTrace?: (trace: SwimTrace) => void;
 }
 
@@ -75,6 +89,7 @@ export class SwimUdp {
   readonly #swim: Swim;
   readonly #datagrams: DatagramTransport;
   readonly #streams: StreamTransport;
+  readonly #detour: Detour | undefined;
   readonly #onTrace: ((trace: SwimTrace) => void) | undefined;
   readonly #listeners = new Set<SwimListener>();
   readonly #stats: SwimUdpStats;
@@ -114,6 +129,11 @@ export class SwimUdp {
     this.#onTrace = options.onTrace;
     this.#stats = opening.stats;
     opening.received = (packet, from) => void this.#receive(packet, from, 'datagram');
+    this.#detour = options.detour;
+    this.#detour?.listen({
+      packet: opening.received,
+      stream: (socket) => this.#streams.serve(socket),
+    });
     opening.serve = (frame, from) => this.#receive(frame, from, 'stream');
     opening.answered = (frame, from) => void this.#receive(frame, from, 'stream');
   }
@@ -230,8 +250,9 @@ export class SwimUdp {
     const to = parseAddress(send.to);
     if (to === null) return;
     const frame = this.#seal(send.messages);
-    if (send.via === 'datagram') this.#datagrams.send(to, frame);
-    else this.#streams.send(to, frame);
+    if (send.via !== 'datagram')
+      this.#streams.send(to, frame, () => this.#detour?.connect(send.to));
+    else if (this.#detour?.send(send.to, frame) !== true) this.#datagrams.send(to, frame);
   }
 
   #seal(messages: readonly SwimMessage[]): Uint8Array {

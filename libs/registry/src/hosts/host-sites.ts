@@ -1,0 +1,62 @@
+// Commits what hosts of different sites need to reach each other: the relays, and the public ports of hosts behind NAT.
+
+import type { Time } from '@skein/basics';
+import {
+  featuresOf,
+  SkeinError,
+  type ParsedRequestOf,
+  type setRelayContract,
+} from '@skein/contracts';
+import type { RequestContext } from '@skein/messaging';
+import type { HostEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+import type { HostRegistry } from './host-registry';
+import { PortSightings } from './port-sightings';
+import type { Heartbeat } from './roster';
+
+export interface HostSitesOptions {
+  readonly registry: Pick<HostRegistry, 'change'>;
+  readonly view: FreshView;
+  readonly time: Time;
+}
+
+export class HostSites {
+  readonly #options: HostSitesOptions;
+  readonly #sightings = new PortSightings();
+  /** Hosts whose ports are being committed. */
+  readonly #writing = new Set<string>();
+
+  constructor(options: HostSitesOptions) {
+    this.#options = options;
+  }
+
+  setRelay(
+    { host, isRelay }: ParsedRequestOf<typeof setRelayContract>,
+    context: RequestContext,
+  ): Promise<HostEntry> {
+    return this.#options.registry.change(host, context, ({ isRelay: _, ...kept }) => {
+      if (!isRelay) return kept;
+      if (featuresOf(kept).includes('encryption')) return { ...kept, isRelay };
+      const message = `Host ${kept.name} lacks the feature encryption, which a relay needs: upgrade the agent, and install WireGuard`;
+      const facts = { feature: 'encryption', hosts: [kept.id] };
+      throw new SkeinError('feature_missing', message, { field: 'host', facts });
+    });
+  }
+
+  heard({ host: by, opinions }: Heartbeat, context: RequestContext): void {
+    const { registry, view, time } = this.#options;
+    for (const { host: id, publicPorts: seen } of opinions) {
+      const host = seen === undefined || this.#writing.has(id) ? undefined : view.state.host(id);
+      const publicPorts = host && seen && this.#sightings.seen(host, by, seen, time.monotonicMs());
+      if (publicPorts === undefined) continue;
+      this.#writing.add(id);
+      void registry
+        .change(id, context, (record) =>
+          record.publicAddress === host?.publicAddress ? { ...record, publicPorts } : record,
+        )
+        // The next heartbeat tries again.
+        .catch(() => undefined)
+        .finally(() => this.#writing.delete(id));
+    }
+  }
+}
