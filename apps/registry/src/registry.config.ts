@@ -34,6 +34,10 @@ export const registryConfigSchema = z.object({
   holdDownMs: wholeNumber({ min: 0, max: 600_000 }).default(3_000),
   /** How long a host counts as alive after its last answered heartbeat. A longer lease delays `fence`. */
   hostLeaseMs: wholeNumber({ min: 1_000, max: 600_000 }).default(defaultHostLeaseMs),
+  /** A host's key in the tunnel is rotated at this age. 0: only on command. */
+  tunnelKeyMaxAgeMs: wholeNumber({ min: 0, max: 100 * yearMs })
+    .refine((ms) => ms === 0 || ms >= 1_000, 'expected 0, or at least 1000')
+    .optional(),
   /** A failed replica is replaced after this time. */
   activationTtlMs: wholeNumber({ min: 500, max: 60_000 }).default(2_500),
 

@@ -40,6 +40,10 @@ import { defaultKeepMs, ServiceUpkeep } from './services/service-upkeep';
 import type { HostEntry } from './state/entries';
 import type { FreshView } from './state/fresh-view';
 import { FlowQuery } from './views/flow-query';
+import { EncryptionStages } from './tunnel/encryption-stages';
+import { HostKeys } from './tunnel/host-keys';
+import { defaultMaxKeyAgeMs, KeyRotation } from './tunnel/key-rotation';
+import { Handshakes } from './tunnel/tunnel-status';
 import { Queries } from './views/queries';
 import { ReachabilityMatrix } from './views/reachability-matrix';
 import { TrafficQuery } from './views/traffic-query';
@@ -50,6 +54,7 @@ export interface DomainParts {
     readonly hostLeaseMs?: number;
     /** How long an implied service keeps its addresses without backends. */
     readonly serviceKeepMs?: number;
+    readonly tunnelKeyMaxAgeMs?: number | undefined;
   };
   readonly messenger: Pick<Messenger, 'request'>;
   readonly logger: Logger;
@@ -111,7 +116,13 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const silentInMs = (host: HostEntry): number | null => fencing.silentInMs(host);
   const lastHolder = new LastHolder({ view, feeds, silentInMs });
   const addressRelease = new AddressRelease({ view, send, lastHolder, time, logger });
+  const handshakes = new Handshakes({ view, feeds, messenger, time });
+  const stages = new EncryptionStages({ store, view, feeds, handshakes, fence, time, logger });
+  const hostKeys = new HostKeys({ store, view, time, fence });
+  const { tunnelKeyMaxAgeMs: maxKeyAgeMs = defaultMaxKeyAgeMs } = config;
   const restore = new RestoreMerge({
+    hostKeys,
+    stages,
     onReplaced: parts.onReplaced,
     store,
     view,
@@ -121,7 +132,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     time,
     logger,
   });
-  const attachments = new Attachments({ store, view, feeds, send, time, ids, restore });
+  const attachments = new Attachments({ store, view, handshakes, send, time, ids, restore });
   const allowances = new Allowances({ view, attachments, send, time, restore });
   const enrolments = new Enrolments({ view });
   const declaredNetworks = new DeclaredNetworks({
@@ -169,7 +180,18 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     enrolments,
     sites: new HostSites({ registry, view, time }),
     declaredNetworks,
-    networkUpdates: new NetworkUpdates({ view, feeds, messenger }),
+    networkUpdates: new NetworkUpdates({ view, feeds, stages, messenger }),
+    stages,
+    hostKeys,
+    keyRotation: new KeyRotation({
+      view,
+      feeds,
+      keys: hostKeys,
+      messenger,
+      maxKeyAgeMs,
+      time,
+      logger,
+    }),
     ownEndpoints,
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
@@ -209,6 +231,8 @@ export function startDomain({
   restore,
   allowances,
   declaredNetworks,
+  stages,
+  keyRotation,
 }: Domain): () => void {
   feeds.start();
   restore.start();
@@ -220,6 +244,8 @@ export function startDomain({
   portLabels.start();
   serviceUpkeep.start();
   declaredNetworks.start();
+  stages.start();
+  keyRotation.start();
   return () => {
     restore.stop();
     fencing.stop();
@@ -230,6 +256,8 @@ export function startDomain({
     portLabels.stop();
     serviceUpkeep.stop();
     declaredNetworks.stop();
+    stages.stop();
+    keyRotation.stop();
     commands.stop();
     feeds.stop();
   };

@@ -6,6 +6,8 @@ import {
   addSubnetContract,
   cidrSchema,
   createNetworkContract,
+  creationOf,
+  fromStoredNetwork,
   deleteNetworkContract,
   getNetworkContract,
   idSchema,
@@ -142,12 +144,12 @@ export class NetworksController {
         { key: keys.networks, prefix: true },
         (network, revision) =>
           network.name === body.name && network.created.request === requestId
-            ? viewOf(ask, network, revision)
+            ? viewOf(ask, fromStoredNetwork(network), revision)
             : undefined,
       ),
   })
   async createNetwork({ body }: Body<typeof networkSpecSchema>, { ask }: RouteContext) {
-    const { network, revision } = await ask(createNetworkContract, body);
+    const { network, revision } = await ask(createNetworkContract, creationOf(body));
     return viewOf(ask, network, revision);
   }
 
@@ -254,7 +256,7 @@ export class NetworksController {
           const isOwn = kvs.some(
             ({ value }) => addressRecordSchema.parse(JSON.parse(value)).cause.request === requestId,
           );
-          return isOwn ? viewOf(ask, network, revision) : undefined;
+          return isOwn ? viewOf(ask, fromStoredNetwork(network), revision) : undefined;
         },
       ),
   })

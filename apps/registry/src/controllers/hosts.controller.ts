@@ -10,6 +10,9 @@ import {
   heartbeatContract,
   joinContract,
   leaveHostContract,
+  listHostKeysContract,
+  publishKeysContract,
+  rotateHostKeysContract,
   readmitHostContract,
   registerHostContract,
   removeHostContract,
@@ -100,6 +103,21 @@ export class RegistryHostsController {
   @Serve(useNetworksContract, { role: 'active' })
   useNetworks(request: ParsedRequestOf<typeof useNetworksContract>, context: RequestContext) {
     return this.current.domain.declaredNetworks.use(request, context);
+  }
+
+  @Serve(publishKeysContract, { role: 'active' })
+  publishKeys(request: ParsedRequestOf<typeof publishKeysContract>, context: RequestContext) {
+    return this.current.domain.hostKeys.publish(request, context);
+  }
+
+  @Serve(listHostKeysContract, { role: 'active' })
+  listKeys(page: ParsedRequestOf<typeof listHostKeysContract>) {
+    return this.current.domain.keyRotation.list(page);
+  }
+
+  @Serve(rotateHostKeysContract, { role: 'active' })
+  rotateKeys(request: ParsedRequestOf<typeof rotateHostKeysContract>, context: RequestContext) {
+    return this.current.domain.hostKeys.rotate(request, context);
   }
 
   @Serve(drainHostContract, { role: 'active' })

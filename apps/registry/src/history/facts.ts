@@ -6,6 +6,7 @@ import {
   endpointDetachedEvent,
   endpointUpdatedEvent,
   hostDownEvent,
+  hostKeyRotatedEvent,
   hostRemovedEvent,
   hostUpEvent,
   keys,
@@ -167,13 +168,19 @@ function serviceFact({ before, after }: Change<ServiceRecord>): FactContent | nu
   return { event, subject: networkId, facts };
 }
 
+function keyFact(before: HostRecord, { id, tunnel }: HostRecord): FactContent | null {
+  const [old, publicKey] = [before.tunnel, tunnel].map((each) => each?.keys[0]?.publicKey);
+  if (old === undefined || publicKey === undefined || old === publicKey) return null;
+  return { event: hostKeyRotatedEvent, subject: id, facts: { hostId: id, publicKey } };
+}
+
 function hostFact({ before, after }: Change<HostRecord>): FactContent | null {
   if (after === undefined) {
     if (before === undefined) return null;
     return { event: hostRemovedEvent, subject: before.id, facts: { hostId: before.id } };
   }
   const isUnchanged = before?.state === after.state && before.bootId === after.bootId;
-  if (isUnchanged) return null;
+  if (isUnchanged) return keyFact(before, after);
   const { id, reason } = after;
   const event = after.state === 'up' ? hostUpEvent : hostDownEvent;
   return { event, subject: id, facts: { hostId: id, ...(reason === undefined ? {} : { reason }) } };

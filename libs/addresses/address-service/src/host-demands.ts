@@ -100,6 +100,15 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
       },
     });
   }
+  if (after.encrypted && !before.encrypted) {
+    demands.push({
+      failsOn: ({ state }) => state === 'down',
+      refusal: (hosts) => {
+        const message = `Network ${name} cannot be encrypted while it has endpoints on hosts that are down: bring back or remove ${hostNames(hosts)}`;
+        return refusal('host_not_up', message, 'encrypted', hosts);
+      },
+    });
+  }
   return demands;
 }
 

@@ -5,18 +5,20 @@ import type { Time } from '@skein/basics';
 import {
   demandRevision,
   demandWithin,
+  fromStoredNetwork,
   keys,
   networkNameIn,
   SkeinError,
+  storedNetwork,
   type HostRecord,
   type NetworkRecord,
-  type NetworkSpec,
   type OperationResult,
   type ParsedRequestOf,
   type ReplyOf,
   type SubnetTable,
   type addSubnetContract,
   type changeNetworkContract,
+  type createNetworkContract,
   type deleteNetworkContract,
   type excludeContract,
   type includeContract,
@@ -85,11 +87,11 @@ export class NetworkCatalog {
         [keys.networkName(networkNameIn(reference)), keys.network(reference)],
         options,
       );
-      if (direct !== undefined) return versioned(direct);
+      if (direct !== undefined) return networkIn(direct);
       if (named !== undefined) {
         const { networkId } = parseValue<{ networkId: string }>(named);
         const found = await this.store.get(keys.network(networkId), options);
-        if (found !== undefined) return versioned(found);
+        if (found !== undefined) return networkIn(found);
       }
     }
     const facts = { network: reference };
@@ -99,8 +101,11 @@ export class NetworkCatalog {
     });
   }
 
-  async create(spec: NetworkSpec, context: RequestContext): Promise<NetworkReply> {
-    const { name, subnets, vni, families, allowOverlap, mtu, ...rest } = spec;
+  async create(
+    spec: ParsedRequestOf<typeof createNetworkContract>,
+    context: RequestContext,
+  ): Promise<NetworkReply> {
+    const { name, subnets, vni, families, allowOverlap, mtu, needsEncryption: _, ...rest } = spec;
     demandSmall(spec.labels);
     const overlap = allowOverlap === true ? { allowOverlap } : {};
     const id = `n${this.randomHex()}`;
@@ -129,6 +134,7 @@ export class NetworkCatalog {
             ...withOptions(rest, hostOptions),
             ...part,
             subnets: part.subnets as NetworkRecord['subnets'],
+            ...(hostOptions.encrypted === true && { encryptedSince: { at: cause.at } }),
             created: cause,
           }),
         }),
@@ -318,7 +324,10 @@ export class NetworkCatalog {
   }
 
   private commit({ compare, success }: Transaction, options: CallOptions) {
-    return this.store.txn({ compare: [...compare], success: [...success], failure: [] }, options);
+    return this.store.txn(
+      { compare: [...compare], success: success.map(asStored), failure: [] },
+      options,
+    );
   }
 
   /** Reads several keys in one round trip. */
@@ -340,6 +349,17 @@ export function callOptions(context: RequestContext): CallOptions {
 
 function versioned<Record>(kv: KeyValue): Versioned<Record> {
   return { record: parseValue<Record>(kv), modRevision: kv.modRevision };
+}
+
+function networkIn(kv: KeyValue): Versioned<NetworkRecord> {
+  return { record: fromStoredNetwork(parseValue(kv)), modRevision: kv.modRevision };
+}
+
+/** Plans have the records of networks as services know them. */
+function asStored(operation: Transaction['success'][number]): Transaction['success'][number] {
+  if (operation.type !== 'put' || !operation.key.startsWith(keys.networks)) return operation;
+  const record = JSON.parse(operation.value) as NetworkRecord;
+  return { ...operation, value: JSON.stringify(storedNetwork(record)) };
 }
 
 function tooBusy(): SkeinError {

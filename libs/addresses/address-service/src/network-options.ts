@@ -64,6 +64,7 @@ export function planChange(
   const routes = changedRoutes(network.record, change.routes);
   const after: NetworkRecord = {
     ...withOptions(before, options),
+    ...encryptionAfter(network.record, change.encrypted),
     labels: merged(before.labels, change.labels),
     ...(typeof mtu === 'number' && { mtu }),
     ...(Object.keys(routes).length > 0 && { routes }),
@@ -74,6 +75,15 @@ export function planChange(
   if (change.mtu !== undefined) replyOrThrow(checkMtu(after.mtu, after.subnets, 'mtu'));
   if (change.labels !== undefined) demandSmall(after.labels);
   return { ...replacing(keys.network(after.id), network, after), reply: after };
+}
+
+/** The first stage of a change. The registry begins the others. A change that is reversed turns round in its stage. */
+function encryptionAfter(before: NetworkRecord, wanted = before.encrypted): Partial<NetworkRecord> {
+  const { encrypted, encryptionStage: stage, timesDecrypted = 0 } = before;
+  if (wanted === encrypted) return {};
+  if (wanted) return { encryptionStage: stage ?? 'preparing' };
+  const encryptionStage = stage === 'preparing' ? stage : 'moving';
+  return { encryptionStage, encryptedSince: undefined, timesDecrypted: timesDecrypted + 1 };
 }
 
 export function demandSmall(labels: NetworkRecord['labels']): void {

@@ -6,6 +6,7 @@ import {
   detachmentRecordSchema,
   endpointNameRecordSchema,
   hostRecordSchema,
+  fromStoredNetwork,
   keys,
   macRecordSchema,
   networkOfSchema,
@@ -83,7 +84,9 @@ export function auditStateOf(kvs: readonly KeyValue[], revision: number): AuditS
     const place = parseRecordKey(kv.key);
     switch (place.kind) {
       case 'network':
-        network(place.networkId).record = rowOf(kv, networkRecordSchema);
+        network(place.networkId).record = rowOf(kv, {
+          parse: (value) => networkRecordSchema.parse(fromStoredNetwork(value)),
+        });
         return;
       case 'host':
         return void hosts.set(place.hostId, rowOf(kv, hostRecordSchema));

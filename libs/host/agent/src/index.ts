@@ -27,5 +27,8 @@ export { Reconciler, type Look, type ReconcilerOptions } from './reconciler';
 export type { Repair } from './repairs';
 export { PushParts, ShareIntake, type ProgramRequest, type ServiceChange } from './share-intake';
 export { statusRows } from './status-rows';
+export type { KeyPair, StoredKey } from './own-keys';
+export { Tunnel, type TunnelStorage } from './tunnel';
+export { reviveTunnel } from './tunnel-revival';
 export { LostHosts, type LostHostsOptions } from './lost-hosts';
 export { PathFinder, pingEveryMs } from './path-finder';

@@ -23,6 +23,7 @@ import {
   type Push,
   type ShareChanges,
 } from './share-intake';
+import type { Tunnel } from './tunnel';
 
 export type ProgramReply = ReplyOf<typeof programContract>;
 
@@ -31,6 +32,7 @@ export interface ProgrammerOptions {
   readonly bootId: string;
   readonly reconcileMs: number;
   readonly reconciler: Reconciler;
+  readonly tunnel?: Pick<Tunnel, 'guard' | 'follow' | 'plan' | 'programmed'> | undefined;
   readonly time: Time;
   readonly onRepair: (repair: Repair) => void;
   /**
@@ -68,13 +70,15 @@ const registrationWaitMs = 500;
 
 export class Programmer {
   readonly #options: ProgrammerOptions;
-  readonly #intake = new ShareIntake();
+  readonly #intake: ShareIntake;
   readonly #parts = new PushParts();
   readonly #budget = new LookBudget();
   readonly #repairs: Record<string, number> = {};
   #waiting: Waiting[] = [];
   /** The lost hosts have changed, and are not programmed yet. */
   #isAvoidDue = false;
+  /** The same for the plan of the tunnel. */
+  #isPlanDue = false;
   /** True while the kernel is being changed. */
   #isBusy = false;
   #isLooking = false;
@@ -95,6 +99,10 @@ export class Programmer {
 
   constructor(options: ProgrammerOptions) {
     this.#options = options;
+    // Before the first push the share is empty, which does not mean that the host has left its networks.
+    this.#intake = new ShareIntake((share) =>
+      this.#intake.revision === 0 ? share : (options.tunnel?.guard(share) ?? share),
+    );
   }
 
   /** Revision and digest of the share that was last programmed. */
@@ -170,6 +178,14 @@ export class Programmer {
     void this.#work();
   }
 
+  /** Programs the new plan of the tunnel. */
+  replan(): void {
+    if (this.#isStopped || this.#intake.revision === 0) return;
+    this.#isPlanDue = true;
+    this.#pushes += 1;
+    void this.#work();
+  }
+
   /** Does not change the kernel. */
   stop(): void {
     this.#isStopped = true;
@@ -195,10 +211,15 @@ export class Programmer {
     });
   }
 
+  get #hasWork(): boolean {
+    return this.#waiting.length > 0 || this.#isAvoidDue || this.#isPlanDue;
+  }
+
   async #work(): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    while (this.#waiting.length > 0 || this.#isAvoidDue) {
+    while (this.#hasWork) {
+      if (this.#isPlanDue) await this.#programPlan();
       if (this.#isAvoidDue) await this.#programLostHosts();
       const batch = this.#waiting;
       this.#waiting = [];
@@ -208,6 +229,18 @@ export class Programmer {
     // Invariant (P2): pushes must not postpone the check, or drift would stay as long as they continue.
     if (this.#isLookDue) void this.#lookForDrift();
     else if (this.#cancelLook === undefined) this.#schedule(this.#options.reconcileMs);
+  }
+
+  async #programPlan(): Promise<void> {
+    const { reconciler, tunnel, logger } = this.#options;
+    this.#isPlanDue = false;
+    reconciler.tunnelPlan = tunnel?.plan;
+    try {
+      if (!(await reconciler.programTunnel())) await reconciler.program(this.#intake.share);
+      tunnel?.programmed(reconciler.tunnelPlan);
+    } catch (thrown) {
+      logger.error({ fault: String(thrown) }, 'failed to program the tunnel');
+    }
   }
 
   async #programLostHosts(): Promise<void> {
@@ -251,9 +284,11 @@ export class Programmer {
 
   /** If only endpoints on other hosts have changed, guards need no update. */
   async #programTaken(): Promise<void> {
-    const { reconciler, onShare, onProgrammed, hostId } = this.#options;
+    const { reconciler, onShare, onProgrammed, hostId, tunnel } = this.#options;
     const changes = this.#intake.changes();
     onShare?.(changes);
+    await tunnel?.follow(this.#intake.peers);
+    reconciler.tunnelPlan = tunnel?.plan;
     if (changes !== null && (await reconciler.programChanges(changes))) {
       this.#noteProgrammed();
       if (
@@ -272,6 +307,7 @@ export class Programmer {
   #noteProgrammed(): void {
     const { revision, digest } = this.#intake;
     this.#programmed = { revision, digest };
+    this.#options.tunnel?.programmed(this.#options.reconciler.tunnelPlan);
   }
 
   #schedule(afterMs: number): void {
@@ -331,7 +367,7 @@ export class Programmer {
     } finally {
       if (isOwner) {
         this.#isBusy = false;
-        if (this.#waiting.length > 0 || this.#isAvoidDue) void this.#work();
+        if (this.#hasWork) void this.#work();
       }
     }
   }

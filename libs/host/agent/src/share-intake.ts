@@ -10,7 +10,7 @@ import type {
   ShareRule,
   ShareService,
 } from '@skein/contracts';
-import { emptyDelta, KeptShare } from '@skein/share';
+import { emptyDelta, KeptShare, type TunnelPeer } from '@skein/share';
 
 /** An item before and after a change. Absent where it did not exist. */
 interface ItemChange<Item> {
@@ -47,8 +47,12 @@ export class ShareIntake {
    */
   #fencing = 0;
   #share: Share | null = null;
+  #peers: readonly TunnelPeer[] | null = null;
   /** Since the last call of `changes`. Null if not only endpoints, services and rules have changed. */
   #changed: Replaced | null = null;
+
+  /** `amend` gives the share to program in place of the one that was received. */
+  constructor(private readonly amend = (share: Share): Share => share) {}
 
   /** Revision of the last accepted push. 0 before the first. */
   get revision(): number {
@@ -60,8 +64,13 @@ export class ShareIntake {
   }
 
   get share(): Share {
-    this.#share ??= this.#kept.toShare();
+    this.#share ??= this.amend(this.#kept.toShare());
     return this.#share;
+  }
+
+  /** The same list until one of them changes. */
+  get peers(): readonly TunnelPeer[] {
+    return (this.#peers ??= this.share.peers ?? []);
   }
 
   /** The committed endpoint, if it is in this share. */
@@ -98,7 +107,7 @@ export class ShareIntake {
     // The registry repeats a push if the answer was lost.
     if (push.revision === this.#revision && push.digest === this.#kept.digest) return true;
     if (push.kind === 'snapshot') {
-      const before = this.share;
+      const before = this.#kept.toShare();
       this.#kept.replace(push.share);
       if (this.#kept.digest !== push.digest) {
         this.#kept.replace(before);
@@ -120,10 +129,12 @@ export class ShareIntake {
     }
     this.#revision = push.revision;
     this.#share = null;
+    if (this.#changed === null) this.#peers = null;
     return true;
   }
 
   #noteChanges({ put, removed }: ShareDelta): void {
+    if (put.peers?.length || removed.peers?.length) this.#peers = null;
     const others = [put.hosts, put.networks, removed.hosts, removed.networks];
     if (others.some((items) => items.length > 0)) this.#changed = null;
     if (this.#changed === null) return;

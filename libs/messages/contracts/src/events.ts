@@ -128,6 +128,12 @@ const hostBody = z.object({ ...committed, hostId: idSchema, reason: z.string().o
 export const hostUpEvent = defineEvent({ noun: 'host', verb: 'up', body: hostBody });
 export const hostDownEvent = defineEvent({ noun: 'host', verb: 'down', body: hostBody });
 export const hostRemovedEvent = defineEvent({ noun: 'host', verb: 'removed', body: hostBody });
+/** Its old key in the tunnel is no longer accepted. */
+export const hostKeyRotatedEvent = defineEvent({
+  noun: 'host',
+  verb: 'key-rotated',
+  body: hostBody.extend({ publicKey: z.string() }),
+});
 
 /** Not committed: an agent reports that its kernel state had drifted and was repaired. */
 export const kernelRepairedEvent = defineEvent({

@@ -30,6 +30,8 @@ export * from './host-agent';
 export * from './reachability';
 export type { LocalStatus } from './local-status';
 export * from './traffic';
+export * from './tunnel';
+export * from './stored-network';
 export * from './hosts';
 export * from './registry';
 export * from './first-release';

@@ -64,10 +64,17 @@ export const createNetworkContract = defineContract({
   service,
   verb: 'create-network',
   description: 'Creates a network: chooses id, VNI and, if none are given, a subnet.',
-  request: networkSpecSchema,
+  request: networkSpecSchema.extend({
+    /** Set with `encrypted`, which earlier releases accept without effect. They refuse this field. */
+    needsEncryption: z.literal(true).optional(),
+  }),
   reply: networkReplySchema,
   idempotent: false,
 });
+/** The request that creates this network. */
+export function creationOf(spec: NetworkSpec) {
+  return spec.encrypted === true ? { ...spec, needsEncryption: true as const } : spec;
+}
 export const deleteNetworkContract = defineContract({
   service,
   verb: 'delete-network',

@@ -100,6 +100,13 @@ export class CommittedState<
     return this.#hosts.get(hostId)?.networks ?? new Set();
   }
 
+  /** Whether the host's agent is of a release that would program one of its networks without encryption or without its rules. */
+  wouldOpen(hostId: string): boolean {
+    if (this.#hosts.get(hostId)?.isEarly !== true) return false;
+    const networks = [...this.networksOf(hostId)].flatMap((id) => this.network(id) ?? []);
+    return networks.some((network) => usesTunnel(network) || network.policy === 'deny');
+  }
+
   /** The endpoint with this name or alias. */
   holderOf(networkId: string, name: string): Endpoint | undefined {
     const id = this.#networks.get(networkId)?.holders.get(name);

@@ -51,7 +51,8 @@ export const tunnelPeerSchema = z.object({
   relay: z.string().optional(),
   /** Only in a host's own item. */
   isRelay: z.literal(true).optional(),
-  /** Only in a host's own item: it must make a new key. */
+  /** Only in a host's own item: its port of slot 0, and whether it must make a new key. */
+  port: z.int().optional(),
   isRotationDue: z.literal(true).optional(),
 });
 export type TunnelPeer = z.output<typeof tunnelPeerSchema>;
@@ -88,8 +89,9 @@ export function sharedPeer({ id, vtep, tunnel }: HostFact): TunnelPeer {
 
 /** The fields in which the item of `peer` differs for this viewer. Undefined: none. */
 export function pairFields(viewer: HostFact, peer: HostFact): Partial<TunnelPeer> | undefined {
-  if (viewer.id !== peer.id) return undefined;
-  return peer.tunnel?.isRotationDue && { isRotationDue: true };
+  if (viewer.id !== peer.id || peer.tunnel === undefined) return undefined;
+  const { port, isRotationDue } = peer.tunnel;
+  return { port, ...(isRotationDue && { isRotationDue }) };
 }
 
 /** The ranges of `tunnelAddress` and `carrierAddress`. They exist only in tunnel namespaces. */

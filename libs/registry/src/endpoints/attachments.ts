@@ -18,11 +18,12 @@ import {
 import { within, type RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
-import type { Feeds, Programmed } from '../feeds/feeds';
+import type { Programmed } from '../feeds/feeds';
 import { unknownOutcome, type CommandContext, type SendCommand } from '../network-commands';
 import type { IdGenerator } from '../ports';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import type { Handshakes } from '../tunnel/tunnel-status';
 import {
   attachCommand,
   demandPossible,
@@ -36,7 +37,7 @@ import {
 export interface AttachmentsOptions {
   readonly store: Store;
   readonly view: FreshView;
-  readonly feeds: Feeds;
+  readonly handshakes: Handshakes;
   readonly send: SendCommand;
   readonly time: Time;
   readonly ids: IdGenerator;
@@ -144,13 +145,11 @@ export class Attachments {
     endpoints: readonly EndpointEntry[],
     waitMs: number,
   ): Promise<Programmed> {
-    const { view, feeds } = this.#options;
+    const { view, handshakes } = this.#options;
     const revision = latestRevision(endpoints);
-    const hosts = () => [
-      ...view.state.participantsOf(networkId).keys(),
-      ...endpoints.map(({ host }) => host),
-    ];
-    const settled = await feeds.programmed(networkId, hosts, revision, waitMs);
+    const from = endpoints.map(({ host }) => host);
+    const hosts = () => [...view.state.participantsOf(networkId).keys(), ...from];
+    const settled = await handshakes.programmed(networkId, hosts, { from, revision, waitMs });
     const ids = new Set(endpoints.map(({ id }) => id));
     const faults = settled.faults.filter(({ endpointId }) => ids.has(endpointId));
     // There is no wait for a host that went down, but it counts as behind: it has not plugged in its own endpoints, and they may be

@@ -182,6 +182,8 @@ export class HostFeed {
     // The share may lack running containers (P4).
     if (this.#options.view.isRestored === true) return;
     if (this.#base !== null && isUntouched(this.#pending)) return;
+    // Its kernel stays as a later agent has left it (P9).
+    if (this.#options.view.state.wouldOpen(this.#options.hostId)) return;
     if (this.#awaitsHeartbeat) {
       this.#cancelRetry = this.#options.time.after(firstHeartbeatMs, () => this.begin());
       return;

@@ -4,6 +4,7 @@
 import { every, type Time } from '@skein/basics';
 import {
   createNetworkContract,
+  creationOf,
   deleteNetworkContract,
   dockerNetworkLabel,
   goesWithLastUser,
@@ -108,7 +109,9 @@ export class DeclaredNetworks {
     const { view, messenger, demandDeclares } = this.#options;
     await demandDeclares?.(host, context);
     try {
-      const { revision } = await messenger.request(createNetworkContract, spec, { context });
+      const { revision } = await messenger.request(createNetworkContract, creationOf(spec), {
+        context,
+      });
       await view.demandReached(revision, context.deadline);
     } catch (thrown) {
       if (SkeinError.from(thrown).code !== 'network_name_taken') throw thrown;

@@ -4,7 +4,9 @@
 import {
   changeNetworkContract,
   SkeinError,
-  type NetworkRecord,
+  featureMissing,
+  featuresOf,
+  needOf,
   type ParsedRequestOf,
   type updateNetworkContract,
 } from '@skein/contracts';
@@ -15,10 +17,12 @@ import { waitOf } from '../endpoints/attachments';
 import type { Feeds, Programmed } from '../feeds/feeds';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import { hostsOf, type EncryptionStages } from '../tunnel/encryption-stages';
 
 export interface NetworkUpdatesOptions {
   readonly view: FreshView;
   readonly feeds: Feeds;
+  readonly stages: EncryptionStages;
   readonly messenger: Pick<Messenger, 'request'>;
 }
 
@@ -32,8 +36,10 @@ export class NetworkUpdates {
     { waitMs, ...request }: ParsedRequestOf<typeof updateNetworkContract>,
     context: RequestContext,
   ): Promise<Updated> {
-    const { view, feeds, messenger } = this.options;
-    const { routes } = request.change;
+    const { view, feeds, stages, messenger } = this.options;
+    const { routes, encrypted } = request.change;
+    if (encrypted === true)
+      this.#demandEntryHosts(await view.findNetwork(request.network, context.deadline));
     if (routes !== undefined) {
       const found = await view.findNetwork(request.network, context.deadline);
       request.change = { ...request.change, routes: await this.#checked(found, routes, context) };
@@ -41,7 +47,9 @@ export class NetworkUpdates {
     const { network, revision } = await messenger.request(changeNetworkContract, request, {
       context,
     });
-    const hosts = () => this.#hostsOf(network);
+    if (encrypted !== undefined && network.encryptionStage && !network.isFencePending)
+      return stages.passed({ ...network, revision }, waitOf({ waitMs }, context));
+    const hosts = () => hostsOf(view, network.id);
     const { faults: _, ...programmed } = await feeds.programmed(
       network.id,
       hosts,
@@ -92,11 +100,12 @@ export class NetworkUpdates {
     return endpoint.aliases.find((alias) => alias === reference.toLowerCase()) ?? endpoint.name;
   }
 
-  /** Detached endpoints whose addresses are still held count too: their containers may still run. */
-  #hostsOf({ id }: NetworkRecord): string[] {
-    const { state, detachments } = this.options.view;
-    const holding = [...detachments.values()].filter(({ networkId }) => networkId === id);
-    return [...state.participantsOf(id).keys(), ...holding.flatMap(({ host }) => host ?? [])];
+  /** Hosts that can't encrypt would stop accepting the network's ports. `ipam` checks the hosts with endpoints. */
+  #demandEntryHosts(network: NetworkEntry): void {
+    const { state } = this.options.view;
+    const hosts = [...state.entryHostsOf(network.id)].flatMap((id) => state.host(id) ?? []);
+    const lacking = hosts.filter((host) => !featuresOf(host).includes('encryption'));
+    if (lacking.length > 0) throw featureMissing(network, needOf('encryption'), lacking);
   }
 
   /** The fence stays pending if the network was changed meanwhile. */

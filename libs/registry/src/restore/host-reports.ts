@@ -5,6 +5,7 @@ import {
   reportEndpointsContract,
   reportServicesContract,
   SkeinError,
+  tunnelStatusContract,
   type PageRequest,
   type ShareEndpoint,
 } from '@skein/contracts';
@@ -22,10 +23,10 @@ export async function askHost(
   const options = { instance, timeoutMs: askTimeoutMs };
   const status = () => messenger.request(agentStatusContract, {}, options);
   /** Undefined if only this request has no receiver: the agent is of an older release. */
-  const allPages = async <Page extends { cursor?: string | undefined }>(
-    ask: (page: PageRequest) => Promise<Page>,
+  const allPages = async <Page extends object>(
+    ask: (page: PageRequest) => Promise<Page & { cursor?: string | undefined }>,
   ): Promise<Page[] | undefined> => {
-    const pages: Page[] = [];
+    const pages: (Page & { cursor?: string | undefined })[] = [];
     try {
       do pages.push(await ask({ limit: 1_000, cursor: pages.at(-1)?.cursor }));
       while (pages.at(-1)?.cursor !== undefined);
@@ -37,9 +38,11 @@ export async function askHost(
     }
   };
   const { bootId } = await status();
+  const [tunnel] =
+    (await allPages(() => messenger.request(tunnelStatusContract, {}, options))) ?? [];
   const own = await allPages((page) => messenger.request(reportEndpointsContract, page, options));
   if (own?.every((page) => page.endpoints !== undefined) !== true) {
-    return { bootId, endpoints: undefined, services: [] };
+    return { bootId, tunnel, endpoints: undefined, services: [] };
   }
   const endpoints = own
     .flatMap((page) => page.endpoints ?? [])
@@ -47,5 +50,5 @@ export async function askHost(
   const balanced = await allPages((page) =>
     messenger.request(reportServicesContract, page, options),
   );
-  return { bootId, endpoints, services: balanced?.flatMap((page) => page.services) ?? [] };
+  return { bootId, tunnel, endpoints, services: balanced?.flatMap((page) => page.services) ?? [] };
 }

@@ -1,10 +1,16 @@
 // Compares the endpoints of a restored store with those that the hosts have, and plans the changes that make the store agree. Pure.
 
-import type { EndpointRecord, ReportedService, ShareEndpoint } from '@skein/contracts';
+import type {
+  TunnelStatus,
+  EndpointRecord,
+  ReportedService,
+  ShareEndpoint,
+} from '@skein/contracts';
 import { floatingAddressesOf } from '@skein/share';
 
 export interface HostReport {
   readonly bootId: string;
+  readonly tunnel?: TunnelStatus | undefined;
   /** Undefined if the agent does not know its endpoints. The stored ones then count as running. */
   readonly endpoints: readonly ShareEndpoint[] | undefined;
   readonly services: readonly ReportedService[];

@@ -23,6 +23,8 @@ import { batchesOf, type SendCommand } from '../network-commands';
 import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import type { EncryptionStages } from '../tunnel/encryption-stages';
+import type { HostKeys } from '../tunnel/host-keys';
 import { askHost } from './host-reports';
 import { planMerge, type HostReport } from './merge-plan';
 import { planServices, type PlannedService } from './service-plan';
@@ -32,6 +34,8 @@ export interface RestoreMergeOptions {
   readonly view: FreshView;
   readonly messenger: Pick<Messenger, 'request'>;
   readonly send: SendCommand;
+  readonly hostKeys: HostKeys;
+  readonly stages: EncryptionStages;
   readonly fence: Fence;
   /** Ends the activation. */
   readonly onReplaced: ((reason: string) => void) | undefined;
@@ -143,6 +147,7 @@ export class RestoreMerge {
     await this.#restoreServices(moved);
     if (widened.size > 0) await view.refresh(keys.allEndpoints, Deadline.after(catchUpMs));
     for (const [id, added] of widened) await this.#widen(id, added);
+    await this.#restoreTunnels();
     const { succeeded, revision } = await store.txn({
       compare: [fence()],
       success: [{ type: 'delete', key: keys.restored }],
@@ -187,6 +192,15 @@ export class RestoreMerge {
         this.#options.logger.error(facts, 'an allowed address of an endpoint cannot be kept');
       }
     }
+  }
+
+  /** The backup may have older keys, and networks that were clear then. */
+  async #restoreTunnels(): Promise<void> {
+    const tunnels = [...this.#reports].flatMap(([id, { tunnel }]) =>
+      tunnel !== undefined && tunnel.keys.length > 0 ? [[id, tunnel] as const] : [],
+    );
+    await this.#options.stages.restore(tunnels.flatMap(([, { encrypted }]) => encrypted));
+    await this.#options.hostKeys.restore(new Map(tunnels));
   }
 
   async #restoreServices(services: readonly PlannedService[]): Promise<void> {

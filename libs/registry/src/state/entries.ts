@@ -1,6 +1,7 @@
 // Parsed records of the store in the registry's memory, with the revision of each.
 
 import {
+  fromStoredNetwork,
   hostRecordSchema,
   keys,
   networkRecordSchema,
@@ -68,7 +69,9 @@ function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
   }
   switch (key.kind) {
     case 'network': {
-      const record = gone ? null : { ...networkRecordSchema.parse(JSON.parse(kv.value)), revision };
+      const record = gone
+        ? null
+        : { ...networkRecordSchema.parse(fromStoredNetwork(JSON.parse(kv.value))), revision };
       return { kind: 'network', id: key.networkId, record };
     }
     case 'host': {

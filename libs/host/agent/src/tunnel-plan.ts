@@ -1,0 +1,93 @@
+// Decides with which keys this host talks to its peers. Pure.
+//
+// Each pair of an own key and a peer's key is accepted. So a sender may change to the newest pair as soon as that has had a handshake.
+
+import type { Peer } from '@skein/kernel';
+import type { KeySlot, TunnelPeer } from '@skein/share';
+import { outerDevice, type PlannedPeer, type TunnelPlan } from '@skein/vxlan';
+
+export interface TunnelFacts {
+  readonly self: string;
+  /** Of slot 0. */
+  readonly port: number;
+  readonly mtu: number;
+  /** This host's, oldest first. */
+  readonly keys: readonly { readonly publicKey: string; readonly slot: KeySlot }[];
+  /** From the share, with this host's own item. */
+  readonly peers: readonly TunnelPeer[];
+  /** From the kernel. */
+  readonly found: readonly Peer[];
+  readonly previous: TunnelPlan | undefined;
+}
+
+/** Also starts the first handshake of each pair of keys, and renews those of idle peers, so that an old handshake means a fault. */
+const keepaliveSeconds = 25;
+
+/** Undefined if there is no peer with a key. */
+export function planTunnel(facts: TunnelFacts): TunnelPlan | undefined {
+  const { self, port, mtu, previous } = facts;
+  const keys = facts.keys.map(({ publicKey, slot }) => ({ publicKey, slot, port: port + slot }));
+  const others = facts.peers.filter(({ id, keys: theirs }) => id !== self && theirs.length > 0);
+  if (keys.length === 0 || others.length === 0) return undefined;
+  const hasSession = sessionsIn({ keys }, facts.found);
+  const sent = new Map(previous?.peers.map(({ host, send }) => [host, send]));
+  const peers = others.map(({ id, keys: theirs }): PlannedPeer => {
+    const pairs = pairsOf(keys, theirs);
+    const [newest, before] = [pairs.at(-1) as Pair, sent.get(id)];
+    // Invariant: a sender never goes back to an older key, which is withdrawn once it has left it.
+    const kept = pairs.find((pair) => before !== undefined && isSamePair(pair, before));
+    const send = hasSession(newest) ? newest : (kept ?? pairs.findLast(hasSession) ?? pairs[0]);
+    return {
+      host: id,
+      keys: theirs.map(({ endpoints, ...key }) => ({ ...key, endpoint: endpoints[0] })),
+      keepaliveSeconds,
+      send: send as Pair,
+    };
+  });
+  return { keys, mtu, peers };
+}
+
+/** The ids of the peers that have had a recent handshake with the keys that this host sends with. */
+export function reachedPeers(plan: TunnelPlan | undefined, found: readonly Peer[]): Set<string> {
+  if (plan === undefined) return new Set();
+  const hasSession = sessionsIn(plan, found);
+  return new Set(plan.peers.flatMap(({ host, send }) => (hasSession(send) ? host : [])));
+}
+
+/** Whether this host sends to the peer with an old key, its own or the peer's. */
+export function usesOldKey(plan: TunnelPlan, { keys, send }: PlannedPeer): boolean {
+  return !isSamePair(send, pairsOf(plan.keys, keys).at(-1) as Pair);
+}
+
+/** Without the peers that the kernel loses with this plan. If they or their device come back, they have no session. */
+export function stillIn(plan: TunnelPlan | undefined, found: readonly Peer[]): Peer[] {
+  const slots = new Set(plan?.keys.map(({ slot }) => String(slot)));
+  const keys = new Set(plan?.peers.flatMap((peer) => peer.keys.map(({ publicKey }) => publicKey)));
+  return found.filter(
+    ({ device, publicKey }) => slots.has(device.slice(-1)) && keys.has(publicKey),
+  );
+}
+
+type Pair = Pick<PlannedPeer['send'], 'ownKey' | 'peerKey'>;
+type Keys = readonly { readonly publicKey: string }[];
+
+/** Oldest first. */
+function pairsOf(own: Keys, theirs: Keys): Pair[] {
+  return own.flatMap(({ publicKey: ownKey }) =>
+    theirs.map(({ publicKey: peerKey }) => ({ ownKey, peerKey })),
+  );
+}
+
+function isSamePair(one: Pair, other: Pair): boolean {
+  return one.ownKey === other.ownKey && one.peerKey === other.peerKey;
+}
+
+function sessionsIn({ keys }: Pick<TunnelPlan, 'keys'>, found: readonly Peer[]) {
+  const devices = new Map(keys.map(({ publicKey, slot }) => [publicKey, outerDevice(slot)]));
+  const sessions = new Set(
+    found.flatMap(({ device, publicKey, status }) =>
+      status?.hasSession === true ? `${device} ${publicKey}` : [],
+    ),
+  );
+  return ({ ownKey, peerKey }: Pair): boolean => sessions.has(`${devices.get(ownKey)} ${peerKey}`);
+}

@@ -1,0 +1,206 @@
+// The tunnel of this host over time: follows its peers in the share, reads their handshakes, and plans again. A host without peers has no
+// key, no timer and no plan.
+
+import { atMost, type Time } from '@skein/basics';
+import {
+  noNetwork,
+  type AgentFault,
+  type ParsedRequestOf,
+  type Share,
+  type ShareNetwork,
+  type TunnelStatus,
+  type tunnelStatusContract,
+} from '@skein/contracts';
+import { tunnelNetns, type Kernel, type Peer } from '@skein/kernel';
+import type { TunnelPeer } from '@skein/share';
+import type { TunnelPlan } from '@skein/vxlan';
+import { FirstHandshakes } from './first-handshakes';
+import { keepEncrypted } from './kept-encryption';
+import { OwnKeys, type KeyStorage, type OwnKeysOptions } from './own-keys';
+import { planTunnel, reachedPeers, stillIn, usesOldKey } from './tunnel-plan';
+
+/** What outlives the agent and the boot. */
+export interface TunnelStorage extends KeyStorage {
+  readonly encrypted: readonly ShareNetwork[];
+  saveEncrypted(networks: readonly ShareNetwork[]): void;
+  readonly plan: TunnelPlan | undefined;
+  savePlan(plan: TunnelPlan | undefined): void;
+}
+
+export interface TunnelOptions extends OwnKeysOptions {
+  readonly netnsPrefix: string;
+  /** Of the WireGuard devices. */
+  readonly mtu: () => number;
+  readonly storage: TunnelStorage;
+  readonly kernel: Pick<Kernel, 'peers'>;
+  /** Awaited before the kernel is first read or changed. */
+  readonly onFirstShare?: (() => Promise<void>) | undefined;
+  /** The plan has changed without a new share. */
+  readonly onPlan: () => void;
+  readonly time: Pick<Time, 'after' | 'monotonicMs'>;
+}
+
+/** Between readings of the handshakes. While one is awaited, the pause is a part of the time since the last change. */
+const readEveryMs = { least: 15, most: 5_000, part: 1 / 4 } as const;
+
+export class Tunnel {
+  readonly #options: TunnelOptions;
+  readonly #keys: OwnKeys;
+  readonly #first: FirstHandshakes;
+  /** Undefined before the first share. */
+  #peers: readonly TunnelPeer[] | undefined;
+  #overruled: readonly ShareNetwork[] = [];
+  #found: readonly Peer[] = [];
+  #plan: TunnelPlan | undefined;
+  /** The plan that the kernel has, and when it got it. */
+  #programmed: TunnelPlan | undefined;
+  #programmedAt = 0;
+  #reached: ReadonlySet<string> = new Set();
+  readonly #waiting = new Set<() => void>();
+  #cancelReading: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(options: TunnelOptions) {
+    this.#options = options;
+    this.#keys = new OwnKeys(options, () => this.#replan() && options.onPlan());
+    this.#first = new FirstHandshakes(options.hostId, options.time);
+    this.#plan = options.storage.plan;
+  }
+
+  get plan(): TunnelPlan | undefined {
+    return this.#plan;
+  }
+
+  /** The kernel's peers, at most a few seconds old. */
+  get found(): readonly Peer[] {
+    return this.#found;
+  }
+
+  /** The ids of the peers with a recent handshake. */
+  get reached(): ReadonlySet<string> {
+    return this.#reached;
+  }
+
+  get faults(): AgentFault[] {
+    return this.#overruled.map(({ name }) => ({
+      vni: noNetwork,
+      code: 'encryption_kept',
+      message: `keeps network ${name} encrypted, although the registry does not: upgrade all managers, or run 'skein network update ${name} --encrypted'`,
+    }));
+  }
+
+  /** The share to program in place of this one (P9). */
+  guard(given: Share): Share {
+    const { storage } = this.#options;
+    const { share, encrypted, overruled } = keepEncrypted(given, storage.encrypted);
+    this.#overruled = overruled;
+    if (JSON.stringify(encrypted) !== JSON.stringify(storage.encrypted))
+      storage.saveEncrypted(encrypted);
+    return share;
+  }
+
+  /** Plans for the peers of a new share. Costs nothing if they are the same list as before. */
+  async follow(peers: readonly TunnelPeer[]): Promise<void> {
+    const { hostId, onFirstShare } = this.#options;
+    if (peers === this.#peers) return;
+    if (this.#peers === undefined) {
+      await onFirstShare?.();
+      if (peers.length > 0) await this.#read();
+    }
+    this.#peers = peers;
+    this.#keys.follow(peers.find(({ id }) => id === hostId));
+    this.#replan();
+  }
+
+  /** The kernel has got this plan. */
+  programmed(plan: TunnelPlan | undefined): void {
+    const { storage, time, onPlan } = this.#options;
+    if (plan === this.#programmed && plan === storage.plan) return;
+    this.#found = stillIn(plan, this.#found);
+    this.#programmed = plan;
+    this.#programmedAt = time.monotonicMs();
+    this.#noteHandshakes();
+    this.#readLater();
+    if (this.#first.endRestarts(plan) && this.#replan()) onPlan();
+    else storage.savePlan(plan);
+  }
+
+  async status(asked: ParsedRequestOf<typeof tunnelStatusContract>): Promise<TunnelStatus> {
+    const { port, storage } = this.#options;
+    await this.#awaitHandshakes(asked.peers, asked.waitMs);
+    const plan = this.#programmed ?? storage.plan;
+    const old = plan?.peers.filter((peer) => usesOldKey(plan, peer)) ?? [];
+    // A peer that is gone must not hold up a rotation.
+    return {
+      port,
+      keys: this.#keys.all,
+      unreached: asked.peers.filter((id) => !this.#reached.has(id)),
+      usesOldKeyWith: old.flatMap(({ host }) => (this.#first.hasFailed(host) ? [] : host)),
+      encrypted: storage.encrypted.map(({ id, timesDecrypted }) => ({ id, timesDecrypted })),
+    };
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#keys.stop();
+    this.#cancelReading?.();
+  }
+
+  async #awaitHandshakes(peers: readonly string[], waitMs: number): Promise<void> {
+    const isDone = () => peers.every((id) => this.#reached.has(id) || this.#first.hasFailed(id));
+    if (waitMs === 0 || isDone()) return;
+    let check = (): void => undefined;
+    const done = new Promise<void>((resolve) => (check = () => void (isDone() && resolve())));
+    this.#waiting.add(check);
+    await atMost(this.#options.time, waitMs, done);
+    this.#waiting.delete(check);
+  }
+
+  /** Returns whether the plan has changed. */
+  #replan(): boolean {
+    const { hostId: self, port, mtu } = this.#options;
+    const [peers = [], previous] = [this.#peers, this.#plan];
+    // P4: a registry that does not know encryption sends no peers.
+    if (peers.length === 0 && this.#overruled.length > 0) return false;
+    const facts = { self, port, mtu: mtu(), keys: this.#keys.all, peers, found: this.#found };
+    const plan = this.#first.withoutRestarting(planTunnel({ ...facts, previous }));
+    if (JSON.stringify(plan) === JSON.stringify(previous)) return false;
+    this.#plan = plan;
+    return true;
+  }
+
+  #noteHandshakes(): void {
+    this.#reached = reachedPeers(this.#programmed, this.#found);
+    this.#first.follow(this.#programmed, this.#reached);
+    for (const check of this.#waiting) check();
+  }
+
+  async #read(): Promise<void> {
+    const { kernel, netnsPrefix, logger } = this.#options;
+    try {
+      this.#found = await kernel.peers(tunnelNetns(netnsPrefix));
+    } catch (thrown) {
+      logger.warn({ fault: String(thrown) }, 'failed to read the handshakes of the tunnel');
+    }
+  }
+
+  #readLater(): void {
+    const { time, onPlan } = this.#options;
+    const plan = this.#programmed;
+    this.#cancelReading?.();
+    if (plan === undefined || this.#isStopped) return;
+    const isSettled = plan.peers.every(
+      (peer) => this.#reached.has(peer.host) && !usesOldKey(plan, peer),
+    );
+    const { least, most, part } = readEveryMs;
+    const soonMs = Math.max(least, (time.monotonicMs() - this.#programmedAt) * part);
+    const read = async (): Promise<void> => {
+      await this.#read();
+      this.#noteHandshakes();
+      this.#first.restartOverdue();
+      if (this.#replan()) onPlan();
+      this.#readLater();
+    };
+    this.#cancelReading = time.after(isSettled ? most : Math.min(most, soonMs), () => void read());
+  }
+}

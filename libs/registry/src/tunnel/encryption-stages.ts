@@ -1,0 +1,145 @@
+// Takes a network through the stages of turning encryption on or off. Each begins when all hosts of the network have confirmed the one
+// before, so two hosts are never more than one stage apart, and no frame is lost. The stage is in the network's record, so the next active
+// replica continues.
+
+import { atMost, type Time } from '@skein/basics';
+import { keys, storedNetwork, type NetworkRecord, type TunnelStatus } from '@skein/contracts';
+import { Deadline, type Logger } from '@skein/messaging';
+import type { Store } from '@skein/store-client';
+import type { Feeds, Programmed } from '../feeds/feeds';
+import type { Fence } from '../ports';
+import type { NetworkEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+import { Rounds } from './rounds';
+import type { Handshakes } from './tunnel-status';
+
+export interface EncryptionStagesOptions {
+  readonly store: Store;
+  readonly view: FreshView;
+  readonly feeds: Feeds;
+  readonly handshakes: Handshakes;
+  readonly fence: Fence;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+type Awaited = Omit<Programmed, 'faults'>;
+
+/** For the hosts, in one round. */
+const roundMs = 1_000;
+const catchUpMs = 2_000;
+
+export class EncryptionStages {
+  readonly #options: EncryptionStagesOptions;
+  readonly #rounds: Rounds;
+  /** By network id: what its stage waited for in the last round. */
+  readonly #awaited = new Map<string, Awaited>();
+  #unsubscribe: (() => void) | undefined;
+
+  constructor(options: EncryptionStagesOptions) {
+    this.#options = options;
+    this.#rounds = new Rounds('change the encryption of networks', () => this.#round(), options);
+  }
+
+  start(): void {
+    const { view } = this.#options;
+    let seen: number | undefined;
+    const follow = (): void => {
+      if (seen === view.networkChanges) return;
+      seen = view.networkChanges;
+      if (this.#changing().length > 0) this.#rounds.wake();
+    };
+    this.#unsubscribe = view.onChange(follow);
+    follow();
+  }
+
+  stop(): void {
+    this.#unsubscribe?.();
+    this.#rounds.stop();
+  }
+
+  /** Waits until the network has passed its stages. Returns it, and otherwise also the hosts that it waits for. */
+  async passed(known: NetworkEntry, waitMs: number): Promise<Awaited & { network: NetworkEntry }> {
+    const { view, time } = this.#options;
+    const current = (): NetworkEntry => {
+      const network = view.state.network(known.id);
+      return network !== undefined && network.revision > known.revision ? network : known;
+    };
+    const hasPassed = (): boolean => current().encryptionStage === undefined;
+    let unsubscribe = (): void => undefined;
+    const passing = new Promise<void>((resolve) => {
+      unsubscribe = view.onChange(() => void (hasPassed() && resolve()));
+    });
+    this.#rounds.wake();
+    if (!hasPassed()) await atMost(time, waitMs, passing);
+    unsubscribe();
+    const awaited = hasPassed() ? undefined : this.#awaited.get(known.id);
+    return { behind: [], ...awaited, network: current() };
+  }
+
+  /** Invariant (P9): after a restore, the networks that a host keeps encrypted are encrypted again before any share is sent. */
+  async restore(reported: TunnelStatus['encrypted']): Promise<void> {
+    const { view } = this.#options;
+    for (const { id, timesDecrypted } of reported) {
+      const network = view.state.network(id);
+      if (network === undefined || (network.timesDecrypted ?? 0) > (timesDecrypted ?? 0)) continue;
+      const isEncrypted = network.encrypted && (network.encryptionStage ?? 'closing') === 'closing';
+      if (isEncrypted && network.timesDecrypted === timesDecrypted) continue;
+      const change = { encrypted: true, encryptionStage: 'closing', timesDecrypted } as const;
+      if (!(await this.#commit(network, { ...change, encryptedSince: undefined })))
+        throw new Error(`Network ${network.name} has changed meanwhile`);
+    }
+  }
+
+  #changing(): NetworkEntry[] {
+    return this.#options.view.state.networks().filter(({ encryptionStage }) => encryptionStage);
+  }
+
+  async #round(): Promise<boolean> {
+    if (!this.#options.view.isRestored)
+      await Promise.all(this.#changing().map((network) => this.#advance(network)));
+    return this.#changing().length > 0;
+  }
+
+  async #advance(network: NetworkEntry): Promise<void> {
+    const { view, feeds, handshakes, time } = this.#options;
+    const { id, revision, encrypted, encryptionStage: stage } = network;
+    const hosts = () => hostsOf(view, id);
+    const { faults: _, ...programmed } = await (encrypted && stage === 'preparing'
+      ? handshakes.programmed(id, hosts, { from: hosts(), revision, waitMs: roundMs })
+      : feeds.programmed(id, hosts, revision, roundMs));
+    // Invariant (P9): a host that is down has confirmed nothing, and its containers may still send.
+    const down = hosts().filter((host) => view.state.host(host)?.state === 'down');
+    const behind = [...new Set([...programmed.behind, ...down])].sort();
+    if (behind.length > 0) return void this.#awaited.set(id, { ...programmed, behind });
+    this.#awaited.delete(id);
+    const next = encrypted
+      ? ({ preparing: 'moving', moving: 'closing', closing: undefined } as const)
+      : ({ closing: 'moving', moving: 'preparing', preparing: undefined } as const);
+    const encryptionStage = stage && next[stage];
+    const encryptedSince =
+      encrypted && !encryptionStage ? { at: time.wallMs(), revision: view.revision } : undefined;
+    await this.#commit(network, { encryptionStage, encryptedSince });
+  }
+
+  async #commit({ revision: value, ...record }: NetworkEntry, change: Partial<NetworkRecord>) {
+    const { store, view, fence } = this.#options;
+    const key = keys.network(record.id);
+    const { succeeded, revision } = await store.txn({
+      compare: [fence(), { key, target: 'modRevision', operator: '=', value }],
+      success: [
+        { type: 'put', key, value: JSON.stringify(storedNetwork({ ...record, ...change })) },
+      ],
+    });
+    if (succeeded) await view.demandReached(revision, Deadline.after(catchUpMs));
+    return succeeded;
+  }
+}
+
+/** The hosts that may send frames of the network. Detached endpoints whose addresses are still held count too: their containers may still run. */
+export function hostsOf({ state, detachments }: FreshView, id: string): string[] {
+  const holding = [...detachments.values()].flatMap(({ networkId, host }) =>
+    networkId === id ? (host ?? []) : [],
+  );
+  return [...new Set([...state.participantsOf(id).keys(), ...state.entryHostsOf(id), ...holding])];
+}
