@@ -366,8 +366,8 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       const given = (await h3.run('inspect', '-f', format, 'r1', 'r2')).split('\n');
       expect(given).toEqual(['10.80.0.208', '10.80.0.99']);
       expect(await docker.unreached('h1', 'one', '10.80.0.208')).toEqual([]);
-      const useless = await h3.try(...create, '-o', 'encrypted', 'other');
-      expect(useless.stderr).toContain('unsupported option -o encrypted');
+      const useless = await h3.try(...create, '-o', 'parent', 'other');
+      expect(useless.stderr).toContain('unsupported option -o parent');
       await h3.run('rm', '-f', 'r1', 'r2');
       await h3.run('network', 'rm', 'part');
     },

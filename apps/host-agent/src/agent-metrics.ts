@@ -5,7 +5,7 @@ import type { HostAgent } from './host-agent';
 
 export function measureAgent(
   meter: Meter,
-  agent: Pick<HostAgent, 'status' | 'dropped' | 'flows'>,
+  agent: Pick<HostAgent, 'status' | 'dropped' | 'flows' | 'tunnel' | 'programmer'>,
 ): void {
   const status = () => agent.status({ rows: false });
   meter.gauge('programmedRevision', async () => (await status()).programmed);
@@ -24,6 +24,17 @@ export function measureAgent(
   meter.gauge('flowsMissed', () =>
     agent.flows.tables.map(([network, { missed }]) => [{ network }, missed] as const),
   );
+  meter.gauge('tunnelPeers', () => {
+    const { plan, reached } = agent.tunnel;
+    if (plan === undefined) return [];
+    const down = new Set(agent.programmer.share.hosts.flatMap(({ id, live }) => (live ? [] : id)));
+    const stateOf = (id: string) =>
+      reached.has(id) ? 'connected' : down.has(id) ? 'down' : 'stale';
+    return (['connected', 'stale', 'down'] as const).map(
+      (state) =>
+        [{ state }, plan.peers.filter(({ host }) => stateOf(host) === state).length] as const,
+    );
+  });
   meter.gauge('members', async () => {
     const counts = new Map<string, number>();
     for (const { state } of (await status()).members) {

@@ -4,6 +4,7 @@ import { idSchema, nameSchema } from '@skein/contracts';
 import { readOwnFile } from '@skein/machine';
 import { parseAddress } from '@skein/ip';
 import { commaList, oneOf, wholeNumber } from '@skein/service-boot';
+import { defaultTunnelPort } from '@skein/share';
 import * as z from 'zod';
 import { isGossipKey } from './membership/gossip-keys';
 
@@ -35,6 +36,8 @@ export const hostAgentConfigSchema = z.object({
   /** A file with such keys, one per line, read again when it changes. Takes precedence over `gossipKeys`. */
   gossipKeysFile: z.string().optional(),
   vxlanPort: wholeNumber({ min: 1, max: 65_535 }).default(4_789),
+  /** The first of the two UDP ports of WireGuard. */
+  tunnelPort: wholeNumber({ min: 1, max: 65_534 }).default(defaultTunnelPort),
   netnsPrefix: z
     .string()
     .regex(/^[a-z][a-z0-9-]{0,31}$/, 'expected a–z 0–9 -, at most 32, a letter first')

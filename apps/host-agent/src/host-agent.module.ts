@@ -1,4 +1,4 @@
-// The module of the agent. `Runtimes`, `NameFeed` and `UnsavedFiles` come from service.ts, since they start before NATS is reachable.
+// The module of the agent. `Runtimes`, `NameFeed`, `TunnelStart` and `UnsavedFiles` come from service.ts: they start before NATS is reachable.
 
 import { Inject, Module } from '@nestjs/common';
 import { Programmer } from '@skein/agent';

@@ -18,6 +18,7 @@ import {
   Reconciler,
   statusRows,
   tryKernel,
+  Tunnel,
   type Names,
   type Repair,
 } from '@skein/agent';
@@ -37,6 +38,7 @@ import { resolverPrefix } from '@skein/names';
 import { systemTime } from '@skein/machine';
 import { receivedIn, spoofedIn, strangersIn } from '@skein/vxlan';
 import { CONFIG, LOGGER } from '@skein/service-boot';
+import { tunnelMtuOf } from '@skein/share';
 import { isNamespace } from '@skein/netlink';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
@@ -50,6 +52,7 @@ import { hasIpv6, probeSockets } from './overlay-probes';
 import { PublicAddress } from './sites/public-address';
 import { isOfRuntime, Runtimes } from './runtimes/runtimes';
 import { serveStatus } from './status-socket';
+import { TunnelStart } from './tunnel-start';
 import { tunnelCheck, Underlay } from './underlay';
 import { UnsavedFiles } from './unsaved-files';
 import { HostServices } from './uplink/host-services';
@@ -69,6 +72,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #ledger: EndpointLedger;
   readonly serviceLedger: ServiceLedger;
   readonly flows: FlowCollector;
+  readonly tunnel: Tunnel;
   readonly #gossip: Gossip;
   readonly #heartbeats: HeartbeatLoop;
   readonly #guard: LeaseGuard;
@@ -87,13 +91,15 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     @Inject(Runtimes) runtimes: Runtimes,
     @Inject(NameFeed) names: NameFeed,
     @Inject(UnsavedFiles) unsaved: UnsavedFiles,
+    @Inject(TunnelStart) private readonly tunnelStart: TunnelStart,
   ) {
     const { hostId, bootId, vtep, vxlanPort, netnsPrefix, netnsDir, identityDir } = config;
     this.#config = config;
     this.#messenger = messenger;
     this.#logger = logger;
     this.#runtimes = runtimes;
-    this.#kernel = new AnnouncingKernel({ netnsDir, netnsPrefix }, logger);
+    const { privateKeyOf } = tunnelStart.folder;
+    this.#kernel = new AnnouncingKernel({ netnsDir, netnsPrefix, privateKeyOf }, logger);
     this.#names = names;
     this.#prober = new Prober({
       self: hostId,
@@ -139,6 +145,14 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       ...{ hostId, netnsPrefix, kernel: this.#kernel, time: systemTime, logger },
       share: () => this.#programmer.share,
     });
+    this.tunnel = new Tunnel({
+      ...{ hostId, netnsPrefix, messenger, kernel: this.#kernel, time: systemTime, logger },
+      port: config.tunnelPort,
+      mtu: () => tunnelMtuOf({ vtep, underlayMtu: this.#underlay.mtu }),
+      storage: tunnelStart.folder,
+      onFirstShare: () => tunnelStart.end(),
+      onPlan: () => this.#programmer.replan(),
+    });
     const tunnelFaults = tunnelCheck(vtep);
     this.#reconciler = new Reconciler({
       settings: { ...settings, hasProbes: hasIpv6(), anycast: [resolverPrefix] },
@@ -155,6 +169,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       reconcileMs: config.reconcileMs,
       time: systemTime,
       reconciler: this.#reconciler,
+      tunnel: this.tunnel,
       onRepair: (repair) => this.#reportRepair(repair),
       onTaken: () => this.#runtimes.shareChanged(),
       onProgrammed: () => this.#guard.refresh().then(() => this.#hostServices.programmed()),
@@ -165,6 +180,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       },
       hostFaults: () => [
         ...tunnelFaults(),
+        ...this.tunnel.faults,
         ...unsaved.faults,
         ...this.#hostServices.faults,
         ...this.#ledger.faults(),
@@ -229,10 +245,11 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     this.#hostServices.stop();
     this.#programmer.stop();
     this.flows.stop();
+    this.tunnel.stop();
     this.#watch.stop();
     this.#prober.stop();
     this.#names.stop();
-    await Promise.all([this.#gossip.stop(), this.#kernel.close()]);
+    await Promise.all([this.#gossip.stop(), this.tunnelStart.end(), this.#kernel.close()]);
   }
 
   get programmer(): Programmer {

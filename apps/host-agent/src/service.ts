@@ -7,6 +7,7 @@ import { HostAgentModule } from './host-agent.module';
 import { identify } from './identity/identify';
 import { NameFeed } from './names/name-feed';
 import { Runtimes } from './runtimes/runtimes';
+import { TunnelStart } from './tunnel-start';
 import { UnsavedFiles } from './unsaved-files';
 
 export const hostAgent = service({
@@ -19,15 +20,17 @@ export const hostAgent = service({
     const names = new NameFeed(config, logger);
     const [runtimes] = await Promise.all([Runtimes.start(config, logger, names), names.start()]);
     await tellSystemd(logger);
-    return { runtimes, names, unsaved: new UnsavedFiles(systemTime, logger) };
+    const unsaved = new UnsavedFiles(systemTime, logger);
+    return { runtimes, names, unsaved, tunnel: new TunnelStart(config, unsaved, logger) };
   },
   identify,
-  module: (_config, _parts, { runtimes, names, unsaved }) => ({
+  module: (_config, _parts, { runtimes, names, unsaved, tunnel }) => ({
     module: HostAgentModule,
     providers: [
       { provide: Runtimes, useValue: runtimes },
       { provide: NameFeed, useValue: names },
       { provide: UnsavedFiles, useValue: unsaved },
+      { provide: TunnelStart, useValue: tunnel },
     ],
   }),
 });

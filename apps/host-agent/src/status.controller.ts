@@ -7,6 +7,7 @@ import {
   agentTrafficContract,
   reportEndpointsContract,
   reportServicesContract,
+  tunnelStatusContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { Serve } from '@skein/service-boot';
@@ -29,6 +30,11 @@ export class AgentStatusController {
   @Serve(agentFlowsContract)
   flows({ networkId }: ParsedRequestOf<typeof agentFlowsContract>) {
     return this.agent.flows.report(networkId);
+  }
+
+  @Serve(tunnelStatusContract)
+  tunnelStatus(request: ParsedRequestOf<typeof tunnelStatusContract>) {
+    return this.agent.tunnel.status(request);
   }
 
   @Serve(reportEndpointsContract)

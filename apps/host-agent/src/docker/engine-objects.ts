@@ -2,6 +2,7 @@
 // attach to, and tells the registry which networks of Compose this engine still has. It has its own loop, since containers wait for it.
 
 import {
+  creationOf,
   declareNetworkContract,
   goesWithLastUser,
   SkeinError,
@@ -248,7 +249,11 @@ export async function declareNetwork(
 ): Promise<WantedNetwork> {
   const { network: declared } = await ask(
     ({ messenger }, timeoutMs) =>
-      messenger.request(declareNetworkContract, { host, network }, { timeoutMs }),
+      messenger.request(
+        declareNetworkContract,
+        { host, network: creationOf(network) },
+        { timeoutMs },
+      ),
     deadline,
   );
   const isKnown = () => enrolment.networks?.some(({ id }) => id === declared.id) === true;

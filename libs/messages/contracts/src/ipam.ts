@@ -72,7 +72,7 @@ export const createNetworkContract = defineContract({
   idempotent: false,
 });
 /** The request that creates this network. */
-export function creationOf(spec: NetworkSpec) {
+export function creationOf<Spec extends Pick<NetworkSpec, 'encrypted'>>(spec: Spec) {
   return spec.encrypted === true ? { ...spec, needsEncryption: true as const } : spec;
 }
 export const deleteNetworkContract = defineContract({

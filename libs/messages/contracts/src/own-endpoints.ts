@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { sharedOptionsShape } from '@skein/share';
 import { defineContract } from './contract';
 import { endpointFaultSchema, networkFaultSchema } from './faults';
-import { networkSpecSchema } from './ipam';
+import { createNetworkContract } from './ipam';
 import { longListReply, longListRequest } from './long-list';
 import {
   addressSchema,
@@ -171,7 +171,7 @@ export const declareNetworkContract = defineContract({
   verb: 'declare-network',
   description:
     'Creates a network for the container engine of the requesting host. Returns an existing network with the same name and subnets.',
-  request: z.strictObject({ host: idSchema, network: networkSpecSchema }),
+  request: z.strictObject({ host: idSchema, network: createNetworkContract.request }),
   speaker,
   reply: z.object({ network: networkRecordSchema }),
   idempotent: true,

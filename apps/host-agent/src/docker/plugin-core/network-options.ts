@@ -47,11 +47,15 @@ const readers: Readonly<Record<string, Reader>> = {
   mtu: wholeNumber('mtu', '576 to 65485'),
   label: { expected: 'NAME=VALUE', read: labelOf },
   ...Object.fromEntries(hostNames.map((name) => [name, hostReader(name)])),
+  // As in Swarm, it needs no value, and any value turns it on. But `false` turns it off.
+  encrypted: { ...onOrOff, read: (text) => parseSwitch(text) ?? true },
 };
 
-/** Docker's own names for two of the options. */
+/** Docker's own names for some of the options. */
 const aliases = new Map([
   ['comdockernetworkdrivermtu', 'mtu'],
+  ['comdockernetworkdriverencrypted', 'encrypted'],
+  ['secure', 'encrypted'],
   ['iprange', 'range'],
 ]);
 const flagOf = (name: string): string => name.replace(/[A-Z]/g, '-$&').toLowerCase();

@@ -206,9 +206,9 @@ describe('a network object', () => {
     ],
     [
       'has an unsupported option',
-      { net: 'web', encrypted: '' },
+      { net: 'web', parent: 'eth0' },
       [own],
-      'invalid_request: unsupported option -o encrypted',
+      'invalid_request: unsupported option -o parent',
     ],
     ['has a wrong value', { net: 'web', services: 'ipvs' }, [own], 'expected dns or vip'],
     [

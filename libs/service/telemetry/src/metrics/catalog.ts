@@ -224,6 +224,12 @@ export const catalog = {
     [],
     'Dropped VXLAN frames that no tunnel of a member host has sent.',
   ),
+  tunnelPeers: gauge(
+    'skein_tunnel_peers',
+    ['host-agent'],
+    ['state'],
+    'Peers in the tunnel: `connected`, `down`, or `stale` without a handshake for three minutes.',
+  ),
   members: gauge(
     'skein_gossip_members',
     ['host-agent'],
