@@ -13,6 +13,7 @@ import { registerBenchCommands } from './bench-commands';
 import { registerJoinCommands } from './join-commands';
 import { loadLab } from './load-lab';
 import { mtuOrAuto, withNetworkOptions } from './network-options';
+import { registerPolicyCommands } from './policy-commands';
 import { registerProofCommands } from './proof-commands';
 import { registerOperatorCommands } from './operator-commands';
 import { registerTokenCommands } from './token-commands';
@@ -41,6 +42,7 @@ export async function makeProgram(wanted?: string): Promise<SkeinCommand> {
     networks,
     endpoints,
     registerServiceCommands,
+    registerPolicyCommands,
     hosts,
     registerTokenCommands,
     registerContextCommands,

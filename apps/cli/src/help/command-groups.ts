@@ -3,7 +3,16 @@
 import { Help, type Command } from 'commander';
 
 export const commandGroups: Readonly<Record<string, readonly string[]>> = {
-  'Everyday commands:': ['network', 'service', 'endpoint', 'status', 'top', 'doctor', 'help'],
+  'Everyday commands:': [
+    'network',
+    'service',
+    'policy',
+    'endpoint',
+    'status',
+    'top',
+    'doctor',
+    'help',
+  ],
   'Set up and manage a cluster:': ['init', 'join', 'leave', 'host', 'cluster', 'token', 'context'],
   'Look into a problem:': ['explain', 'flows', 'address', 'events'],
   'Try Skein on this machine:': ['demo', 'up', 'down', 'container', 'exec'],

@@ -18,6 +18,7 @@ import { NetworkDefaultsController } from './network-defaults.controller';
 import { NetworksController } from './networks.controller';
 import { ReachabilityController } from './reachability.controller';
 import { ReplicasController } from './replicas.controller';
+import { PoliciesController } from './policies.controller';
 import { PortsController } from './ports.controller';
 import { ServicesController } from './services.controller';
 import { TokensController } from './tokens.controller';
@@ -31,6 +32,7 @@ export const apiControllers = [
   ServicesController,
   PortsController,
   FlowsController,
+  PoliciesController,
   HostsController,
   ManagersController,
   ReachabilityController,

@@ -1,8 +1,10 @@
-// Attaches and detaches endpoints, for users and for the container runtimes of hosts, declares services and publishes their ports.
+// Attaches and detaches endpoints, for users and for the container runtimes of hosts, declares services, publishes their ports, and
+// changes the rules of networks.
 
 import { Controller, Inject, UseGuards } from '@nestjs/common';
 import {
   attachOwnContract,
+  changePolicyContract,
   createEndpointsContract,
   createEndpointsEachContract,
   declareServiceContract,
@@ -12,6 +14,7 @@ import {
   gatheredAttachesContract,
   updateEndpointContract,
   updateNetworkContract,
+  policyContract,
   publishPortsContract,
   unpublishPortsContract,
   updateServiceContract,
@@ -105,6 +108,16 @@ export class RegistryEndpointsController {
   @Serve(unpublishPortsContract, { role: 'active' })
   unpublish(request: ParsedRequestOf<typeof unpublishPortsContract>, context: RequestContext) {
     return this.current.domain.ports.unpublish(request, context);
+  }
+
+  @Serve(policyContract, { role: 'active' })
+  policy({ network }: ParsedRequestOf<typeof policyContract>, context: RequestContext) {
+    return this.current.domain.policies.get(network, context);
+  }
+
+  @Serve(changePolicyContract, { role: 'active' })
+  changePolicy(request: ParsedRequestOf<typeof changePolicyContract>, context: RequestContext) {
+    return this.current.domain.policies.change(request, context);
   }
 
   @Serve(withdrawServiceContract, { role: 'active' })

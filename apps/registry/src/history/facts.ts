@@ -14,6 +14,8 @@ import {
   networkDeletedEvent,
   networkUpdatedEvent,
   parseStateKey,
+  policyChangedEvent,
+  type PolicyRecord,
   servicePublishedEvent,
   serviceUnpublishedEvent,
   type PortsRecord,
@@ -30,7 +32,7 @@ import {
   type StoreEvent,
 } from '@skein/contracts';
 import { changeOf } from '@skein/registry';
-import { canonicalJson, formatPort } from '@skein/share';
+import { canonicalJson, formatPort, ruleDifference, ruleText } from '@skein/share';
 
 export interface Fact {
   readonly revision: number;
@@ -71,6 +73,7 @@ function readFacts(revision: RevisionEvents): Fact[] {
 function factOf(event: StoreEvent): FactContent | FactContent[] | null {
   if (event.kv.key.startsWith(keys.allPorts)) return portFacts(read<PortsRecord>(event));
   if (event.kv.key.startsWith(keys.allServices)) return serviceFact(read<ServiceRecord>(event));
+  if (event.kv.key.startsWith(keys.policies)) return policyFacts(read<PolicyRecord>(event));
   switch (parseStateKey(event.kv.key).kind) {
     case 'network':
       return networkFact(read<NetworkRecord>(event));
@@ -153,6 +156,22 @@ function portFacts({ before, after }: Change<PortsRecord>): FactContent[] {
     ...factOfOnly(serviceUnpublishedEvent, before, after),
     ...factOfOnly(servicePublishedEvent, after, before),
   ];
+}
+
+const rulesOfEvent = 100;
+
+/** The record is deleted only with its network. */
+function policyFacts({ before, after }: Change<PolicyRecord>): FactContent[] {
+  if (after === undefined) return [];
+  const { networkId, cause } = after;
+  const { added, removed } = ruleDifference(before?.rules ?? [], after.rules);
+  const length = Math.ceil(Math.max(added.length, removed.length) / rulesOfEvent);
+  return Array.from({ length }, (_, at) => {
+    const part = (rules: typeof added) =>
+      rules.slice(at * rulesOfEvent, (at + 1) * rulesOfEvent).map(ruleText);
+    const facts = { networkId, added: part(added), removed: part(removed), request: cause.request };
+    return { event: policyChangedEvent, subject: networkId, facts };
+  });
 }
 
 function serviceFact({ before, after }: Change<ServiceRecord>): FactContent | null {

@@ -182,6 +182,7 @@ export function planNetworkDeletion(
         keys.network(id),
         keys.networkName(name),
         keys.vni(vni),
+        keys.policy(id),
         keys.actor(networkActorKind, id),
       ].map((key): Operation => ({ type: 'delete', key })),
       ...spans.map((key): Operation => ({ type: 'delete', key, prefix: true })),

@@ -36,6 +36,7 @@ export interface Keyspace {
   endpointNames(networkId: string): string;
   service(networkId: string, name: string): string;
   services(networkId: string): string;
+  policy(networkId: string): string;
   detachment(networkId: string, endpointId: string): string;
   detachments(networkId: string): string;
   idempotency(key: string): string;

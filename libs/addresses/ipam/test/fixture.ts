@@ -35,6 +35,7 @@ export const keys: Keyspace = {
   services: (id) => `/service/${id}/`,
   detachment: (id, endpointId) => `/detachment/${id}/${endpointId}`,
   detachments: (id) => `/detachment/${id}/`,
+  policy: (id) => `/policy/${id}`,
   idempotency: (key) => `/idempotency/${key}`,
   actor: (kind, id) => `/actor/${kind}/${id}`,
 };

@@ -4,6 +4,7 @@ import { serviceOptionsSchema } from '@skein/share';
 import * as z from 'zod';
 import { defineEvent, subjectPrefix, type EventContract } from './contract';
 import { idSchema, revisionSchema, timeSchema } from './names';
+import { ruleTextSchema } from './policies';
 
 const committed = { revision: revisionSchema, at: timeSchema };
 
@@ -124,6 +125,17 @@ export const serviceUnpublishedEvent = defineEvent({
   body: portsBody,
 });
 
+/** A rule that has changed is in both lists. Large changes are split into several events of one revision. */
+export const policyChangedEvent = defineEvent({
+  noun: 'policy',
+  verb: 'changed',
+  body: networkBody.omit({ name: true }).extend({
+    added: z.array(ruleTextSchema),
+    removed: z.array(ruleTextSchema),
+    request: z.string(),
+  }),
+});
+
 const hostBody = z.object({ ...committed, hostId: idSchema, reason: z.string().optional() });
 export const hostUpEvent = defineEvent({ noun: 'host', verb: 'up', body: hostBody });
 export const hostDownEvent = defineEvent({ noun: 'host', verb: 'down', body: hostBody });
@@ -149,7 +161,7 @@ export const kernelRepairedEvent = defineEvent({
   }),
 });
 
-const historyNouns = ['network', 'endpoint', 'service', 'host', 'history'];
+const historyNouns = ['network', 'endpoint', 'service', 'policy', 'host', 'history'];
 
 /** Whether the history includes events of this type. Others are published but not stored. */
 export function isInHistory(type: string): boolean {

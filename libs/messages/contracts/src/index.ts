@@ -37,6 +37,7 @@ export * from './registry';
 export * from './first-release';
 export * from './services';
 export * from './ports';
+export * from './policies';
 export * from './own-endpoints';
 export * from './docker-swarm';
 export * from './access';

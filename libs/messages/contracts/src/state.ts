@@ -7,6 +7,7 @@ import {
   sharedPortSchema,
   hostOptionsSchema,
   publicKeySchema,
+  policyRuleSchema,
   publishedPortSchema,
   serviceOptionsSchema,
   storedStageSchema,
@@ -55,6 +56,9 @@ export const keys = {
   /** The published ports of a service. */
   ports: (networkId: string, name: string) => `${stateRoot}ports/${networkId}/${name}`,
   allPorts: `${stateRoot}ports/`,
+  /** All rules of a network. */
+  policy: (networkId: string) => `${stateRoot}policy/${networkId}`,
+  policies: `${stateRoot}policy/`,
   /** Ids without an endpoint that may still hold addresses. */
   detachment: (networkId: string, endpointId: string) =>
     `${stateRoot}detachment/${networkId}/${endpointId}`,
@@ -403,6 +407,15 @@ export const portsRecordSchema = z.object({
   cause: causeSchema,
 });
 export type PortsRecord = z.output<typeof portsRecordSchema>;
+
+export const policyRecordSchema = z.object({
+  networkId: idSchema,
+  /** Sorted by name. */
+  rules: z.array(policyRuleSchema),
+  /** The last change. */
+  cause: causeSchema,
+});
+export type PolicyRecord = z.output<typeof policyRecordSchema>;
 
 export const endpointNameRecordSchema = z.object({ endpointId: idSchema });
 

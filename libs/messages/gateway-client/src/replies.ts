@@ -7,6 +7,7 @@ import type {
   alarmsContract,
   auditContract,
   changeMembersContract,
+  changePolicyContract,
   changeRoleContract,
   clearAlarmContract,
   BackupSchedule,
@@ -43,6 +44,7 @@ import type {
   networkDefaultsContract,
   NetworkFault,
   NetworkView,
+  policyContract,
   publishPortsContract,
   rangeContract,
   reachabilityContract,
@@ -111,6 +113,7 @@ export interface GetReplies {
   '/v1/networks/{network}/endpoints/{endpoint}': EndpointView;
   '/v1/networks/{network}/flows': FlowList;
   '/v1/networks/{network}/policy/suggestion': ReplyOf<typeof suggestPolicyContract>;
+  '/v1/networks/{network}/policy': ReplyOf<typeof policyContract>;
   '/v1/networks/{network}/services': ReplyOf<typeof listServicesContract>;
   '/v1/networks/{network}/services/{service}': ServiceView;
   '/v1/reachability': ReplyOf<typeof reachabilityContract>;
@@ -147,6 +150,8 @@ export interface PostReplies {
   '/v1/managers:secrets': { readonly secrets: unknown };
   '/v1/networks': NetworkView;
   '/v1/networks/{network}/endpoints': AttachedEndpoint;
+  '/v1/networks/{network}/policy': ReplyOf<typeof changePolicyContract>;
+  '/v1/networks/{network}/policy/rules': ReplyOf<typeof changePolicyContract>;
   '/v1/networks/{network}/services': ServiceView;
   '/v1/networks/{network}/services/{service}/ports': ReplyOf<typeof publishPortsContract>;
   '/v1/networks/{network}/subnets': NetworkView;
@@ -183,6 +188,7 @@ export interface DeleteReplies {
   '/v1/leases/{lease}': ReplyOf<typeof revokeLeaseContract>;
   '/v1/networks/{network}': ReplyOf<typeof deleteNetworkContract>;
   '/v1/networks/{network}/endpoints/{endpoint}': ReplyOf<typeof deleteEndpointContract>;
+  '/v1/networks/{network}/policy/rules': ReplyOf<typeof changePolicyContract>;
   '/v1/networks/{network}/services/{service}': Changed;
   '/v1/networks/{network}/services/{service}/ports': ReplyOf<typeof publishPortsContract>;
   '/v1/tokens/{token}': Changed;

@@ -27,7 +27,7 @@ export {
   usedAddressesOf,
 } from './items';
 export * from './policy';
-export { matches, type SelectedFacts } from './policy-match';
+export { matches, unmatchedSelectors, type SelectedFacts } from './policy-match';
 export * from './policy-text';
 export * from './policy-verdict';
 export * from './port-text';

@@ -46,6 +46,20 @@ export function groupsOf(rules: Iterable<PolicyRule>): Map<string, GroupSelector
   return groups;
 }
 
+/** The keys of the selectors that match none of the endpoints. */
+export function unmatchedSelectors(
+  rules: Iterable<PolicyRule>,
+  endpoints: Iterable<SelectedFacts>,
+): string[] {
+  const groups = groupsOf(rules);
+  const index = new SelectorIndex(groups);
+  for (const endpoint of endpoints) {
+    if (groups.size === 0) break;
+    for (const key of index.keysOf(endpoint)) groups.delete(key);
+  }
+  return [...groups.keys()].sort();
+}
+
 type Keyed = readonly [key: string, selector: GroupSelector];
 
 /** Finds the selectors of an endpoint without trying all of them. */

@@ -238,6 +238,18 @@ export function effectOf({ from, to, ports }: UnnamedRule): string {
   return canonicalJson([from, to, ports]);
 }
 
+/** A rule that has changed is in both lists. */
+export function ruleDifference(before: readonly PolicyRule[], after: readonly PolicyRule[]) {
+  const only = (own: readonly PolicyRule[], others: readonly PolicyRule[]): PolicyRule[] => {
+    const byName = new Map(others.map((rule) => [rule.name, rule]));
+    return own.filter((rule) => {
+      const other = byName.get(rule.name);
+      return other !== rule && (other === undefined || effectOf(other) !== effectOf(rule));
+    });
+  };
+  return { added: only(after, before), removed: only(before, after) };
+}
+
 /** Such as `web-to-db-5432`, with a number if that is taken. */
 export function newRuleName(rule: UnnamedRule, taken: { has(name: string): boolean }): string {
   const short = (text: string, length: number): string =>
@@ -255,6 +267,10 @@ export function newRuleName(rule: UnnamedRule, taken: { has(name: string): boole
 export function ruleText({ name, from, to, ports }: PolicyRule): RuleText {
   const sides = { from: selectorKey(from), to: selectorKey(to) };
   return { name, ...sides, ...(ports && { ports: ports.map(formatRulePort) }) };
+}
+
+export function ruleLine({ name, from, to, ports }: RuleText): string {
+  return `${name}: from ${from} to ${to}${ports === undefined ? '' : `, port ${ports.join(' ')}`}`;
 }
 
 /** A file for `skein policy apply`, in YAML. */

@@ -10,7 +10,7 @@ export const policyLimits = {
   portsOfRule: 64,
   labelsOfSelector: 8,
   /** As JSON. The rules of a network are one value of the store, so that they change at one revision. */
-  bytesOfNetwork: 500 * 1_024,
+  bytesOfNetwork: 384 * 1_024,
 } as const;
 
 /** Endpoints that have all of these. A label with an empty value matches any value. */

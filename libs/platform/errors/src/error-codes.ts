@@ -83,6 +83,7 @@ export const errorCodes = {
   service_exists: entry(409, 'conflict', 'Service already exists'),
   service_in_use: entry(409, 'conflict', 'Service still has backends'),
   port_taken: entry(409, 'conflict', 'Port is already published'),
+  rule_not_found: entry(404, 'notFound', 'Rule not found'),
   port_not_found: entry(404, 'notFound', 'Published port not found'),
   address_taken: entry(409, 'conflict', 'Address already in use'),
   address_reserved: entry(409, 'conflict', 'Address is reserved'),

@@ -12,12 +12,13 @@ import {
 } from '@skein/contracts';
 import { formatAddress, parseAddress } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { floatingAddressesOf, routePrefixOf, usedAddressesOf } from '@skein/share';
+import { floatingAddressesOf, hasPolicy, routePrefixOf, usedAddressesOf } from '@skein/share';
 import { waitOf } from '../endpoints/attachments';
 import type { Feeds, Programmed } from '../feeds/feeds';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { hostsOf, type EncryptionStages } from '../tunnel/encryption-stages';
+import type { EncryptionStages } from '../tunnel/encryption-stages';
+import { hostsOf, withDownHosts } from './network-hosts';
 
 export interface NetworkUpdatesOptions {
   readonly view: FreshView;
@@ -38,8 +39,9 @@ export class NetworkUpdates {
   ): Promise<Updated> {
     const { view, feeds, stages, messenger } = this.options;
     const { routes, encrypted } = request.change;
-    if (encrypted === true)
-      this.#demandEntryHosts(await view.findNetwork(request.network, context.deadline));
+    if (encrypted === true) await this.#demandOfEntryHosts('encryption', request.network, context);
+    if (hasPolicy(request.change))
+      await this.#demandOfEntryHosts('policy', request.network, context);
     if (routes !== undefined) {
       const found = await view.findNetwork(request.network, context.deadline);
       request.change = { ...request.change, routes: await this.#checked(found, routes, context) };
@@ -49,6 +51,7 @@ export class NetworkUpdates {
     });
     if (encrypted !== undefined && network.encryptionStage && !network.isFencePending)
       return stages.passed({ ...network, revision }, waitOf({ waitMs }, context));
+    const isOfPolicy = request.change.policy !== undefined;
     const hosts = () => hostsOf(view, network.id);
     const { faults: _, ...programmed } = await feeds.programmed(
       network.id,
@@ -57,10 +60,8 @@ export class NetworkUpdates {
       waitOf({ waitMs }, context),
     );
     const updated = { ...programmed, network: { ...network, revision } };
-    if (network.isFencePending !== true) return updated;
-    // There is no wait for a host that is down, but it has no guard either.
-    const down = hosts().filter((id) => view.state.host(id)?.state === 'down');
-    const behind = [...new Set([...programmed.behind, ...down])].sort();
+    const behind = withDownHosts(view, programmed.behind, hosts());
+    if (network.isFencePending !== true) return isOfPolicy ? { ...updated, behind } : updated;
     if (behind.length > 0 || view.revision < revision) return { ...updated, behind };
     return { ...updated, network: await this.#confirmFence(updated.network, context) };
   }
@@ -100,12 +101,18 @@ export class NetworkUpdates {
     return endpoint.aliases.find((alias) => alias === reference.toLowerCase()) ?? endpoint.name;
   }
 
-  /** Hosts that can't encrypt would stop accepting the network's ports. `ipam` checks the hosts with endpoints. */
-  #demandEntryHosts(network: NetworkEntry): void {
-    const { state } = this.options.view;
+  /** Hosts without the feature would stop accepting the network's ports. `ipam` checks the hosts with endpoints. */
+  async #demandOfEntryHosts(
+    feature: 'encryption' | 'policy',
+    reference: string,
+    { deadline }: RequestContext,
+  ): Promise<void> {
+    const { view } = this.options;
+    const { state } = view;
+    const network = await view.findNetwork(reference, deadline);
     const hosts = [...state.entryHostsOf(network.id)].flatMap((id) => state.host(id) ?? []);
-    const lacking = hosts.filter((host) => !featuresOf(host).includes('encryption'));
-    if (lacking.length > 0) throw featureMissing(network, needOf('encryption'), lacking);
+    const lacking = hosts.filter((host) => !featuresOf(host).includes(feature));
+    if (lacking.length > 0) throw featureMissing(network, needOf(feature), lacking);
   }
 
   /** The fence stays pending if the network was changed meanwhile. */

@@ -5,6 +5,7 @@ import {
   hostRecordSchema,
   keys,
   networkRecordSchema,
+  policyRecordSchema,
   portsRecordSchema,
   storedServiceSchema,
   type PortsRecord,
@@ -66,6 +67,10 @@ function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
   if (kv.key.startsWith(keys.allPorts)) {
     const record = gone ? null : { ...portsRecordSchema.parse(JSON.parse(kv.value)), revision };
     return { kind: 'ports', id: kv.key.slice(keys.allPorts.length), record };
+  }
+  if (kv.key.startsWith(keys.policies)) {
+    const record = gone ? null : { ...policyRecordSchema.parse(JSON.parse(kv.value)), revision };
+    return { kind: 'policy', id: kv.key.slice(keys.policies.length), record };
   }
   switch (key.kind) {
     case 'network': {

@@ -7,7 +7,7 @@ import { readAll, type Store, type Watch } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 
 export interface Following {
-  /** Called with the records of networks, hosts, endpoints, services, ports and detachments at `revision`. */
+  /** Called with the records of networks, hosts, endpoints, services, ports, rules and detachments at `revision`. */
   readonly onState: (revision: number, kvs: KeyValue[]) => void;
   readonly onEvents: (revisions: RevisionEvents[]) => void;
   readonly onProgress: (revision: number) => void;
@@ -121,6 +121,7 @@ export class StoreFollower {
       allEndpoints,
       allServices,
       allPorts,
+      keys.policies,
       allDetachments,
       restored,
     ];

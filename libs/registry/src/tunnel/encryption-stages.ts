@@ -7,6 +7,7 @@ import { keys, storedNetwork, type NetworkRecord, type TunnelStatus } from '@ske
 import { Deadline, type Logger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Feeds, Programmed } from '../feeds/feeds';
+import { hostsOf } from '../networks/network-hosts';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -134,12 +135,4 @@ export class EncryptionStages {
     if (succeeded) await view.demandReached(revision, Deadline.after(catchUpMs));
     return succeeded;
   }
-}
-
-/** The hosts that may send frames of the network. Detached endpoints whose addresses are still held count too: their containers may still run. */
-export function hostsOf({ state, detachments }: FreshView, id: string): string[] {
-  const holding = [...detachments.values()].flatMap(({ networkId, host }) =>
-    networkId === id ? (host ?? []) : [],
-  );
-  return [...new Set([...state.participantsOf(id).keys(), ...state.entryHostsOf(id), ...holding])];
 }

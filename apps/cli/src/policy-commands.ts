@@ -1,0 +1,75 @@
+// Commands for the rules of a network.
+
+import { InvalidArgumentError } from 'commander';
+import { milliseconds, repeat } from './command-options';
+import type { SkeinCommand } from './skein-command';
+
+/** A second value would silently replace the first. */
+function once(text: string, earlier: string | undefined): string {
+  if (earlier === undefined) return text;
+  throw new InvalidArgumentError('A rule has one selector for each side: add a rule for each.');
+}
+
+function changing(command: SkeinCommand): SkeinCommand {
+  return command
+    .option('--dry-run', 'show the change without making it')
+    .option('--wait <ms>', 'how long to wait for the hosts (default 3000)', milliseconds);
+}
+
+export function registerPolicyCommands(program: SkeinCommand): void {
+  const policy = program
+    .command('policy')
+    .description('manage the rules that allow connections in a network');
+  const load = () => import('./commands/policy');
+  policy
+    .command('list <network>')
+    .alias('ls')
+    .description('list the rules')
+    .examples('skein policy list shop')
+    .lists(load, 'list');
+  changing(
+    policy
+      .command('allow <network>')
+      .description('add a rule; rules count in networks with --policy audit or deny')
+      .requiredOption(
+        '--from <selector>',
+        'service=NAME, name=NAME, label:KEY=VALUE, any, host, outside or a prefix',
+        once,
+      )
+      .requiredOption('--to <selector>', 'as --from', once)
+      .option(
+        '--port <ports>',
+        'such as 5432, 53/udp, 8000-8009 or icmp; can be repeated (default: all)',
+        repeat,
+      )
+      .option('--name <name>', 'the name of the rule; replaces a rule of that name'),
+  )
+    .examples(
+      'skein policy allow shop --from service=web --to service=db --port 5432',
+      'skein policy allow shop --from label:tier=front --to outside --port 443',
+    )
+    .runs(load, 'allow');
+  changing(policy.command('delete <network> <rules...>'))
+    .alias('rm')
+    .description('delete rules, and end the connections that only they allowed')
+    .examples('skein policy delete shop web-to-db-5432')
+    .runs(load, 'remove');
+  changing(
+    policy
+      .command('apply <network>')
+      .description('replace all rules by those of a file, at one revision')
+      .requiredOption('-f, --file <path>', 'YAML or JSON; - is standard input', onlyFile),
+  )
+    .examples('skein policy apply shop -f rules.yaml --dry-run')
+    .runs(load, 'apply');
+  policy
+    .command('export <network>')
+    .description('print the rules as a file for apply')
+    .examples('skein policy export shop')
+    .runs(load, 'exportRules');
+}
+
+function onlyFile(path: string, earlier: string | undefined): string {
+  if (earlier === undefined) return path;
+  throw new InvalidArgumentError('Expected one file with all rules of the network.');
+}

@@ -1,0 +1,87 @@
+// Requests to `registry` about the rules of a network. Selectors and ports travel as the text that people type.
+
+import { hostOptionsSchema, policyLimits } from '@skein/share';
+import * as z from 'zod';
+import { defineContract } from './contract';
+import { networkFaultSchema } from './faults';
+import { idSchema, nameSchema, referenceSchema, revisionSchema } from './names';
+import { ifRevisionsSchema } from './precondition';
+
+const service = 'registry';
+
+const selectorText = z.string().max(16_384).meta({
+  description:
+    '`service=NAME`, `name=NAME` and `label:KEY=VALUE`, joined by commas; or `any`, `host`, `outside`, `outside=PREFIX`.',
+});
+
+export const givenRuleSchema = z.strictObject({
+  name: z.string().max(256).optional().meta({ description: 'Default: made from the rule.' }),
+  from: selectorText,
+  to: selectorText,
+  ports: z
+    .array(z.union([z.string().max(4_096), z.int()]))
+    .max(1_024)
+    .optional()
+    .meta({ description: 'Such as `5432`, `53/udp`, `8000-8009` or `icmp`. Default: all.' }),
+});
+
+const { rulesOfNetwork } = policyLimits;
+export const givenRulesSchema = z
+  .array(givenRuleSchema)
+  .max(rulesOfNetwork, `a network has at most ${rulesOfNetwork.toLocaleString('en')} rules`);
+
+export const ruleTextSchema = z.object({
+  name: z.string(),
+  from: z.string(),
+  to: z.string(),
+  ports: z.array(z.string()).optional(),
+});
+
+const head = {
+  network: nameSchema,
+  policy: hostOptionsSchema.shape.policy.unwrap(),
+  /** When the rules last changed, or 0. */
+  revision: revisionSchema,
+  /** The first ten selectors that match no endpoint now. */
+  unmatched: z.array(z.string()),
+};
+
+export const policyContract = defineContract({
+  service,
+  verb: 'policy',
+  description: 'Returns the rules of a network.',
+  request: z.strictObject({ network: referenceSchema }),
+  reply: z.object({ ...head, rules: z.array(ruleTextSchema) }),
+  idempotent: true,
+});
+
+export const changePolicyContract = defineContract({
+  service,
+  verb: 'change-policy',
+  description:
+    'Changes the rules of a network at one revision. Answers when its hosts enforce them, or after `waitMs` with those that do not yet.',
+  request: z.strictObject({
+    network: referenceSchema,
+    /** One of these. */
+    allow: givenRuleSchema.optional(),
+    delete: z.array(z.string()).min(1).optional(),
+    rules: givenRulesSchema.optional(),
+    dryRun: z.boolean().optional(),
+    ifRevisions: ifRevisionsSchema,
+    waitMs: z.int().min(0).max(30_000).default(3_000),
+  }),
+  reply: z.object({
+    ...head,
+    /** For `allow`, also if the network had it already. */
+    rule: ruleTextSchema.optional(),
+    /** A rule that has changed is in both lists. */
+    added: z.array(ruleTextSchema),
+    removed: z.array(ruleTextSchema),
+    ruleCount: z.int(),
+    /** Hosts that have not confirmed the rules. Those that are down count too, since their containers may still run. */
+    behind: z.array(idSchema),
+    hostFaults: z.array(networkFaultSchema).optional(),
+  }),
+  idempotent: false,
+  timeoutMs: 15_000,
+});
