@@ -18,7 +18,7 @@ FROM ${NODE_IMAGE}-slim
 RUN set -eu; \
     if ! command -v ip >/dev/null || ! command -v nft >/dev/null || ! command -v ping >/dev/null; then \
       apt-get update; \
-      apt-get install -y --no-install-recommends iproute2 iputils-ping nftables; \
+      apt-get install -y --no-install-recommends iproute2 iputils-ping nftables wireguard-go; \
       rm -rf /var/lib/apt/lists/*; \
     fi; \
     echo 'skein:x:10001:0:skein:/var/lib/skein:/usr/sbin/nologin' >> /etc/passwd; \

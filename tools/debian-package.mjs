@@ -130,6 +130,8 @@ function putControl() {
     Maintainer: 'The Skein authors <skein@localhost>',
     'Installed-Size': size,
     Depends: depends,
+    // For encrypted networks on a kernel without the module.
+    Recommends: 'wireguard-go',
     Suggests: 'docker.io',
     Section: 'net',
     Priority: 'optional',

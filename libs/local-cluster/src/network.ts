@@ -15,6 +15,7 @@ import { createConnection } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
+import { isTunnelNetns, linkGroup } from '@skein/kernel';
 import { readOwnFile } from '@skein/machine';
 import { resolverSocket } from '@skein/names';
 import { type LocalLayout, placesOf, underlayAddress, underlayPrefixLength } from './layout';
@@ -157,6 +158,11 @@ export class Network {
     const made = readdirSync('/run/netns').filter((name) =>
       name.startsWith(agentNetnsPrefix(hostId)),
     );
+    // wireguard-go ends with its device. One that runs inside the namespace would keep it alive.
+    for (const netns of made.filter(isTunnelNetns)) {
+      const words = ['-n', netns, 'link', 'del', 'group', String(linkGroup)];
+      await this.#ip('remove the tunnel', ...words).catch(() => undefined);
+    }
     for (const netns of made) await this.#ip('remove an overlay namespace', 'netns', 'del', netns);
   }
 

@@ -14,7 +14,7 @@ import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
 import { managerFindings } from './manager-checks';
 import { spoofingRemedy } from '@skein/errors';
-import { bigTcpFindings, mtuFindings } from './underlay-checks';
+import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 
 const marks = { ok: colors.green('✔'), warning: colors.yellow('!'), broken: colors.red('✘') };
 
@@ -184,13 +184,13 @@ async function networks(api: Api): Promise<Finding[]> {
         findings.push(finding(`host ${host.name}`, 'warning', `is behind: it ${detail}`));
       }
     }
-    const ofMtus = mtuFindings(known, everyHost);
-    if (findings.length > 0) return [...findings, ...ofMtus];
+    const ofHosts = [...mtuFindings(known, everyHost), ...wireguardFindings(known, everyHost)];
+    if (findings.length > 0) return [...findings, ...ofHosts];
     const text = all(known.length, {
       one: 'is programmed on all of its hosts',
       many: 'are programmed on all of their hosts',
     });
-    return [finding('networks', 'ok', text), ...ofMtus];
+    return [finding('networks', 'ok', text), ...ofHosts];
   });
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { bigTcpFindings, mtuFindings } from './underlay-checks';
+import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 
 function findingsOf(mtu: number | undefined, underlays: number[]): string[] {
   const hosts = underlays.map((underlayMtu, at) => ({
@@ -44,5 +44,20 @@ it('advises BIG TCP only for hosts that can use it and do not', () => {
   expect(bigTcpFindings(others)).toEqual([]);
   expect(bigTcpFindings([...others, { name: 'h1', features: ['big-tcp-capable'] }])).toMatchObject([
     { state: 'ok', detail: expect.stringContaining('off on h1: with SKEIN_TUNE_UNDERLAY=true') },
+  ]);
+});
+
+it('warns of wireguard-go on the hosts that encrypt, and names those that can’t', () => {
+  const hosts = Object.entries({
+    module: ['encryption', 'wireguard-module'],
+    program: ['encryption'],
+    idle: ['encryption'],
+    without: [],
+  }).map(([id, features]) => ({ id, name: id, features }));
+  const members = ['module', 'program'];
+  expect(wireguardFindings([{ hosts: members }], hosts)).toEqual([]);
+  expect(wireguardFindings([{ hosts: members, encrypted: true }], hosts)).toMatchObject([
+    { state: 'warning', detail: expect.stringContaining('runs on program as wireguard-go') },
+    { state: 'warning', detail: expect.stringMatching(/^is missing on without, .* wireguard-go$/) },
   ]);
 });

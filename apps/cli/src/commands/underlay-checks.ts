@@ -1,7 +1,8 @@
-// The checks of `skein doctor` about the underlay of hosts: whether it limits the MTU of a network, and whether it could use BIG TCP.
+// The checks of `skein doctor` about the underlay of hosts: whether it limits the MTU of a network, whether it could use BIG TCP, and
+// what runs WireGuard.
 
-import type { HostView, NetworkView } from '@skein/contracts';
-import { mtuIn } from '@skein/share';
+import { needOf, type Feature, type HostView, type NetworkView } from '@skein/contracts';
+import { mtuIn, usesTunnel } from '@skein/share';
 import type { Finding } from './finding';
 
 type Network = Pick<NetworkView, 'name' | 'mtu' | 'hosts'> & Parameters<typeof mtuIn>[0];
@@ -47,6 +48,34 @@ export function bigTcpFindings(hosts: readonly Pick<HostView, 'name' | 'features
     `possible but off on ${listed(untuned)}: with SKEIN_TUNE_UNDERLAY=true the agent tunes the network card, ` +
     'and TCP between such hosts is about 1.5 times as fast where the processor limits it';
   return [{ check: 'BIG TCP', state: 'ok', detail }];
+}
+
+export const programCost = 'wireguard-go, which takes a whole core for a few hundred Mbit/s';
+
+/** A cluster that encrypts nothing needs no WireGuard. */
+export function wireguardFindings(
+  networks: readonly (Pick<NetworkView, 'hosts'> & Parameters<typeof usesTunnel>[0])[],
+  hosts: readonly Pick<HostView, 'id' | 'name' | 'features'>[],
+): Finding[] {
+  const encrypted = networks.filter(usesTunnel);
+  const members = new Set(encrypted.flatMap((network) => network.hosts));
+  const has = (host: (typeof hosts)[number], feature: Feature) => host.features?.includes(feature);
+  const slow = hosts.filter(
+    (host) => members.has(host.id) && has(host, 'encryption') && !has(host, 'wireguard-module'),
+  );
+  const unable = encrypted.length === 0 ? [] : hosts.filter((host) => !has(host, 'encryption'));
+  const warning = (of: typeof hosts, detail: string): Finding[] =>
+    of.length === 0 ? [] : [{ check: 'WireGuard', state: 'warning', detail }];
+  return [
+    ...warning(
+      slow,
+      `runs on ${listed(slow)} as ${programCost}: use a kernel with the module wireguard (Linux 5.6 or newer)`,
+    ),
+    ...warning(
+      unable,
+      `is missing on ${listed(unable)}, which can't join encrypted networks: ${needOf('encryption').remedy}`,
+    ),
+  ];
 }
 
 function listed(hosts: readonly Pick<HostView, 'name'>[]): string {

@@ -4,7 +4,9 @@ import { existsSync } from 'node:fs';
 import { SkeinError } from '@skein/errors';
 import { configFolder, settingsIn, settingsPath, stateDir, type Ports } from '@skein/install';
 import { readText } from '@skein/machine';
+import { defaultTunnelPort } from '@skein/share';
 import { demandFreePort, demandVxlanPort, holderOf } from '../commands/agent-start';
+import { programCost } from '../commands/underlay-checks';
 import { invalidField } from '../invalid-field';
 import { hasProgram, outputOf } from './programs';
 import type { Steps } from './steps';
@@ -72,9 +74,21 @@ export async function checkKernel(steps: Steps): Promise<void> {
       "Install the kernel's modules, and reboot if it has been upgraded. In a container, Skein needs all privileges.",
     );
   }
+  await checkWireguard(steps);
   if (existsSync('/proc/sys/net/bridge')) return;
   if ((await outputOf('modprobe', '--dry-run', 'br_netfilter')) !== undefined) return;
   steps.warn('The kernel lacks the module br_netfilter, which service addresses need');
+}
+
+async function checkWireguard(steps: Steps): Promise<void> {
+  const add = ['ip', 'link', 'add', 'name', 'wg0', 'type', 'wireguard'];
+  if ((await outputOf('unshare', '--net', ...add)) !== undefined) return;
+  const lack = 'The kernel lacks the module wireguard';
+  const needs = `${lack}, which encrypted networks and hosts behind NAT need`;
+  if (!(await hasProgram('wireguard-go')))
+    steps.warn(`${needs}: install it, or the package wireguard-go`);
+  else if (!existsSync('/dev/net/tun')) steps.warn(`${needs}, and wireguard-go lacks /dev/net/tun`);
+  else steps.warn(`${lack}, so encrypted networks will use ${programCost}`);
 }
 
 export async function checkClock(steps: Steps): Promise<void> {
@@ -105,7 +119,8 @@ export function chooseGossipPort(
 /** As `4222/tcp`. */
 export function portsToOpen(ports: Ports, isManager: boolean): string[] {
   const ofManager = [ports.nats, ports.routes, ports.gateway].map((port) => `${port}/tcp`);
-  const ofAll = [`${ports.gossip}/tcp`, `${ports.gossip}/udp`, `${ports.vxlan}/udp`];
+  const ofUdp = [ports.gossip, ports.vxlan, defaultTunnelPort, defaultTunnelPort + 1];
+  const ofAll = [`${ports.gossip}/tcp`, ...ofUdp.map((port) => `${port}/udp`)];
   return isManager ? [...ofManager, ...ofAll] : ofAll;
 }
 
