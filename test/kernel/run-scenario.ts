@@ -9,6 +9,8 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const root = new URL('../..', import.meta.url).pathname;
 const scenarioTimeoutMs = 300_000;
+/** Set by test/qemu/run: a program that runs its arguments on another kernel. */
+const guest = process.env['SKEIN_GUEST'];
 
 /** Without root, a user namespace gives the rights that a network namespace needs. */
 const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user'];
@@ -60,9 +62,18 @@ export async function runScenario<Observed>(
       ],
       { cwd: root },
     );
+    const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
+    const [program, ...words] =
+      guest === undefined ? ['unshare'] : [guest, 'env', ...variables, 'unshare'];
     const { stdout } = await run(
-      'unshare',
-      [...isolation, process.execPath, '--no-warnings', join(directory, `${scenario}.js`)],
+      program as string,
+      [
+        ...words,
+        ...isolation,
+        process.execPath,
+        '--no-warnings',
+        join(directory, `${scenario}.js`),
+      ],
       {
         env: { ...process.env, ...environment },
         timeout: scenarioTimeoutMs,
