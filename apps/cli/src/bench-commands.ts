@@ -79,7 +79,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
       '\nGroups:\n  all        store,failover,docker,runtimes,tcp,swarm,footprint' +
         '\n  store      puts,gets,transactions,watches,failover,keys' +
         '\n  addresses  attaches,keyed,batches,detaches,addresses' +
-        '\n  dataplane  tcp-1,tcp-big,tcp-8,udp,requests,latency,latency-loaded,steps' +
+        '\n  dataplane  tcp-1,tcp-big,tcp-8,udp,requests,latency,latency-loaded,encrypted,steps' +
         '\n  docker     warm,cold,lone,start,many, and quiet, which takes a minute per round' +
         '\n  kills      none,registry,ipam,leader,follower,nats,gateway,agent' +
         '\n\ndataplane compares pairs of transfers in random order. Client and server each have their own processor.' +

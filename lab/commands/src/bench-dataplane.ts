@@ -17,8 +17,10 @@ export async function benchDataplaneCommand(options: BenchOptions): Promise<void
     path,
     rounds: options.rounds ?? (quick ? 1 : vs === 'swarm' ? 3 : 10),
     seconds: options.duration ?? 1,
-    // The steps are not compared with a peer.
-    only: options.only ?? dataplaneGroups.filter((name) => vs === undefined || name !== 'steps'),
+    // These two are not compared with Swarm.
+    only:
+      options.only ??
+      dataplaneGroups.filter((name) => vs === undefined || !['encrypted', 'steps'].includes(name)),
     withSwarm: vs === 'swarm',
     progress: (text) => stderr.line(text),
     ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
@@ -28,8 +30,7 @@ export async function benchDataplaneCommand(options: BenchOptions): Promise<void
 }
 
 function textOf(report: DataplaneReport, out: Output): string {
-  const { machine, peer, rows, steps } = report;
-  const figures = limitTable(rows, peer, out);
+  const { machine, peer, rows, steps, encrypted } = report;
   const share = (value: number | null) => (value === null ? ' ' : `${number(value * 100)} %`);
   const gigabits = { unit: 'Gbit/s' } as const;
   const time = { unit: 'ms per Gbit' } as const;
@@ -50,11 +51,19 @@ function textOf(report: DataplaneReport, out: Output): string {
     ]),
     'nothing was measured',
   );
-  const parts = [figures, ...(steps.length === 0 ? [] : [account])].join('\n\n');
+  const parts = [
+    ...(rows.length === 0 ? [] : [limitTable(rows, peer, out)]),
+    ...(typeof encrypted === 'string' ? [`Encryption was not measured: ${encrypted}`] : []),
+    ...(typeof encrypted === 'object' && encrypted !== null
+      ? [limitTable([encrypted], 'hand-made VXLAN', out)]
+      : []),
+    ...(steps.length === 0 ? [] : [account]),
+  ].join('\n\n');
   return `${machineLine(machine)}\n\n${parts}\n\n${footOf(report)}`;
 }
 
-function footOf({ peer, rounds, seconds, processors, withoutBigTcp }: DataplaneReport): string {
+function footOf(report: DataplaneReport): string {
+  const { peer, encrypted, rounds, seconds, processors, withoutBigTcp } = report;
   const lines = [
     `medians (least–most) of ${rounds} rounds of ${seconds} s each, which test the paths in random order; processor time ` +
       'is the sum of both ends, including the kernel, per gigabit or per packet',
@@ -62,7 +71,7 @@ function footOf({ peer, rounds, seconds, processors, withoutBigTcp }: DataplaneR
       ? 'client and server share the only processor'
       : `client on processor ${processors[0]}, server on processor ${processors[1]}`,
   ];
-  if (peer !== null) {
+  if (peer !== null || encrypted !== null) {
     const pairs = 'pairs that were measured directly after each other, over the same underlay';
     lines.splice(1, 0, `ratio ±its standard error: geometric mean over ${pairs}`);
   }

@@ -13,7 +13,8 @@ import { BenchStack, interruptible } from '../stack/bench-stack';
 import { EngineStack } from '../docker/engine-stack';
 import { Places } from '../docker/places';
 import { tuneUnderlay } from './big-tcp';
-import { cpu, figures, type Figure } from './figures';
+import { buildEncryptedWays, handMade, type EncryptedWays } from './encrypted';
+import { cpu, encryptedMeasure, figures, type Figure } from './figures';
 import { ownProcessors } from './processors';
 import { steps } from './steps';
 import { answered, transfer, type Way } from './transfer';
@@ -26,7 +27,7 @@ export interface DataplaneOptions {
   readonly rounds: number;
   /** Duration of one transfer. */
   readonly seconds: number;
-  /** Names of figures, or `steps`. */
+  /** Names of figures, `encrypted` or `steps`. */
   readonly only: readonly string[];
   /** Starts Docker engines on the hosts, to measure Swarm's overlay, Docker's bridge, and Skein between Docker containers. */
   readonly withSwarm: boolean;
@@ -56,13 +57,15 @@ export interface DataplaneReport {
   readonly steps: readonly StepRow[];
   /** Why the figures with BIG TCP are missing; null if they are not. */
   readonly withoutBigTcp: string | null;
+  /** Compared with a hand-made VXLAN over the same WireGuard. A text: why it is missing. Null: it was not asked for. */
+  readonly encrypted: LimitRow | string | null;
   readonly missed: number;
 }
 
 /** Fixed, so that each run measures in the same order. */
 const orderSeed = 1;
 
-export const dataplaneGroups = [...figures.map(({ figure }) => figure), 'steps'];
+export const dataplaneGroups = [...figures.map(({ figure }) => figure), 'encrypted', 'steps'];
 
 export async function benchDataplane(options: DataplaneOptions): Promise<DataplaneReport> {
   const { home, path, withSwarm, profileDir, progress } = options;
@@ -85,7 +88,10 @@ export async function benchDataplane(options: DataplaneOptions): Promise<Datapla
       const bench = new DataplaneBench(places, ways, options, signal);
       const own = ways.filter(({ name }) => name.startsWith('skein'));
       const ends = own.flatMap(({ way }) => [way.client, way.server]);
-      return await bench.run(machine, () => tuneUnderlay(stack, places, ends));
+      return await bench.run(machine, {
+        encrypt: () => buildEncryptedWays(stack, places),
+        tune: () => tuneUnderlay(stack, places, ends),
+      });
     } finally {
       await stack.stop();
     }
@@ -99,6 +105,13 @@ function demandKnown(only: readonly string[]): void {
   throw new SkeinError('invalid_request', message, { field: 'only' });
 }
 
+/** They change the cluster, so they wait for the figures before them. A text is the reason why one is impossible. */
+interface Preparations {
+  readonly encrypt: () => Promise<EncryptedWays | string>;
+  /** The underlay, for BIG TCP. */
+  readonly tune: () => Promise<string | null>;
+}
+
 class DataplaneBench {
   readonly #samples = new Map<string, Sample[]>();
   readonly #random = seededRandom(orderSeed);
@@ -110,8 +123,7 @@ class DataplaneBench {
     private readonly signal: AbortSignal,
   ) {}
 
-  /** `tune` prepares the underlay for BIG TCP, or returns why it can't. */
-  async run(machine: Machine, tune: () => Promise<string | null>): Promise<DataplaneReport> {
+  async run(machine: Machine, { encrypt, tune }: Preparations): Promise<DataplaneReport> {
     const { rounds, seconds, withSwarm } = this.options;
     const big = this.#wanted().filter(({ needsBigTcp }) => needsBigTcp);
     const plain = this.#wanted().filter(({ needsBigTcp }) => !needsBigTcp);
@@ -119,6 +131,9 @@ class DataplaneBench {
       for (const figure of plain) await this.#oneFigure(figure, round);
       if (this.options.only.includes('steps')) await this.#allSteps(round);
     }
+    const encrypted = this.options.only.includes('encrypted')
+      ? await this.#encrypted(await encrypt())
+      : null;
     const withoutBigTcp = big.length === 0 ? null : await tune();
     for (let round = 1; round <= rounds && withoutBigTcp === null; round += 1) {
       for (const figure of big) await this.#oneFigure(figure, round);
@@ -134,7 +149,9 @@ class DataplaneBench {
       rows,
       steps: this.options.only.includes('steps') ? this.#stepRows() : [],
       withoutBigTcp,
-      missed: rows.filter(({ met }) => met === false).length,
+      encrypted,
+      missed: [...rows, encrypted].filter((row) => typeof row === 'object' && row?.met === false)
+        .length,
     };
   }
 
@@ -165,6 +182,38 @@ class DataplaneBench {
       pairs: withSwarm ? pairs : 1,
       others: withSwarm && round > 1 ? [] : all.filter((way) => !isCompared(way)),
     });
+  }
+
+  async #encrypted(built: EncryptedWays | string): Promise<LimitRow | string> {
+    if (typeof built === 'string') return built;
+    const { rounds, seconds, progress } = this.options;
+    const [skein, peer, plain] = built.ways;
+    const figure = 'encrypted';
+    const title = `TCP, 1 stream, encrypted by ${built.wireguard === 'module' ? 'the kernel' : 'wireguard-go'}`;
+    for (let round = 1; round <= rounds; round += 1) {
+      for (const { name, way } of turnsOf(this.#random, {
+        compared: [skein, peer],
+        pairs: 1,
+        others: [plain],
+      })) {
+        this.signal.throwIfAborted();
+        const sample = await transfer(this.places, way, 'tcp-1', seconds);
+        this.#keep(figure, name, sample);
+        progress(
+          `${title}, round ${round}, ${name}: ${(sample['throughput'] ?? 0).toPrecision(4)} Gbit/s`,
+        );
+      }
+    }
+    const samples = Object.fromEntries(
+      built.ways.map(({ name }) => [name, this.#of(figure, name)]),
+    );
+    return limitRows(
+      { figure, title },
+      [encryptedMeasure],
+      samples,
+      handMade,
+      ofPairs,
+    )[0] as LimitRow;
   }
 
   async #allSteps(round: number): Promise<void> {

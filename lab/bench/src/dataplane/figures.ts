@@ -35,6 +35,13 @@ const by =
   (way, { places, seconds }) =>
     transfer(places, way, load, seconds);
 
+/** Without processor time: that of WireGuard's threads or program is not counted. */
+export const encryptedMeasure: Measure = {
+  name: 'throughput',
+  unit: 'Gbit/s',
+  goal: { of: 'ratio', atLeast: 0.9 },
+};
+
 export const figures: readonly Figure[] = [
   { figure: 'tcp-1', title: 'TCP, 1 stream', pairs: 3, measures: throughput(1), run: by('tcp-1') },
   {

@@ -22,25 +22,26 @@ export async function buildSkeinWays(
 ): Promise<NamedWay[]> {
   const subnets = [{ cidr: '10.251.0.0/24' }];
   await stack.ask('POST', '/v1/networks', { name: network, subnets });
-  const way = await namespaceWay(stack);
+  const way = await namespaceWay(stack, network);
   if (engines === null) return [{ name: 'skein', way }];
   await haveObjects(engines.engines, network);
   const containers = await containerWay(engines, 'skein', network, ['h1', 'h2']);
   return [containers, { name: 'skein, plain namespaces', way }];
 }
 
-async function namespaceWay(stack: BenchStack): Promise<Way> {
+export async function namespaceWay(stack: BenchStack, on: string): Promise<Way> {
   const attach = async (host: string, name: string): Promise<string> => {
     const { netns } = await stack.cluster.control.call('addContainer', { name });
     const body = { host, name, sandbox: { netns } };
-    const path = `/v1/networks/${network}/endpoints?wait=10000`;
+    const path = `/v1/networks/${on}/endpoints?wait=10000`;
     const { addresses } = (await stack.ask('POST', path, body)) as { addresses: string[] };
     return plain(addresses[0] ?? '');
   };
-  await attach('h1', 'client');
-  const address = await attach('h2', 'server');
+  const [client, server] = [`client-${on}`, `server-${on}`];
+  await attach('h1', client);
+  const address = await attach('h2', server);
   const place = (container: string) => ({ at: 'container', container }) as const;
-  return { client: place('client'), server: place('server'), address };
+  return { client: place(client), server: place(server), address };
 }
 
 export async function buildDockerWays(
