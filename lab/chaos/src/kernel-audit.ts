@@ -3,7 +3,7 @@
 
 import type { EndpointRecord } from '@skein/contracts';
 import { agentNetnsPrefix, type ControlClient } from '@skein/local-cluster';
-import { probeOf } from '@skein/vxlan';
+import { probeOf, tunnelNetns } from '@skein/vxlan';
 import type { Committed } from './committed';
 import { addressesIn, fdbOf, namespaces, neighborsOf } from './kernel-view';
 import { bare } from './ledger';
@@ -33,7 +33,7 @@ async function hostFaults(
   const wanted = new Map(
     [...taking].map((id) => [`${prefix}${networks.get(id)?.vni}`, id] as const),
   );
-  const found = names.filter((name) => name.startsWith(prefix));
+  const found = names.filter((name) => name.startsWith(prefix) && name !== tunnelNetns(prefix));
   const faults = [
     ...differences([...wanted.keys()], found).map((text) => `${host}: overlay ${text}`),
   ];

@@ -20,7 +20,13 @@ import {
   type Peer,
   type PeerStatus,
 } from '@skein/kernel';
-import { DesiredState, ownershipOf, type OverlaySettings, type OverlayShare } from '@skein/vxlan';
+import {
+  DesiredState,
+  ownershipOf,
+  type OverlaySettings,
+  type OverlayShare,
+  type TunnelPlan,
+} from '@skein/vxlan';
 import type { Random } from '../random';
 
 export interface KernelClock {
@@ -132,13 +138,14 @@ export class SimulatedKernel {
   }
 
   /** The changes that this kernel needs for a share, without those that wait for a sandbox. */
-  changesFor(share: OverlayShare, settings: OverlaySettings): Change[] {
+  changesFor(share: OverlayShare, settings: OverlaySettings, plan?: TunnelPlan): Change[] {
     const desired = new DesiredState(settings);
     const isPluggable = ({ sandbox }: OverlayShare['endpoints'][number]): boolean =>
       sandbox === undefined || this.sandboxes.has(sandbox.netns);
     const endpoints = share.endpoints.filter(
       (each) => each.host !== settings.self || isPluggable(each),
     );
+    desired.setTunnel(plan);
     desired.setShare({ ...share, endpoints });
     for (const netns of this.namespaces.keys()) {
       desired.kernel.observe(netns, this.foundIn(netns), ownershipOf(settings.netnsPrefix));

@@ -1,8 +1,11 @@
 // Whether a packet gets from one container to another, according to the kernels alone: rows, devices, guards.
 
 import { hostNetns } from '@skein/kernel';
+import { tunnelAddress, type TunnelPeer } from '@skein/share';
 import {
   bridgeName,
+  mainDevice,
+  tunnelVxlanName,
   vxlanName,
   type OverlayEndpoint,
   type OverlaySettings,
@@ -56,16 +59,26 @@ export function isOpen(kernel: SimulatedKernel, netns: string, port: string): bo
 /** The first row that the host's kernel lacks for those of the endpoints that are on other hosts of its share. Null: it has them all. */
 export function missingRow(
   { id, kernel, settings }: KernelPlace & { readonly settings: OverlaySettings },
-  { hosts, networks }: OverlayShare,
+  {
+    hosts,
+    networks,
+    peers = [],
+  }: OverlayShare & { readonly peers?: readonly TunnelPeer[] | undefined },
   endpoints: readonly OverlayEndpoint[],
 ): string | null {
   for (const { networkId, host, mac, addresses } of endpoints) {
-    const vni = networks.find((each) => each.id === networkId)?.vni;
+    const network = networks.find((each) => each.id === networkId);
     const vtep = hosts.find((each) => each.id === host)?.vtep;
-    if (host === id || vni === undefined || vtep === undefined) continue;
-    const netns = `${settings.netnsPrefix}${vni}`;
+    if (host === id || network === undefined || vtep === undefined) continue;
+    const netns = `${settings.netnsPrefix}${network.vni}`;
     const row = kernel.get(netns, 'fdb', mac);
-    if (row?.port !== vxlanName || row.tunnel?.destination !== vtep)
+    const [own, peer] = [id, host].map((of) => peers.find((each) => each.id === of));
+    const hasKeys = Boolean(own?.keys.length && peer?.keys.length);
+    const port = hasKeys && peer?.isIndirect ? tunnelVxlanName : mainDevice(network);
+    if (port === tunnelVxlanName && !hasKeys) continue;
+    const destinations =
+      port === vxlanName ? [vtep] : peer?.keys.map(({ publicKey }) => tunnelAddress(publicKey));
+    if (row?.port !== port || !destinations?.includes(row.tunnel?.destination ?? ''))
       return `the row of ${mac} in ${netns}`;
     const unknown = unknownAddress(kernel, { netns, mac, addresses });
     if (unknown !== undefined) return `the neighbor ${unknown} in ${netns}`;
@@ -100,16 +113,61 @@ export function lostBetween(
   const unknown = unknownAddress(source.kernel, { ...to, netns });
   if (unknown !== undefined) return `${from.host} has no neighbor ${unknown}`;
   const row = source.kernel.get(netns, 'fdb', to.mac);
-  const vtep = row?.port === vxlanName ? row.tunnel?.destination : undefined;
-  if (vtep !== target.vtep) return `${from.host} sends ${to.mac} to ${vtep ?? 'no host'}`;
-  const [sent, expected] = [vniOf(source, netns), vniOf(target, to.netns)];
-  if (sent !== expected) return `${to.host} has no tunnel of this vni`;
-  return portFault(source, netns, vxlanName) ?? portFault(target, to.netns, vxlanName) ?? arrival();
+  if (row?.tunnel?.device !== row?.port || row?.tunnel === undefined)
+    return `${from.host} sends ${to.mac} to no host`;
+  const { device, destination } = row.tunnel;
+  if (device === vxlanName && destination !== target.vtep)
+    return `${from.host} sends ${to.mac} to ${destination}`;
+  const [sent, expected] = [
+    source.kernel.get(netns, 'link', device),
+    target.kernel.get(to.netns, 'link', device),
+  ];
+  if (sent?.type !== 'vxlan' || expected?.type !== 'vxlan' || sent.vni !== expected.vni)
+    return `${to.host} has no tunnel of this vni`;
+  const between =
+    device === vxlanName
+      ? null
+      : lostInTunnel([source, sent.underlay], [target, expected.underlay], destination, sent.vni);
+  return (
+    between ?? portFault(source, netns, device) ?? portFault(target, to.netns, device) ?? arrival()
+  );
 }
 
-function vniOf({ kernel }: KernelPlace, netns: string): number | undefined {
-  const link = kernel.get(netns, 'link', vxlanName);
-  return link?.type === 'vxlan' ? link.vni : undefined;
+type Underlay = readonly [place: KernelPlace, netns: string | undefined];
+
+/** Follows route, keys and member filter. The way from one WireGuard device to the other is not simulated. */
+function lostInTunnel(
+  [source, own = '']: Underlay,
+  [target, other = '']: Underlay,
+  destination: string,
+  vni: number,
+): string | null {
+  const route = source.kernel.get(own, 'route', `${destination}/32`);
+  const sender = source.kernel.get(own, 'link', route?.device ?? '');
+  if (route === undefined || sender?.type !== 'wireguard')
+    return `${source.id} has no route to ${destination}`;
+  const peer = source.kernel
+    .all(own, 'peer')
+    .find(({ device, allowed }) => device === sender.name && allowed.includes(route.prefix));
+  // Outer and nested devices differ in their underlay.
+  const receiver = target.kernel
+    .all(other, 'link')
+    .find(
+      (link) =>
+        link.type === 'wireguard' &&
+        link.publicKey === peer?.publicKey &&
+        !link.underlay === !sender.underlay,
+    );
+  if (receiver === undefined) return `${target.id} lacks the key that ${source.id} sends to`;
+  const known = target.kernel.get(other, 'peer', `${sender.publicKey} on ${receiver.name}`);
+  if (!known?.allowed.includes(`${route.source}/32`))
+    return `${target.id} does not accept the key of ${source.id}`;
+  const member = target.kernel.get(
+    other,
+    'element',
+    `inet skein-members version4-${vni} ${route.source}`,
+  );
+  return member === undefined ? `${source.id} is no member on ${target.id}` : null;
 }
 
 function portFault({ id, kernel }: KernelPlace, netns: string, device: string): string | null {
