@@ -66,8 +66,8 @@ export const peers = {
 };
 
 export type Options = Pick<
-  OverlayShare['networks'][number],
-  'services' | 'entryHosts' | 'outbound' | 'multicast' | 'encrypted' | 'encryptionStage'
+  Partial<OverlayShare['networks'][number]>,
+  'services' | 'entryHosts' | 'outbound' | 'multicast' | 'encrypted' | 'encryptionStage' | 'mtu'
 >;
 
 /** As the registry derives it. */

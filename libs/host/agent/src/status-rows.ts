@@ -46,7 +46,7 @@ function linkText(link: Link, upPorts: ReadonlySet<string>): string {
   const mtu = `mtu ${link.mtu}`;
   if (link.type === 'bridge') return `${link.mac} ${mtu}`;
   if (link.type === 'vxlan')
-    return `vni ${link.vni} local ${link.local} port ${link.udpPort} ${mtu}`;
+    return `vni ${link.vni} ${link.local === undefined ? 'in the tunnel' : `local ${link.local}`} port ${link.udpPort} ${mtu}`;
   return vethText(link.mtu, upPorts.has(link.name));
 }
 

@@ -37,10 +37,11 @@ const steps: readonly Step[] = [
   // After the firewall, since they may turn on forwarding.
   'put sysctl',
   'put forwarding',
-  'put peer',
   'put interface',
   'put route',
   'put rule',
+  // After the routes, since it starts a handshake at once.
+  'put peer',
   'put port',
   'put neighbor',
   'put fdb',

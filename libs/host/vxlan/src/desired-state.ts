@@ -209,16 +209,14 @@ export class DesiredState {
   #followTunnel(): void {
     if (!this.#isTunnelDue) return;
     this.#isTunnelDue = false;
-    const vnis: number[] = [];
     for (const known of this.#networks.values()) {
       const hasTunnel = usesTunnel(known.network) || known.indirect > 0;
-      if (hasTunnel) vnis.push(known.network.vni);
       if (hasTunnel === known.hasTunnel) continue;
       this.#derive('drop', networkPart(known));
       known.hasTunnel = hasTunnel;
       this.#derive('want', networkPart(known));
     }
-    this.#tunnel.setVnis(vnis.sort((one, other) => one - other));
+    this.#tunnel.setNetworks(this.networks.flatMap((each) => (each.hasTunnel ? each.network : [])));
   }
 
   #setVnis(vnis: readonly number[]): void {

@@ -3,8 +3,11 @@
 import type { KernelObject, KernelState } from '@skein/kernel';
 import { tunnelAddress } from '@skein/share';
 import { peerObjects, tunnelObjects, type OwnTunnel, type PeerPart } from './features/tunnel';
-import type { OverlaySettings, TunnelPath } from './share';
+import type { OverlayNetwork, OverlaySettings, TunnelPath } from './share';
 import { defaultTunnelMtu, type PlannedPeer, type TunnelPlan } from './tunnel-plan';
+
+/** The headers of Ethernet, VXLAN, UDP and IPv4. */
+const vxlanBytes = 50;
 
 interface Derived {
   /** What the objects were derived from, as JSON. */
@@ -31,7 +34,7 @@ export class TunnelState {
     return this.#base !== undefined;
   }
 
-  /** Returns the paths of the peers that have changed, by host id. Call `setVnis` afterwards. */
+  /** Returns the paths of the peers that have changed, by host id. Call `setNetworks` afterwards. */
   setPlan(plan: TunnelPlan | undefined): Map<string, TunnelPath | undefined> {
     const own = (this.#own = ownOf(plan));
     const ownText = JSON.stringify(own);
@@ -55,9 +58,16 @@ export class TunnelState {
     return paths;
   }
 
-  /** `vnis`: of the networks that have a device in the tunnel. */
-  setVnis(vnis: readonly number[]): void {
-    const part = { ...this.#own, vnis, hasRelayedPeers: this.#hasRelayedPeers };
+  /** The networks that have a device in the tunnel. */
+  setNetworks(networks: readonly OverlayNetwork[]): void {
+    const vnis = networks.map(({ vni }) => vni).sort((one, other) => one - other);
+    // Frames of a network with too large an MTU are fragmented in the underlay. With a smaller device, the kernel would refuse them by an
+    // ICMP error, which does not reach the clients of published ports.
+    const mtu = networks.reduce(
+      (most, each) => Math.max(most, each.mtu + vxlanBytes),
+      this.#own.mtu,
+    );
+    const part = { ...this.#own, mtu, vnis, hasRelayedPeers: this.#hasRelayedPeers };
     const input = vnis.length + this.#peers.size > 0 ? JSON.stringify(part) : undefined;
     if (input === this.#base?.input) return;
     this.#drop(this.#base);
