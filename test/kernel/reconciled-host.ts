@@ -37,6 +37,7 @@ export class ReconciledHost {
     readonly kernel = new NetlinkKernel({ netnsDir: '/run/netns', ...settings }),
   ) {
     const recording: Kernel = {
+      connections: kernel.connections,
       namespaces: () => kernel.namespaces(),
       read: (request) => kernel.read(request),
       peers: (netns) => kernel.peers(netns),

@@ -65,10 +65,7 @@ export const peers = {
   ...{ c: new Talker('c', [80, 81]), h1: new Talker('h1') },
 };
 
-export type Options = Pick<
-  Partial<OverlayShare['networks'][number]>,
-  'services' | 'entryHosts' | 'outbound' | 'multicast' | 'encrypted' | 'encryptionStage' | 'mtu'
->;
+export type Options = Partial<OverlayShare['networks'][number]>;
 
 /** As the registry derives it. */
 export function shareOf(self: string, options: Options, services: OverlayService[]): OverlayShare {

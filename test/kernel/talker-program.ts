@@ -2,7 +2,7 @@
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 
 export interface Target {
   readonly protocol: 'tcp' | 'udp';
@@ -12,13 +12,16 @@ export interface Target {
 
 const [, , name = '', ...ports] = process.argv;
 const received = new Set<string>();
+const accepted = new Map<Socket, string>();
+let resets = 0;
 const timeoutMs = 5_000;
 const plain = (address = ''): string => address.replace('::ffff:', '');
 
 /** Answers each message with its name, the client's address and its own port. It does not answer "wait". */
 async function serve(port: number): Promise<() => void> {
   const tcp = createServer({ allowHalfOpen: true }, (socket) => {
-    socket.on('error', () => undefined);
+    accepted.set(socket, plain(socket.remoteAddress));
+    socket.on('error', () => (resets += 1)).on('close', () => accepted.delete(socket));
     socket.on('data', (data) => {
       if (String(data) !== 'wait') socket.write(`${name} ${plain(socket.remoteAddress)} ${port}`);
     });
@@ -97,6 +100,20 @@ const commands = {
   stopTalking: async () => void (isTalking = false),
   /** The different datagrams that its servers got. */
   received: async () => [...received],
+  /** Its servers speak first to these clients. */
+  async push(clients: readonly string[]) {
+    for (const [socket, client] of accepted) if (clients.includes(client)) socket.write('pushed');
+  },
+  /** How many connections of its servers were reset since the last call. */
+  takeResets: async () => [resets, (resets = 0)][0],
+  /** One datagram, which may be a broadcast. */
+  async shout({ address, port }: Target, text: string, from: string) {
+    const socket = createSocket(address.includes(':') ? 'udp6' : 'udp4');
+    await once(socket.bind(0, from), 'listening');
+    socket.setBroadcast(true);
+    await new Promise((done) => socket.send(text, port, address, done));
+    socket.close();
+  },
   listen: async (port: number) => void servers.set(port, await serve(port)),
   stopListening: async (port: number) => servers.get(port)?.(),
 };

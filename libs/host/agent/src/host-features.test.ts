@@ -12,6 +12,7 @@ const able = {
   canPublish: true,
   canMasquerade: true,
   canReturn: true,
+  canFilter: true,
 };
 const all = { ...able, hasIpv6: true };
 const device = (gsoMaxBytes: number, tsoMaxBytes: number) => ({ gsoMaxBytes, tsoMaxBytes });
@@ -45,13 +46,16 @@ it('leaves out the features that the kernel lacks', () => {
     canPublish: false,
     canMasquerade: false,
     canReturn: false,
+    canFilter: false,
   });
   expect(has).toContain('multicast');
   expect(hostFeatures({ ...all, devices: [] }).filter((name) => !has.includes(name))).toEqual([
     'fencing',
+    'flows',
     'host-access',
     'ipv6',
     'outbound',
+    'policy',
     'ports',
     'services',
   ]);
@@ -62,7 +66,8 @@ describe('the trials of a kernel', () => {
     ['nothing', {}, 'remove'],
     ['meta time >=', { canFence: false }, 'remove'],
     ['gsoMaxBytes', { takesBigTcp: false }, 'remove'],
-    ['bridge-nf-call', { canBalance: false }, 'remove'],
+    ['bridge-nf-call', { canBalance: false, canFilter: false }, 'remove'],
+    ['classid', { canFilter: false }, 'remove'],
     ['fib daddr', { canPublish: false }, 'remove'],
     ['"translation"', { canBalance: false, canPublish: false }, 'remove'],
     ['set rt mtu', { canMasquerade: false, canReturn: false }, 'remove'],

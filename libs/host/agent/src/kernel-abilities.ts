@@ -14,12 +14,14 @@ export interface KernelAbilities {
   /** It has all that an uplink needs, and all that the return path needs in addition. */
   readonly canMasquerade: boolean;
   readonly canReturn: boolean;
+  /** It has all that policies and flows need. */
+  readonly canFilter: boolean;
 }
 
 /** Until the trials tell more. */
 export const assumedAbilities: KernelAbilities = {
   ...{ canFence: true, takesBigTcp: false },
-  ...{ canBalance: true, canPublish: true, canMasquerade: true, canReturn: true },
+  ...{ canBalance: true, canPublish: true, canMasquerade: true, canReturn: true, canFilter: true },
 };
 
 export async function tryKernel(
@@ -27,7 +29,8 @@ export async function tryKernel(
   settings: OverlaySettings,
   logger: Logger,
 ): Promise<KernelAbilities> {
-  const { namespace, fencing, bigTcp, services, ports, uplink, returnPath } = trialsOf(settings);
+  const { namespace, fencing, bigTcp, services, ports, uplink, returnPath, policy } =
+    trialsOf(settings);
   const passes = async (trial: string, steps: readonly Change[][]): Promise<boolean> => {
     for (const changes of steps) {
       const [fault] = await kernel.apply(changes);
@@ -48,6 +51,7 @@ export async function tryKernel(
   const canPublish = await passes('published ports', ports);
   const canMasquerade = await passes('uplink', uplink);
   const canReturn = canMasquerade && (await passes('return path', returnPath));
+  const canFilter = await passes('policies', policy);
   await kernel.apply([{ ...own, action: 'remove' }]);
-  return { canFence, takesBigTcp, canBalance, canPublish, canMasquerade, canReturn };
+  return { canFence, takesBigTcp, canBalance, canPublish, canMasquerade, canReturn, canFilter };
 }

@@ -19,15 +19,18 @@ import {
   DesiredState,
   guardedNetworks,
   ownershipOf,
+  policyPurpose,
   spoofedIn,
   strangersIn,
   tablePrefixIn,
   type GuardedNetwork,
+  type Narrowed,
   type OverlaySettings,
   type TunnelPlan,
 } from '@skein/vxlan';
 import { DriftSchedule } from './drift-schedule';
 import { agentFaults, isReported, type FailedChange } from './faults';
+import { endForbidden } from './forbidden-connections';
 import { withoutHosts } from './lost-hosts';
 import { mappedPortsOf, withoutMappedPorts } from './mapped-ports';
 import type { ChangeWatch, Names } from './ports';
@@ -63,6 +66,7 @@ interface Pass {
   readonly made: ReadonlyMap<string, readonly Change[]>;
   /** Namespaces in which a change has failed for the first time. */
   readonly surprised: readonly string[];
+  readonly narrowed: readonly Narrowed[];
 }
 
 /** Delay for opening a resolver that no container can use yet, so that the current request is answered first. */
@@ -122,6 +126,7 @@ export class Reconciler {
     const services = share.services?.map((each) => this.#usable(each));
     this.#desired.setTunnel(this.tunnelPlan);
     this.#desired.setShare({ ...share, services });
+    this.#desired.policies.setRules(share.rules);
     names.withdraw(share);
     this.#observe(await this.#readAll(wasInStep ? this.#failed.keys() : this.#namespaces()));
     names.prepare(share);
@@ -132,7 +137,11 @@ export class Reconciler {
   }
 
   /** Programs the endpoints and services that were added, removed or changed since the last share. False: a whole share is needed first. */
-  async programChanges({ endpoints: changed, services }: ShareChanges): Promise<boolean> {
+  async programChanges({
+    endpoints: changed,
+    services,
+    rules = [],
+  }: ShareChanges): Promise<boolean> {
     const mapped = (endpoint?: ShareEndpoint): string => JSON.stringify(mappedPortsOf(endpoint));
     if (!this.#isInStep || changed.some(({ before, after }) => mapped(before) !== mapped(after)))
       return false;
@@ -147,6 +156,7 @@ export class Reconciler {
         after: after && this.#usable(after),
       })),
     );
+    this.#desired.policies.changeRules(rules);
     // A changed endpoint keeps its names until the new ones replace them.
     names.withdrawEndpoints(changed.flatMap(({ before, after }) => (after ? [] : (before ?? []))));
     const changes = await this.#converge();
@@ -181,6 +191,11 @@ export class Reconciler {
   async mend(look: Look): Promise<Repair[]> {
     this.#observe(look);
     const { made } = await this.#pass();
+    for (const [netns, changes] of made) {
+      const wasOpen = changes.some(({ object }) => object.purpose === policyPurpose);
+      if (wasOpen && this.#desired.policies.isDenying(netns))
+        await this.#endForbidden({ netns, isNew: true });
+    }
     // In a pass of its own, since these changes are no repairs.
     if (this.#desired.setGsoMaxBytes(this.#options.gsoMaxBytes?.())) await this.#pass();
     for (const netns of look.keys()) this.#schedule.done(netns);
@@ -252,11 +267,13 @@ export class Reconciler {
       this.#observe(await this.#readAll(first.surprised));
       made.push(...(await this.#pass()).made.values());
     }
+    for (const network of first.narrowed) await this.#endForbidden(network);
     return made.flat();
   }
 
   async #pass(): Promise<Pass> {
     const { kernel, settings, logger } = this.#options;
+    const narrowed = this.#desired.policies.settle();
     const byNetns = this.#desired.kernel.takeChanges();
     const changes = [...byNetns.values()].flat();
     for (const { object } of changes) if (object.kind === 'namespace') this.#release(object.netns);
@@ -294,7 +311,16 @@ export class Reconciler {
     this.#faults = agentFaults([...this.#failed.values()].flat(), settings, () =>
       this.#desired.networks.flatMap(({ network, hasTunnel }) => (hasTunnel ? network.vni : [])),
     );
-    return { made, surprised: [...surprised] };
+    return { made, surprised: [...surprised], narrowed };
+  }
+
+  /** Invariant (P10): before a revision is confirmed. */
+  async #endForbidden(network: Narrowed): Promise<void> {
+    const { kernel, logger } = this.#options;
+    if (kernel.connections === undefined) return;
+    await endForbidden(kernel.connections, this.#desired, network).catch((thrown: unknown) => {
+      logger.warn({ netns: network.netns, fault: String(thrown) }, 'failed to reset connections');
+    });
   }
 
   /** An open socket keeps its namespace and VNI in use, so sockets are closed before their namespace is created again or removed. */

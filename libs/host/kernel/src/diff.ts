@@ -9,7 +9,7 @@ export type ObjectsByKey = ReadonlyMap<string, KernelObject>;
 /** Undefined: the kernel has no object with this key. */
 export type FoundByKey = ReadonlyMap<string, KernelObject | undefined>;
 
-type Step = `${Change['action']} ${Kind}`;
+type Step = `${Change['action']} ${Kind}` | 'put late chain';
 
 /** An object is created after those that it needs. Kinds without a step for removal go with their link or namespace. */
 const steps: readonly Step[] = [
@@ -36,6 +36,7 @@ const steps: readonly Step[] = [
   'remove table',
   // After the firewall, since they may turn on forwarding.
   'put sysctl',
+  'put late chain',
   'put forwarding',
   'put interface',
   'put route',
@@ -112,7 +113,8 @@ function inOrder(changes: Iterable<[string, Change]>): [string, Change][] {
   const byStep: [string, Change][][] = [];
   for (const entry of changes) {
     const { action, object } = entry[1];
-    const position = positions.get(`${action} ${object.kind}`);
+    const isLate = action === 'put' && object.kind === 'chain' && object.isLate === true;
+    const position = positions.get(isLate ? 'put late chain' : `${action} ${object.kind}`);
     if (position !== undefined) (byStep[position] ??= []).push(entry);
   }
   return byStep.flat();

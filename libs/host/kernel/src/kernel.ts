@@ -1,5 +1,6 @@
 // The port to a kernel. libs/host/netlink implements it for Linux, and the simulation in memory. Neither knows what objects are for.
 
+import type { Connections } from './connections';
 import type { Claim, KernelObject, Peer, Sysctl } from './objects';
 
 /** Repeating a change does no harm, and neither does removing an object that is gone. */
@@ -39,6 +40,8 @@ export interface ReadRequest {
 }
 
 export interface Kernel {
+  /** Absent: it carries no traffic. */
+  readonly connections?: Connections;
   /** The names of the networks' and the tunnel's namespaces, including those of which only the file is left. */
   namespaces(): Promise<string[]>;
   /** The objects of one namespace; none if it does not exist. Of the host's own namespace, only the firewall and forwarding. */
@@ -47,7 +50,7 @@ export interface Kernel {
   peers(netns: string): Promise<Peer[]>;
   /**
    * Makes the changes in order, and returns those that were not made. The changes of a namespace stand together, and so do those of its
-   * firewall, which are one transaction.
+   * firewall, which are one transaction, except for late chains.
    */
   apply(changes: readonly Change[]): Promise<KernelFault[]>;
 }

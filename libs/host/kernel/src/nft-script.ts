@@ -101,12 +101,15 @@ function hookText(hook: Hook | undefined): string {
 }
 
 function setCommands(
-  { table, name, type, hasTimeouts, content }: NamedSet,
+  { table, name, type, hasTimeouts, filledByRules: limits, content }: NamedSet,
   change: Change,
 ): Commands {
   const set = `${type.includes(' : ') ? 'map' : 'set'} ${table} ${checked(name)}`;
   if (change.action === 'remove') return { 'deleted sets': [`delete ${set}`] };
-  const declaration = `add ${set} { type ${type};${hasTimeouts ? ' flags timeout;' : ''} }`;
+  const dynamic =
+    limits &&
+    ` size ${limits.maxElements}; flags dynamic,timeout; timeout ${limits.timeoutSeconds}s;`;
+  const declaration = `add ${set} { type ${type};${dynamic ?? (hasTimeouts ? ' flags timeout;' : '')} }`;
   const elements = content?.map((element) => checked(element, /^[^\n;#{}]+$/)).join(', ');
   return {
     declarations: [...(change.replaces ? [`delete ${set}`] : []), declaration],

@@ -326,6 +326,8 @@ export interface Chain extends InTable {
   readonly rules: readonly string[];
   /** Rules that start with this text are written at other times, and are not compared. */
   readonly renewedRule?: string;
+  /** It would drop traffic until the sysctls of its namespace are set, so it is put after them. */
+  readonly isLate?: true;
 }
 
 export interface Hook {
@@ -343,6 +345,8 @@ export interface NamedSet extends InTable {
   /** In the syntax of nft: `ipv4_addr`, or for a map `ipv4_addr . mark : ipv4_addr`. */
   readonly type: string;
   readonly hasTimeouts?: true;
+  /** Its elements come from packets. Not compared. */
+  readonly filledByRules?: { readonly maxElements: number; readonly timeoutSeconds: number };
   /** Elements are never removed from it. */
   readonly keepsElements?: true;
   /** Putting the set replaces all its elements with these, in the syntax of nft. Never read or compared. */

@@ -1,7 +1,7 @@
 // Requests about tracked connections, and the parser of the kernel's answers. The numbers are from linux/netfilter/nfnetlink_conntrack.h.
 
 import { constants } from 'node:os';
-import type { Protocol } from '@skein/kernel';
+import { midwayMark, type Protocol } from '@skein/kernel';
 import { Attributes, attribute, nested, u32, u8, type Request } from './codec';
 import { nfgenmsgBytes } from './nftables-messages';
 
@@ -12,6 +12,7 @@ const CTA = {
   TUPLE_REPLY: 2,
   STATUS: 3,
   PROTOINFO: 4,
+  MARK: 8,
   ID: 12,
   ZONE: 18,
   FILTER: 25,
@@ -23,8 +24,9 @@ const CTA_PROTOINFO_TCP = 1;
 const CTA_TCP = { STATE: 1, FLAGS_ORIGINAL: 4 };
 const CTA_FILTER_ORIG_FLAGS = 1;
 const CTA_FILTER_F_PROTO_NUM = 8;
+const IPS_SEEN_REPLY = 2;
 const IPS_DST_NAT = 0x20;
-const TCP_STATE = { SYN_RECV: 2, ESTABLISHED: 3, FIN_WAIT: 4, CLOSE_WAIT: 5 };
+const TCP_STATE = { SYN_RECV: 2, ESTABLISHED: 3, FIN_WAIT: 4, CLOSE_WAIT: 5, CLOSE: 8 };
 const IP_CT_TCP_FLAG_CLOSE_INIT = 4;
 const IP_CT_TCP_FLAG_BE_LIBERAL = 8;
 const protocolNumbers = { tcp: 6, udp: 17 };
@@ -41,6 +43,11 @@ export interface Connection {
   readonly destination: SocketAddress;
   /** Where it was sent instead. Absent: its destination was not translated. */
   readonly target?: SocketAddress;
+  /** The client as the server sees it. */
+  readonly source: SocketAddress;
+  readonly isAnswered: boolean;
+  /** It has the `midwayMark`. */
+  readonly isMidway: boolean;
   /** It is a TCP connection whose client may be waiting for data. */
   readonly isWaiting: boolean;
   /** It is a TCP connection whose start was not seen, so its ends may be mixed up. */
@@ -66,17 +73,19 @@ export function getUdpFlows(family: number): Request {
 export function parseConnection(
   body: Buffer,
   matters: (destination: string) => boolean,
+  takesReset = false,
 ): Connection | undefined {
   const found = new Attributes(body, nfgenmsgBytes);
   const tcp = found.nested(CTA.PROTOINFO).nested(CTA_PROTOINFO_TCP);
   const state = tcp.number(CTA_TCP.STATE) ?? 0;
-  if (state > TCP_STATE.CLOSE_WAIT) return undefined;
+  if (state > TCP_STATE.CLOSE_WAIT && !(takesReset && state === TCP_STATE.CLOSE)) return undefined;
   const original = found.nested(CTA.TUPLE_ORIG);
   const number = original.nested(CTA_TUPLE.PROTO).number(CTA_PROTO.NUM);
   if (number !== protocolNumbers.tcp && number !== protocolNumbers.udp) return undefined;
   const destination = endOf(original, 'DST');
   if (!matters(destination.address)) return undefined;
-  const isTranslated = ((found.bigEndian(CTA.STATUS) ?? 0) & IPS_DST_NAT) !== 0;
+  const status = found.bigEndian(CTA.STATUS) ?? 0;
+  const isTranslated = (status & IPS_DST_NAT) !== 0;
   const flags = tcp.bytes(CTA_TCP.FLAGS_ORIGINAL)?.[0] ?? 0;
   const hasClientClosed = flags & IP_CT_TCP_FLAG_CLOSE_INIT;
   // The id keeps a new connection with the same addresses from being deleted.
@@ -90,6 +99,9 @@ export function parseConnection(
     protocol: number === protocolNumbers.tcp ? 'tcp' : 'udp',
     client: endOf(original, 'SRC'),
     destination,
+    source: endOf(found.nested(CTA.TUPLE_REPLY), 'DST'),
+    isAnswered: (status & IPS_SEEN_REPLY) !== 0,
+    isMidway: found.bigEndian(CTA.MARK) === midwayMark,
     ...(isTranslated && { target: endOf(found.nested(CTA.TUPLE_REPLY), 'SRC') }),
     isWaiting: state >= TCP_STATE.FIN_WAIT ? hasClientClosed !== 0 : state >= TCP_STATE.SYN_RECV,
     isPickedUp: (flags & IP_CT_TCP_FLAG_BE_LIBERAL) !== 0,

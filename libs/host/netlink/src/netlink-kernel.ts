@@ -5,12 +5,15 @@ import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import type {
   Change,
+  Connections,
+  ConnectionScope,
   FlowReader,
   FlowReading,
   FlowRequest,
   Kernel,
   KernelFault,
   KernelObject,
+  Opening,
   Peer,
   ReadRequest,
 } from '@skein/kernel';
@@ -22,6 +25,8 @@ export type Call =
   | { readonly verb: 'peers'; readonly netns: string }
   | { readonly verb: 'apply'; readonly changes: string; readonly privateKeys: PrivateKeys }
   | { readonly verb: 'flows'; readonly request: FlowRequest }
+  | { readonly verb: 'openings'; readonly scope: ConnectionScope }
+  | { readonly verb: 'end'; readonly scope: ConnectionScope; readonly refused: readonly Opening[] }
   | { readonly verb: 'close' };
 
 /** By public key. */
@@ -39,6 +44,10 @@ export interface Answer {
 }
 
 export class NetlinkKernel implements Kernel, FlowReader {
+  readonly connections: Connections = {
+    openings: (scope) => this.#call({ verb: 'openings', scope }),
+    end: (scope, refused) => this.#call({ verb: 'end', scope, refused }),
+  };
   readonly #settings: KernelSettings;
   readonly #files: NamespaceFiles;
   readonly #privateKeyOf: NetlinkSettings['privateKeyOf'];

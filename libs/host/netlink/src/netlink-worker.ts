@@ -16,6 +16,7 @@ import { loadLibc } from './libc';
 import { reserveDescriptors } from './libnftables';
 import { NamespaceFiles, type KernelSettings } from './namespace-files';
 import type { Answer, Call } from './netlink-kernel';
+import { endConnections, listOpenings } from './open-connections';
 import { OpenNamespace } from './open-namespace';
 import { readDevices, type Open } from './read-devices';
 import { readFlows } from './read-flows';
@@ -101,6 +102,10 @@ async function answer(call: Call): Promise<unknown> {
       return readFlows(machine.open, call.request);
     case 'apply':
       return new ChangeRun(machine, call.privateKeys).apply(JSON.parse(call.changes) as Change[]);
+    case 'openings':
+      return listOpenings(machine, call.scope);
+    case 'end':
+      return endConnections(machine, call.scope, call.refused).then(() => null);
     case 'close':
       return process.exit();
   }

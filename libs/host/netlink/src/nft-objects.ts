@@ -56,6 +56,7 @@ const fieldTypes = new Map<number, FieldType>([
   [13, { name: 'inet_service', bytes: 2, print: (bytes) => String(bytes.readUInt16BE()) }],
   [19, { name: 'mark', bytes: 4, print: (bytes) => markText(numberAt(bytes, 0, 4)) }],
   [20, { name: 'iface_index', bytes: 4, print: (bytes) => String(numberAt(bytes, 0, 4)) }],
+  [23, { name: 'classid', bytes: 4, print: (bytes) => markText(numberAt(bytes, 0, 4)) }],
   [41, { name: 'ifname', bytes: 16, print: (bytes) => bytes.toString().replace(/\0.*/s, '') }],
 ]);
 

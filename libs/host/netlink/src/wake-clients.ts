@@ -17,11 +17,13 @@ const tcpBytes = 20;
 const synAck = 0x12;
 const hopLimit = 64;
 
+export type Waking = Pick<Connection, 'client' | 'destination'>;
+
 /** A client that can't be reached is left out: it gets its reset when it sends again. */
 export async function wakeClients(
   libc: Libc,
   namespace: OpenNamespace,
-  connections: readonly Connection[],
+  connections: readonly Waking[],
 ): Promise<void> {
   const sockets = new Map<number, number>();
   try {
@@ -50,7 +52,7 @@ function socketAddress(text: string): Buffer {
   return Buffer.concat([struct([2, family]), before, bytesOf(text), Buffer.alloc(8)]);
 }
 
-function packetFor({ client, destination }: Connection): Buffer {
+function packetFor({ client, destination }: Waking): Buffer {
   const addresses = Buffer.concat([bytesOf(destination.address), bytesOf(client.address)]);
   const tcp = Buffer.alloc(tcpBytes);
   tcp.writeUInt16BE(destination.port, 0);

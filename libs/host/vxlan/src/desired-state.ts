@@ -6,6 +6,7 @@ import { usesTunnel } from '@skein/share';
 import { canonical, isIpv6 } from './address-text';
 import { features } from './features';
 import { uplinkHost } from './features/uplink-host';
+import { Policies } from './policies';
 import { hasPort } from './share';
 import type {
   HostedNetwork,
@@ -47,6 +48,7 @@ type Verb = 'want' | 'drop';
 
 export class DesiredState {
   readonly kernel = new KernelState();
+  readonly policies = new Policies(this.kernel);
   #settings: OverlaySettings;
   #hosts = new Map<string, RemoteHost>();
   readonly #tunnel: TunnelState;
@@ -253,6 +255,7 @@ export class DesiredState {
   }
 
   #deriveNetwork(verb: Verb, known: KnownNetwork): void {
+    this.policies.deriveNetwork(verb, known);
     this.#isTunnelDue ||= known.hasTunnel;
     this.#derive(verb, networkPart(known));
     this.#deriveEntryHosts(verb, known, known.network.entryHosts);
@@ -276,6 +279,7 @@ export class DesiredState {
   #deriveEndpoint(verb: Verb, endpoint: OverlayEndpoint): void {
     const known = this.#networks.get(endpoint.networkId) as KnownNetwork;
     const { network, netns, local } = known;
+    this.policies.deriveEndpoint(verb, endpoint);
     if (endpoint.host === this.#settings.self) {
       if (!hasPort(endpoint)) return;
       if (verb === 'want') local.add(endpoint.id);
@@ -317,8 +321,8 @@ function networkPart({ network, netns, hasTunnel }: NetworkPart): SharePart {
 /** A host that only publishes a service gets no endpoints (P5), so the rows for its backends come from the service. */
 function publishedBackends({ networkId, ports = [], backends }: OverlayService): OverlayEndpoint[] {
   if (ports.length === 0) return [];
-  return backends.map(({ endpointId, host, mac, addresses }) => ({
-    ...{ id: endpointId, networkId, host, mac },
+  return backends.map(({ endpointId, host, mac, addresses, selectors }) => ({
+    ...{ id: endpointId, networkId, host, mac, selectors },
     addresses: addresses.map((bare) => `${bare}/${isIpv6(bare) ? 128 : 32}`),
   }));
 }

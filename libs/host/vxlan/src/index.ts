@@ -7,6 +7,8 @@ export { entriesOf } from './entry-plan';
 export { targetsIn } from './features/balancer';
 export { guardedNetworks, guardRenewal, type GuardedNetwork } from './features/fencing';
 export { receivedIn, strangersIn } from './features/member-filter';
+export { policyPurpose, policyTable } from './features/policy';
+export type { Narrowed } from './policies';
 export { probeDevice, probeOf, probePort, probePrefix, type Probe } from './features/probes';
 export { spoofedIn } from './features/source-filter';
 export {

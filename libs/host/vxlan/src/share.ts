@@ -1,7 +1,7 @@
 // What the features are derived from: a host's share, one part at a time, so that a change of the share costs only its own parts.
 
 import type { Family, KernelObject, LanDevice } from '@skein/kernel';
-import type { EncryptionStage, HostOptions } from '@skein/share';
+import type { EncryptionStage, HostOptions, SharedRule } from '@skein/share';
 
 /** Any share with these fields. It contains only committed, validated state. */
 export interface OverlayShare {
@@ -9,6 +9,7 @@ export interface OverlayShare {
   readonly networks: readonly OverlayNetwork[];
   readonly endpoints: readonly OverlayEndpoint[];
   readonly services?: readonly OverlayService[] | undefined;
+  readonly rules?: readonly SharedRule[] | undefined;
 }
 
 export interface OverlayHost {
@@ -59,6 +60,8 @@ export interface OverlayEndpoint {
   readonly defaultRoutes?: readonly Family[] | undefined;
   /** Ports of its own host that lead to it. */
   readonly hostPorts?: readonly OverlayPort[] | undefined;
+  /** The keys of the rules' selectors that match it. */
+  readonly selectors?: readonly string[] | undefined;
 }
 
 export interface OverlayService {
@@ -94,6 +97,7 @@ export interface OverlayBackend {
   readonly addresses: readonly string[];
   /** `draining`: it keeps its TCP connections and gets no new ones. `gone`: its connections are reset. */
   readonly state: 'serving' | 'draining' | 'gone';
+  readonly selectors?: readonly string[] | undefined;
 }
 
 /** Settings of one host. */

@@ -3,6 +3,8 @@
 import { isFirewall, type Change, type KernelObject } from '@skein/kernel';
 import { balancer } from './features/balancer';
 import { fencing, guardRenewal } from './features/fencing';
+import { policy } from './features/policy';
+import { lookupObjects, ruleElements, addressElements } from './features/policy-lookup';
 import { publishedPorts } from './features/published-ports';
 import { returnPath } from './features/return-path';
 import { uplink } from './features/uplink';
@@ -32,6 +34,7 @@ export interface Trials {
   readonly ports: readonly Change[][];
   readonly uplink: readonly Change[][];
   readonly returnPath: readonly Change[][];
+  readonly policy: readonly Change[][];
 }
 
 /** Each trial is a list of steps, which are applied one after the other. */
@@ -63,11 +66,23 @@ export function trialsOf(settings: OverlaySettings): Trials {
   const entering = { ...entry, type: 'network' } as const;
   const back = returnPath(entering, settings);
   const name = 'net/bridge/bridge-nf-call-iptables';
+  const bridgeNetfilter = [put({ kind: 'sysctl', netns, name, value: '1', isRequired: true })];
+  const denying = { netns, network: { ...network, subnets, policy: 'deny', flows: true } } as const;
+  const lengths = {
+    'clients ipv4': [8],
+    'clients ipv6': [8],
+    'servers ipv4': [],
+    'servers ipv6': [],
+  };
+  const checking = [
+    ...policy({ ...denying, type: 'network' }, settings),
+    ...lookupObjects(denying, { depth: 1, lengths }),
+    ...addressElements(netns, '192.0.2.1', []),
+    ...ruleElements(netns, [1, 1], [{ protocol: 'tcp', from: 1 }]),
+  ];
   return {
-    services: [
-      [put({ kind: 'sysctl', netns, name, value: '1', isRequired: true })],
-      ...balancing(vip),
-    ],
+    services: [bridgeNetfilter, ...balancing(vip)],
+    policy: [bridgeNetfilter, firewallOf(checking)],
     ports: [
       ...balancing(entry),
       firewallOf(publishedPorts({ ...entry, type: 'service', service }, settings)),

@@ -10,6 +10,7 @@ import {
   parseAddress,
 } from '@skein/ip';
 import { hostLinkPrefix, type Family } from '@skein/kernel';
+import { hasPolicy } from '@skein/share';
 import { isIpv6 } from './address-text';
 import { hash32 } from './names';
 import type { OverlayNetwork, OverlaySettings } from './share';
@@ -33,6 +34,10 @@ export const hasEntries = ({ hostAccess, entryHosts = [] }: OverlayNetwork): boo
 
 export const hasUplink = (network: OverlayNetwork): boolean =>
   hasOutbound(network) || hasEntries(network);
+
+/** Whether bridged frames must pass the IP firewall for the network's policy or flows. */
+export const isWatched = (network: OverlayNetwork): boolean =>
+  hasPolicy(network) || network.flows === true;
 
 export const familyOfAddress = (text: string): Family => (isIpv6(text) ? 'ipv6' : 'ipv4');
 

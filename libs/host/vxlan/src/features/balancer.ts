@@ -28,7 +28,7 @@ export const balancer: Feature = (part, { self }) => {
     case 'network':
       return [
         ...firewall(part.netns),
-        ...settings(part.netns),
+        ...trackingSettings(part.netns),
         ...(hasAddresses ? bridge(part) : []),
       ];
     case 'local':
@@ -109,7 +109,7 @@ function firewall(netns: string): KernelObject[] {
 /** Below the kernel's limit of 24 days. */
 const idleSeconds = 14 * 86_400;
 
-function settings(netns: string): KernelObject[] {
+export function trackingSettings(netns: string): KernelObject[] {
   const values = {
     'netfilter/nf_conntrack_tcp_timeout_established': idleSeconds,
     // The default of a minute would break a connection that is closed in one direction only.

@@ -7,6 +7,7 @@ import { fencing } from './fencing';
 import { floating } from './floating';
 import { memberFilter } from './member-filter';
 import { overlay } from './overlay';
+import { policy } from './policy';
 import { probes } from './probes';
 import { publishedPorts } from './published-ports';
 import { returnPath } from './return-path';
@@ -29,4 +30,5 @@ export const features: readonly Feature[] = [
   uplink,
   uplinkHost,
   returnPath,
+  policy,
 ];

@@ -11,6 +11,8 @@ export const marks = {
   hostBits: 0x1fff_ffff,
   /** From destination NAT to the forward hook: the service has no backend. Lower marks there are the number of a slot. */
   refused: 0x1_0000,
+  /** Between the two chains of a policy: no rule allows the packet. No selector has this number. */
+  audited: 0x200,
 } as const;
 
 /** In the order in which a packet passes them. Connection tracking is at -200. */
@@ -26,9 +28,13 @@ export const priorities = {
   /** In the host's namespace, after the ports of Docker and CNI, which keep theirs. */
   publishedPorts: -99,
   balancerFilter: -10,
+  /** And the next one. */
+  policy: -5,
   filter: 0,
   balancerSourceNat: 90,
   /** Before the source NAT of other programs. */
   sourceNat: 99,
+  /** In the bridge, after `br_netfilter`. */
+  policyGuard: 100,
   afterNat: 200,
 } as const;

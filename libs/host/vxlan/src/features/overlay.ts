@@ -21,7 +21,7 @@ import type {
   OverlaySettings,
   RemoteHost,
 } from '../share';
-import { defaultPrefix, familiesOf, familyOfAddress, hasOutbound } from '../uplink-plan';
+import { defaultPrefix, familiesOf, familyOfAddress, hasOutbound, isWatched } from '../uplink-plan';
 
 export const overlay: Feature = (part, settings) => {
   switch (part.type) {
@@ -43,7 +43,7 @@ export const overlay: Feature = (part, settings) => {
 
 /**
  * `br_netfilter`, which Docker loads, sends bridged frames through the IP firewall hooks. Service addresses need that, because the replies
- * of backends are bridged. It would only slow other networks down.
+ * of backends are bridged, and so do policies. It would only slow other networks down.
  */
 const bridgeNetfilter = ['iptables', 'ip6tables', 'arptables'].map(
   (tables) => `net/bridge/bridge-nf-call-${tables}`,
@@ -59,7 +59,10 @@ function devices({ netns, network }: InNetwork): KernelObject[] {
       netns,
       purpose: 'detour',
       name,
-      value: network.services === 'vip' && !name.endsWith('arptables') ? '1' : '0',
+      value:
+        (network.services === 'vip' || isWatched(network)) && !name.endsWith('arptables')
+          ? '1'
+          : '0',
     })),
     {
       ...link,

@@ -10,15 +10,15 @@ const isRouted = (network: OverlayNetwork): boolean =>
   network.services === 'vip' || hasUplink(network);
 
 export const router: Feature = (part) => {
-  if (part.type === 'host' || !isRouted(part.network)) return [];
-  const { netns } = part;
-  if (part.type === 'local') {
-    // Without a link-local address, the bridge can't ask for a neighbor on behalf of a forwarded packet.
+  if (part.type === 'local' && (isRouted(part.network) || part.network.policy === 'deny')) {
+    // Without a link-local address, the bridge can't ask for a neighbor on behalf of a packet with another source.
+    const { netns } = part;
     const { id, mac, addresses } = part.endpoint;
     const own = { kind: 'neighbor', netns, endpointId: id, device: bridgeName, mac } as const;
     return addresses.filter(isIpv6).map((each) => ({ ...own, address: bareAddress(each) }));
   }
-  if (part.type !== 'network') return [];
+  if (part.type !== 'network' || !isRouted(part.network)) return [];
+  const { netns } = part;
   const sysctl = (name: string, value: string, device?: string): KernelObject => ({
     ...{ kind: 'sysctl', netns, purpose: 'router', name: `net/${name}`, value },
     ...(device !== undefined && { device }),

@@ -17,6 +17,8 @@ export const tags = {
   /** Direct, and from a member of its network. */
   accepted: '534b:30',
   forwarded: '534b:40',
+  /** In a network's namespace: it has passed the policy. */
+  checked: '534b:f0',
 } as const;
 
 /** Priorities by hook. -300 is before connection tracking, 300 after NAT. */

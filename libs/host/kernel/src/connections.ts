@@ -1,0 +1,33 @@
+// Open connections of a network, for ending those that its policy forbids.
+
+import type { Protocol } from './objects';
+
+/** Linux takes the ports of clients from here on. */
+export const firstClientPort = 32_768;
+/** The mark of a TCP connection whose start was not seen, so that its tracked direction may be wrong. */
+export const midwayMark = 0x8000_0000;
+
+/** How a connection may have been opened, after destination NAT. One whose direction is unknown has two. */
+export interface Opening {
+  readonly client: string;
+  readonly server: string;
+  readonly protocol: Protocol;
+  /** The server's. */
+  readonly port: number;
+}
+
+export interface ConnectionScope {
+  readonly netns: string;
+  /** TCP sockets at these addresses count too, even if they are not tracked. */
+  readonly sandboxes: readonly { readonly path: string; readonly addresses: readonly string[] }[];
+}
+
+export interface Connections {
+  /** Without repetitions. */
+  openings(scope: ConnectionScope): Promise<Opening[]>;
+  /**
+   * Ends the connections that have no other opening than these. The firewall must already refuse their packets: the ends of a TCP connection
+   * are only made to send one, which gets a reset.
+   */
+  end(scope: ConnectionScope, refused: readonly Opening[]): Promise<void>;
+}
