@@ -1,7 +1,8 @@
 // The ways in which an administrator or another program may change or delete each kind of object, as shell commands by name.
 
 import { existsSync } from 'node:fs';
-import { hostNetns, type Chain, type KernelObject, type Link } from '@skein/kernel';
+import { hostNetns, isTunnelNetns, type Chain, type KernelObject, type Link } from '@skein/kernel';
+import { makeKey, wg } from '../support/wireguard';
 
 type Damages = Record<string, string>;
 
@@ -13,6 +14,8 @@ export function damagesOf(object: KernelObject): Damages {
   const nft = (commands: string): string => `${inside}nft "${commands}"`;
   switch (object.kind) {
     case 'namespace':
+      // Programs and devices inside stay, and keep it alive.
+      if (isTunnelNetns(object.netns)) return { 'tunnel deleted': `ip netns del ${object.netns}` };
       // With its links, since the kernel frees their VNI and names only some time after the namespace.
       return { deleted: `${ip} link del group 83; ip netns del ${object.netns}` };
     case 'sysctl': {
@@ -39,13 +42,21 @@ export function damagesOf(object: KernelObject): Damages {
         learning: `${set} type bridge_slave learning on`,
         [object.isHairpin ? 'hairpin off' : 'hairpin on']:
           `${set} type bridge_slave hairpin ${object.isHairpin ? 'off' : 'on'}`,
+        ...(object.isIsolated && { 'not isolated': `${set} type bridge_slave isolated off` }),
         flooding: `${set} type bridge_slave flood on`,
         suppression: `${set} type bridge_slave neigh_suppress ${object.suppressesNeighbors ? 'off' : 'on'}`,
       };
     }
     case 'peer': {
-      const set = `wg set ${object.device} peer ${object.publicKey}`;
-      return { deleted: `${set} remove` };
+      const device = wg('set', object.netns, object.device);
+      const set = `${device} peer ${object.publicKey}`;
+      return {
+        deleted: `${set} remove`,
+        added: `${device} peer ${makeKey()} allowed-ips ${object.allowed[0]}`,
+        'addresses deleted': `${set} allowed-ips ''`,
+        'address added': `${set} allowed-ips ${object.allowed.join()},0.0.0.0/0`,
+        keepalive: `${set} persistent-keepalive 77`,
+      };
     }
     case 'interface': {
       const isProbe = object.sandbox === object.netns;
@@ -88,6 +99,11 @@ export function damagesOf(object: KernelObject): Damages {
     }
     case 'fdb': {
       const { mac, port, tunnel } = object;
+      if (tunnel?.device === 'vxlan1') {
+        const clear = `${bridge} fdb replace ${mac} dev vxlan0 self static dst ${tunnel.destination}`;
+        const moved = `${bridge} fdb del ${mac} dev vxlan1 self; ${clear} master`;
+        return { 'on both devices': clear, 'on the other device': moved };
+      }
       return {
         deleted: `${bridge} fdb del ${mac} dev ${port} master`,
         'other port': `${bridge} fdb replace ${mac} dev ${port === 'vxlan0' ? 'probe0' : 'vxlan0'} master static`,
@@ -97,7 +113,7 @@ export function damagesOf(object: KernelObject): Damages {
       };
     }
     case 'flood': {
-      const row = `00:00:00:00:00:00 dev vxlan0 self dst ${object.destination}`;
+      const row = `00:00:00:00:00:00 dev ${object.device} self dst ${object.destination}`;
       return {
         deleted: `${bridge} fdb del ${row}`,
         'other port': `${bridge} fdb del ${row}; ${bridge} fdb append ${row} port 77`,
@@ -154,7 +170,8 @@ function otherValue(value: string): [kind: string, value: string] {
   return ['value', value.replace(/.$/, (last) => (last === '9' ? '8' : '9'))];
 }
 
-function ofLink({ name, type }: Link, ip: string): Damages {
+function ofLink(link: Link, ip: string): Damages {
+  const { netns, name, type } = link;
   const deleted = `${ip} link del ${name}`;
   return {
     [`${type} deleted`]: deleted,
@@ -165,6 +182,15 @@ function ofLink({ name, type }: Link, ip: string): Damages {
       mac: `${ip} link set ${name} address ${otherMac}`,
     }),
     ...(name === 'up0' && { 'uplink down': `${ip} link set up0 down`, 'uplink deleted': deleted }),
+    ...(type === 'wireguard' && {
+      'wireguard down': `${ip} link set ${name} down`,
+      key: `wg genkey | ${wg('set', netns, name)} private-key /dev/stdin`,
+      port: `${wg('set', netns, name)} listen-port 77`,
+    }),
+    ...(link.type === 'vxlan' &&
+      link.underlay !== undefined && {
+        underlay: `${deleted}; ${ip} link add ${name} mtu ${link.mtu} type vxlan id ${link.vni} dstport ${link.udpPort} nolearning`,
+      }),
     ...(type === 'vxlan' && {
       vni: `${deleted}; ${ip} link add ${name} type vxlan id 7 dstport 4789`,
     }),

@@ -1,11 +1,14 @@
 // Changes or deletes one object of Skein's at random with `ip`, `bridge` or `nft`, again and again, and lets the reconciler check each time.
-// The same tools then judge whether all is as before. Prints the rounds; drift.test.ts checks them.
+// The same tools then judge whether all is as before. Prints the rounds; drift.test.ts checks them. With TUNNEL set, the network is
+// half way to encryption, and only the objects of that are damaged.
 
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { hostNetns, keyOf, type KernelObject } from '@skein/kernel';
+import { hostNetns, keyOf, tunnelNetns, type KernelObject } from '@skein/kernel';
+import { NetlinkKernel } from '@skein/netlink';
 import { seededRandom, shuffle } from '@skein/swim';
-import type { OverlayService, OverlayShare } from '@skein/vxlan';
+import type { OverlayService, OverlayShare, TunnelPlan } from '@skein/vxlan';
+import { makeKey, privateKeys, wg } from '../support/wireguard';
 import { damagesOf } from './damages';
 import { ReconciledHost } from './reconciled-host';
 
@@ -30,6 +33,7 @@ sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip netns add c5; ip netns add c6`);
 
 const netns = 'sk-100';
+const tunnel = process.env['TUNNEL'] === undefined ? undefined : tunnelNetns('sk-');
 const subnets = [
   { cidr: '10.1.0.0/24', gateway: '10.1.0.1' },
   { cidr: '10.2.0.0/24', gateway: '10.2.0.1' },
@@ -63,6 +67,7 @@ const share: OverlayShare = {
       hostAccess: true,
       services: 'vip',
       entryHosts: ['h1'],
+      ...(tunnel !== undefined && { encryptionStage: 'moving' }),
     },
   ],
   endpoints: ['h1', 'h1', 'h2', 'h3'].map((host, at) => ({
@@ -72,11 +77,22 @@ const share: OverlayShare = {
   })),
 };
 
+/** h3 is the relay for h2. Neither answers. */
+function tunnelPlan(): TunnelPlan {
+  const ownKey = makeKey();
+  const peers = [2, 3].map((number) => {
+    const key = { publicKey: makeKey(), slot: 0, endpoint: `192.0.2.${number}:51830` } as const;
+    const send = { ownKey, peerKey: key.publicKey };
+    return { host: `h${number}`, keys: [key], send, ...(number === 2 && { relay: 'h3' }) };
+  });
+  return { keys: [{ publicKey: ownKey, slot: 0, port: 51_830 }], peers };
+}
+
 type Item = Record<string, unknown>;
 
 /** What `ip` and `bridge` tell of an object, without what differs when it is created again, such as indexes. */
 const fields =
-  `ifname flags mtu master linkinfo info_kind info_data id port local info_slave_data learning flood neigh_suppress hairpin addr_info
+  `ifname flags mtu master linkinfo info_kind info_data id port local info_slave_data learning flood neigh_suppress hairpin isolated addr_info
   prefixlen dst dev lladdr mac state gateway table fwmark`.split(/\s+/);
 
 /** `ip netns exec` also mounts /sys again, which takes most of the time on a busy machine. */
@@ -124,8 +140,22 @@ function rulesIn(prefix: string): string[] {
   });
 }
 
+function shownOfTunnel(name: string): string[] {
+  if (!existsSync(`/run/netns/${name}`)) return [];
+  // Without handshakes and bytes.
+  const devices = ['wg0', 'wgr0'].map(
+    (device) =>
+      `${wg('show', name, device)} dump 2>&1 | cut -f 1-4,8 | tr , '\\t' | sed 's/^/${device} /'`,
+  );
+  const settings = `${enter(name)} sh -c 'cd /proc/sys/net/ipv4; grep . ip_forward conf/*/rp_filter conf/*/send*'`;
+  const lines = sh([...devices, settings].join('\n')).split('\n');
+  const inOrder = lines.map((line) => line.split('\t').sort().join(' '));
+  return [...[netns, name].flatMap(shownIn), ...rulesIn(enter(name)), ...inOrder].sort();
+}
+
 function shown(): string[] {
   if (!existsSync(`/run/netns/${netns}`)) return [];
+  if (tunnel !== undefined) return shownOfTunnel(tunnel);
   const inside = enter(netns);
   const settings =
     'bridge/bridge-nf-call-* netfilter/*_tcp_* ipv4/icmp_ratemask ipv6/icmp/ratemask ipv[46]/conf/*/forwarding ipv4/conf/*/r* ipv4/conf/*/send* ipv6/conf/*/[ad]*';
@@ -139,23 +169,28 @@ function shown(): string[] {
 }
 
 const random = seededRandom(Number(process.env['SEED']));
-const host = new ReconciledHost({
-  self: 'h1',
-  vtep: '192.0.2.1',
-  vxlanPort: 4789,
-  netnsPrefix: 'sk-',
-  hasProbes: true,
-});
+const privateKeyOf = (publicKey: string) => privateKeys.get(publicKey);
+const host = new ReconciledHost(
+  { self: 'h1', vtep: '192.0.2.1', vxlanPort: 4789, netnsPrefix: 'sk-', hasProbes: true },
+  new NetlinkKernel({ netnsDir: '/run/netns', netnsPrefix: 'sk-', privateKeyOf }),
+);
+if (tunnel !== undefined) host.reconciler.tunnelPlan = tunnelPlan();
 const { faults: firstFaults } = await host.program(share);
 if (firstFaults.length > 0) throw new Error(firstFaults.join());
 const before = shown();
 
 /** Each way to damage each kind, with the objects to which it applies. */
 const choices = new Map<string, { object: KernelObject; damage: string; command: string }[]>();
-for (const object of [
-  ...(await host.reconciler.read(hostNetns)),
+const found = [
+  ...(await host.reconciler.read(tunnel ?? hostNetns)),
   ...(await host.reconciler.read(netns)),
-]) {
+];
+/** Its firewall is written like any other. */
+const isOfTunnel = (object: KernelObject): boolean =>
+  object.netns === tunnel
+    ? !('table' in object) || object.kind === 'table'
+    : JSON.stringify(object).includes('"vxlan1"');
+for (const object of tunnel === undefined ? found : found.filter(isOfTunnel)) {
   for (const [damage, command] of Object.entries(damagesOf(object))) {
     const name = `${object.kind} ${damage}`;
     choices.set(name, [...(choices.get(name) ?? []), { object, damage, command }]);

@@ -3,8 +3,9 @@
 
 import { expect, it } from '@jest/globals';
 import { describeWherePossible } from '../support/where-possible';
+import { lackingWireguard } from '../support/wireguard';
 import type { Round } from './drift-scenario';
-import { runScenario } from './run-scenario';
+import { lackingNamespaces, runScenario } from './run-scenario';
 import { toolReleases } from './tool-releases';
 
 const kinds =
@@ -12,6 +13,9 @@ const kinds =
     ' ',
   );
 const count = Number(process.env['SEEDS'] ?? 1);
+
+const isWrong = ({ wasVisible, repairs, faults, left }: Round): boolean =>
+  !wasVisible || repairs.length === 0 || faults.length + left.length > 0;
 
 for (const [at, { title, environment, lacking }] of (await toolReleases()).entries()) {
   describeWherePossible(lacking, `drift with the nftables ${title}`, () => {
@@ -24,11 +28,7 @@ for (const [at, { title, environment, lacking }] of (await toolReleases()).entri
           ...environment,
           SEED: String(seed),
         });
-        const wrong = rounds.filter(
-          ({ wasVisible, repairs, faults, left }) =>
-            !wasVisible || repairs.length === 0 || faults.length + left.length > 0,
-        );
-        expect(wrong).toEqual([]);
+        expect(rounds.filter(isWrong)).toEqual([]);
         // A kernel without `br_netfilter` has none of Skein's sysctls.
         expect(rounds.map(({ kind }) => kind)).toEqual(expect.arrayContaining(kinds));
       },
@@ -36,3 +36,22 @@ for (const [at, { title, environment, lacking }] of (await toolReleases()).entri
     );
   });
 }
+
+const lacking = (await lackingNamespaces()) ?? (await lackingWireguard());
+
+describeWherePossible(lacking, 'drift in the tunnel', () => {
+  it.each(Array.from({ length: count }, (_, index) => index + 1))(
+    'is repaired and counted for every kind of object (seed %i)',
+    async (seed) => {
+      const rounds = await runScenario<Round[]>('drift-scenario', [], {
+        TUNNEL: '1',
+        SEED: String(seed),
+      });
+      expect(rounds.filter(isWrong)).toEqual([]);
+      expect([...new Set(rounds.map(({ kind }) => kind))].sort().join(' ')).toBe(
+        'address fdb flood link namespace peer port route rule sysctl table',
+      );
+    },
+    330_000,
+  );
+});

@@ -27,7 +27,8 @@ export function ownershipOf(netnsPrefix: string): Ownership {
       case 'link':
         // Invariant (P9): an encrypted network loses its clear device, also if the agent was away when that was decided.
         if (isVxlanName(object.name)) return 'vxlan';
-        if (object.type === 'wireguard') return 'tunnel';
+        // By name, since the device of a program that hangs is of no known type.
+        if (isTunnelNetns(object.netns) && object.name.startsWith('wg')) return 'tunnel';
         return isVethName(object.name) ? 'veth' : object.name === uplinkName ? 'uplink' : null;
       case 'forwarding': {
         // The table is written before forwarding is turned on, and removed after it is turned off.

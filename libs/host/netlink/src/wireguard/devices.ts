@@ -101,7 +101,8 @@ export class WireguardDevices {
     fail: (change: Change, thrown: unknown) => void,
   ): Promise<void> {
     const deviceOf = ({ object }: Change): string => (object as Peer).device;
-    for (const device of new Set(changes.map(deviceOf))) {
+    // By name, so that an outer device has its peers when a nested one sends its first handshake through it.
+    for (const device of [...new Set(changes.map(deviceOf))].sort()) {
       const own = changes.filter((change) => deviceOf(change) === device);
       try {
         const control = this.#control(namespace, existingLink(namespace, device), device);
