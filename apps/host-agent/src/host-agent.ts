@@ -35,6 +35,7 @@ import {
 } from '@skein/contracts';
 import { Messenger, type Logger } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
+import { tunnelNetns } from '@skein/kernel';
 import { systemTime } from '@skein/machine';
 import { receivedIn, spoofedIn, strangersIn } from '@skein/vxlan';
 import { CONFIG, LOGGER } from '@skein/service-boot';
@@ -50,6 +51,7 @@ import { NameFeed } from './names/name-feed';
 import { NetlinkWatch } from './netlink-watch';
 import { hasIpv6, probeSockets } from './overlay-probes';
 import { PublicAddress } from './sites/public-address';
+import { Sites } from './sites/sites';
 import { isOfRuntime, Runtimes } from './runtimes/runtimes';
 import { serveStatus } from './status-socket';
 import { TunnelStart } from './tunnel-start';
@@ -73,6 +75,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly serviceLedger: ServiceLedger;
   readonly flows: FlowCollector;
   readonly tunnel: Tunnel;
+  readonly #sites: Sites;
   readonly #gossip: Gossip;
   readonly #heartbeats: HeartbeatLoop;
   readonly #guard: LeaseGuard;
@@ -104,6 +107,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     this.#prober = new Prober({
       self: hostId,
       netnsPrefix,
+      pathTo: (host, network) => this.tunnel.report.to(host, network, systemTime.wallMs()),
       open: probeSockets((netns) => this.#kernel.pathOf(netns)),
       time: systemTime,
       logger,
@@ -152,6 +156,12 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       storage: tunnelStart.folder,
       onFirstShare: () => tunnelStart.end(),
       onPlan: () => this.#programmer.replan(),
+      onHandshakes: () => void this.#sites.follow(),
+    });
+    this.#sites = new Sites({
+      ...{ tunnel: this.tunnel, gossipPort: config.gossipPort, time: systemTime, logger },
+      netns: this.#kernel.pathOf(tunnelNetns(netnsPrefix)),
+      onReached: (addresses) => this.#gossip.rejoin(addresses),
     });
     const tunnelFaults = tunnelCheck(vtep);
     this.#reconciler = new Reconciler({
@@ -202,6 +212,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       preset: config.gossipPreset,
       keys: config.gossipKeys,
       keysFile: config.gossipKeysFile,
+      detour: this.#sites.sockets,
       share: () => this.#programmer.share,
       onLostHosts: (lost) => this.#programmer.avoid(lost),
       time: systemTime,
@@ -246,6 +257,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     this.#programmer.stop();
     this.flows.stop();
     this.tunnel.stop();
+    this.#sites.sockets.close();
     this.#watch.stop();
     this.#prober.stop();
     this.#names.stop();
@@ -402,7 +414,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
         repairs: this.#programmer.repairs,
         features: this.#underlay.features,
         ...limitReports(hostId, {
-          opinions: this.#gossip.opinions(),
+          opinions: this.#sites.withPorts(this.#gossip.opinions()),
           reachability: this.#prober.report(),
         }),
         ...this.#droppedTotals(),

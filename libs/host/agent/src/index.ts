@@ -31,4 +31,4 @@ export type { KeyPair, StoredKey } from './own-keys';
 export { Tunnel, type TunnelStorage } from './tunnel';
 export { reviveTunnel } from './tunnel-revival';
 export { LostHosts, type LostHostsOptions } from './lost-hosts';
-export { PathFinder, pingEveryMs } from './path-finder';
+export { pingEveryMs } from './path-finder';

@@ -2,11 +2,12 @@ import { describe, expect, it } from '@jest/globals';
 import type { Peer } from '@skein/kernel';
 import type { TunnelPeer } from '@skein/share';
 import { candidateMs, PathFinder, silenceMs } from './path-finder';
+import { planTunnel } from './tunnel-plan';
 
 const [inside, outside] = ['10.0.0.2:51830', '198.51.100.2:51830'];
 const own = [{ publicKey: 'own', slot: 0 as const }];
 const peerWith = (...endpoints: string[]): TunnelPeer => ({
-  ...{ id: 'h2', isIndirect: true },
+  ...{ id: 'h2', isIndirect: true, relay: 'h3' },
   keys: [{ publicKey: 'old', slot: 0, endpoints }],
 });
 const session = (
@@ -23,7 +24,12 @@ function finder(hasRelay = true) {
   const paths = new PathFinder();
   const step = (now: number, found: Peer[] = [], peer = peerWith(inside, outside)) => {
     paths.observe(own, [peer], found, now);
-    const { keys, send } = paths.route(own, peer, hasRelay)!;
+    const relay = {
+      id: 'h3',
+      keys: hasRelay ? [{ publicKey: 'relay', slot: 0 as const, endpoints: [] }] : [],
+    };
+    const facts = { self: 'h1', port: 51_830, mtu: 1_440, keys: own, previous: undefined };
+    const { keys, send } = planTunnel({ ...facts, peers: [peer, relay], found, paths })!.peers[0]!;
     return `${send.isRelayed ? 'relayed' : 'direct'} ${send.peerKey} ${keys[0]?.endpoint}`;
   };
   return { paths, step };
@@ -38,7 +44,7 @@ describe('PathFinder', () => {
     expect(paths.seenAt('old')).toBeUndefined();
   });
 
-  it('sends to the candidate if there is no relay', () => {
+  it('sends to the candidate if the relay has no key', () => {
     expect(finder(false).step(0)).toBe(`direct old ${inside}`);
   });
 

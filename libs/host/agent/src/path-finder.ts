@@ -1,11 +1,11 @@
-// Finds a direct path to each peer of another site, and falls back to the relay while there is none. Pure.
+// Finds a direct path to each peer of another site, and tells whether it works. Pure.
 //
 // Both hosts send to one candidate after the other all the time, which opens a hole in each NAT. A direct path works while WireGuard
 // receives bytes on it. That needs no agent at the other end, whose kernel answers the pings.
 
 import type { Peer } from '@skein/kernel';
 import type { TunnelPeer } from '@skein/share';
-import { nestedDevice, outerDevice, type OwnKey, type PlannedPeer } from '@skein/vxlan';
+import { outerDevice, type OwnKey, type PlannedPeer } from '@skein/vxlan';
 
 export const pingEveryMs = 2_000;
 /** Three pings in a row are lost. */
@@ -21,7 +21,6 @@ interface Pair {
   readonly receivedBytes: number;
   readonly heardAt: number;
   readonly isDirect: boolean;
-  readonly isRelayed: boolean;
 }
 
 /** For the endpoint of one key of a peer. */
@@ -47,10 +46,9 @@ export class PathFinder {
     for (const key of peers.flatMap(({ isIndirect, keys }) => (isIndirect ? keys : []))) {
       let working: string | undefined;
       for (const own of ownKeys) {
-        const id = pairId(own, key);
+        const id = `${own.publicKey} ${key.publicKey}`;
         const outer = byKey.get(`${outerDevice(own.slot)} ${key.publicKey}`);
-        const nested = byKey.get(`${nestedDevice(own.slot)} ${key.publicKey}`);
-        const pair = pairOf(this.#pairs.get(id), outer, nested, now);
+        const pair = pairOf(this.#pairs.get(id), outer, now);
         pairs.set(id, pair);
         if (pair.isDirect) working ??= outer?.endpoint;
       }
@@ -64,31 +62,13 @@ export class PathFinder {
     this.#searches = searches;
   }
 
-  /** Keys are oldest first. Sends with the newest pair that works, and directly if it can. */
-  route(
-    ownKeys: readonly Key[],
-    peer: TunnelPeer,
-    hasRelay: boolean,
-  ): Pick<PlannedPeer, 'keys' | 'send'> | undefined {
-    const all = ownKeys
-      .flatMap((own) =>
-        peer.keys.map((key) => ({ own, key, pair: this.#pairs.get(pairId(own, key)) })),
-      )
-      .reverse();
-    const chosen =
-      all.find(({ pair }) => pair?.isDirect || (hasRelay && pair?.isRelayed)) ?? all.at(-1);
-    if (chosen === undefined) return undefined;
-    const { own, key, pair } = chosen;
-    return {
-      keys: peer.keys.map(({ publicKey, slot, endpoints }) => ({
-        ...{ publicKey, slot },
-        endpoint: this.#searches.get(publicKey)?.endpoint ?? endpoints[0],
-      })),
-      send: {
-        ...{ ownKey: own.publicKey, peerKey: key.publicKey },
-        ...(hasRelay && pair?.isDirect !== true && { isRelayed: true }),
-      },
-    };
+  /** The endpoint that works, or the candidate whose turn it is. Undefined for a peer of this site. */
+  endpointOf(publicKey: string): string | undefined {
+    return this.#searches.get(publicKey)?.endpoint;
+  }
+
+  isDirect({ ownKey, peerKey }: PlannedPeer['send']): boolean {
+    return this.#pairs.get(`${ownKey} ${peerKey}`)?.isDirect === true;
   }
 
   /** Where the packets of this key come from, while a direct path works. */
@@ -98,19 +78,12 @@ export class PathFinder {
   }
 }
 
-const pairId = (own: Key, key: Key): string => `${own.publicKey} ${key.publicKey}`;
-
 /** A session that a new agent finds counts as working, so that its start changes no path (P4). */
-function pairOf(
-  before: Pair | undefined,
-  outer: Peer | undefined,
-  nested: Peer | undefined,
-  now: number,
-): Pair {
+function pairOf(before: Pair | undefined, outer: Peer | undefined, now: number): Pair {
   const { receivedBytes = 0, hasSession = false } = outer?.status ?? {};
   const heardAt = before?.receivedBytes === receivedBytes ? before.heardAt : now;
   const isDirect = hasSession && now - heardAt < silenceMs;
-  return { receivedBytes, heardAt, isDirect, isRelayed: nested?.status?.hasSession === true };
+  return { receivedBytes, heardAt, isDirect };
 }
 
 function searched(before: Search | undefined, { endpoints }: PeerKey, now: number): Search {

@@ -1,7 +1,7 @@
 // Measures the paths in the overlay: regularly sends probes to each live host with which this host shares a network,
 // both as large as the overlay allows and small ones. It only measures and changes nothing.
 
-import type { PathFacts, Reachability, Share, TriedWay } from '@skein/contracts';
+import type { PathFacts, Reachability, Share, ShareNetwork, TriedWay } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import type { Time } from '@skein/basics';
 import { probeOf } from '@skein/vxlan';
@@ -25,7 +25,7 @@ export interface ProberOptions {
   readonly netnsPrefix: string;
   readonly open: OpenProbeSocket;
   /** Default: all paths are clear. */
-  readonly pathTo?: (host: string, networkId: string) => PathFacts | undefined;
+  readonly pathTo?: (host: string, network: ShareNetwork) => PathFacts | undefined;
   readonly time: Pick<Time, 'after' | 'monotonicMs'>;
   readonly logger: Logger;
 }
@@ -63,7 +63,7 @@ interface Path {
 
 interface Place {
   readonly netns: string;
-  mtu: number;
+  network: ShareNetwork;
   socket: ProbeSocket | null;
   isOpening: boolean;
   /** Number of failed attempts in a row to open the socket. */
@@ -108,16 +108,17 @@ export class Prober {
     }
     const kept = new Set(share.networks.map(({ id }) => id));
     for (const id of [...this.#places.keys()]) if (!kept.has(id)) this.#leave(id);
-    for (const { id, vni, mtu } of share.networks) {
+    for (const network of share.networks) {
+      const { id, vni } = network;
       const place = this.#places.get(id) ?? {
         netns: `${netnsPrefix}${vni}`,
-        mtu,
+        network,
         socket: null,
         isOpening: false,
         failedTries: 0,
         paths: new Map<string, Path>(),
       };
-      place.mtu = mtu;
+      place.network = network;
       place.paths = pathsTo(id, met.get(id) ?? new Set(), place.paths);
       this.#places.set(id, place);
     }
@@ -135,13 +136,13 @@ export class Prober {
   /** The worst path to each host; of equal ones, a clear one. Omits hosts without a result. */
   report(): Reachability[] {
     const worst = new Map<string, Reachability>();
-    for (const { paths } of this.#places.values()) {
+    for (const { paths, network: shared } of this.#places.values()) {
       for (const path of paths.values()) {
         const state = stateOf(path);
         if (state === null) continue;
         const { host, networkId: network, rttMs } = path;
         const known = worst.get(host);
-        const facts = this.#options.pathTo?.(host, network);
+        const facts = this.#options.pathTo?.(host, shared);
         const rank = (each: Reachability['state'], isClear: boolean) =>
           2 * badness[each] + Number(isClear);
         if (known && rank(known.state, !known.path) >= rank(state, !facts?.path)) continue;
@@ -159,14 +160,14 @@ export class Prober {
   /** All paths in all networks, also those without a result. */
   ways(): TriedWay[] {
     const now = this.#options.time.monotonicMs();
-    return [...this.#places.values()].flatMap(({ mtu, paths }) =>
+    return [...this.#places.values()].flatMap(({ network, paths }) =>
       [...paths.values()].map((path) => {
         const { host, rttMs, answeredAt, tries } = path;
         const size = path.size?.settled ?? null;
         const triedAt = tries.at(-1)?.sentAt;
         return {
-          ...{ networkId: path.networkId, host, state: stateOf(path), mtu },
-          ...this.#options.pathTo?.(host, path.networkId),
+          ...{ networkId: path.networkId, host, state: stateOf(path), mtu: network.mtu },
+          ...this.#options.pathTo?.(host, network),
           ...(size === null ? {} : { carriesMtu: size + headersBytes }),
           ...(rttMs === null ? {} : { rttMs }),
           ...(triedAt === undefined ? {} : { triedAgoMs: round(now - triedAt) }),
@@ -201,7 +202,7 @@ export class Prober {
     this.#next = pairs.length === 0 ? 0 : (this.#next + count) % pairs.length;
   }
 
-  #try({ socket, mtu }: Place, path: Path): void {
+  #try({ socket, network: { mtu } }: Place, path: Path): void {
     if (socket === null) return;
     const large = this.#number();
     const small = this.#number();

@@ -4,7 +4,8 @@
 
 import type { Peer } from '@skein/kernel';
 import type { KeySlot, TunnelPeer } from '@skein/share';
-import { outerDevice, type PlannedPeer, type TunnelPlan } from '@skein/vxlan';
+import { nestedDevice, outerDevice, type PlannedPeer, type TunnelPlan } from '@skein/vxlan';
+import type { PathFinder } from './path-finder';
 
 export interface TunnelFacts {
   readonly self: string;
@@ -17,6 +18,8 @@ export interface TunnelFacts {
   readonly peers: readonly TunnelPeer[];
   /** From the kernel. */
   readonly found: readonly Peer[];
+  /** To the peers of other sites. */
+  readonly paths?: Pick<PathFinder, 'endpointOf' | 'isDirect'>;
   readonly previous: TunnelPlan | undefined;
 }
 
@@ -25,26 +28,36 @@ const keepaliveSeconds = 25;
 
 /** Undefined if there is no peer with a key. */
 export function planTunnel(facts: TunnelFacts): TunnelPlan | undefined {
-  const { self, port, mtu, previous } = facts;
+  const { self, port, mtu, paths, previous } = facts;
   const keys = facts.keys.map(({ publicKey, slot }) => ({ publicKey, slot, port: port + slot }));
   const others = facts.peers.filter(({ id, keys: theirs }) => id !== self && theirs.length > 0);
   if (keys.length === 0 || others.length === 0) return undefined;
   const hasSession = sessionsIn({ keys }, facts.found);
   const sent = new Map(previous?.peers.map(({ host, send }) => [host, send]));
-  const peers = others.map(({ id, keys: theirs }): PlannedPeer => {
+  const planned = new Set(others.map(({ id }) => id));
+  const peers = others.map(({ id, keys: theirs, isIndirect, relay }): PlannedPeer => {
     const pairs = pairsOf(keys, theirs);
     const [newest, before] = [pairs.at(-1) as Pair, sent.get(id)];
     // Invariant: a sender never goes back to an older key, which is withdrawn once it has left it.
     const kept = pairs.find((pair) => before !== undefined && isSamePair(pair, before));
-    const send = hasSession(newest) ? newest : (kept ?? pairs.findLast(hasSession) ?? pairs[0]);
+    const send = (
+      hasSession(newest) ? newest : (kept ?? pairs.findLast(hasSession) ?? pairs[0])
+    ) as Pair;
+    const hasRelay = relay !== undefined && planned.has(relay);
     return {
       host: id,
-      keys: theirs.map(({ endpoints, ...key }) => ({ ...key, endpoint: endpoints[0] })),
+      keys: theirs.map(({ endpoints, ...key }) => ({
+        ...key,
+        endpoint: paths?.endpointOf(key.publicKey) ?? endpoints[0],
+      })),
       keepaliveSeconds,
-      send: send as Pair,
+      ...(isIndirect && { isIndirect }),
+      ...(hasRelay && { relay }),
+      send: hasRelay && paths?.isDirect(send) !== true ? { ...send, isRelayed: true } : send,
     };
   });
-  return { keys, mtu, peers };
+  const isRelay = facts.peers.find(({ id }) => id === self)?.isRelay;
+  return { keys, mtu, ...(isRelay && { isRelay }), peers };
 }
 
 /** The ids of the peers that have had a recent handshake with the keys that this host sends with. */
@@ -83,11 +96,14 @@ function isSamePair(one: Pair, other: Pair): boolean {
 }
 
 function sessionsIn({ keys }: Pick<TunnelPlan, 'keys'>, found: readonly Peer[]) {
-  const devices = new Map(keys.map(({ publicKey, slot }) => [publicKey, outerDevice(slot)]));
+  const devices = new Map(
+    keys.map(({ publicKey, slot }) => [publicKey, [outerDevice(slot), nestedDevice(slot)]]),
+  );
   const sessions = new Set(
     found.flatMap(({ device, publicKey, status }) =>
       status?.hasSession === true ? `${device} ${publicKey}` : [],
     ),
   );
-  return ({ ownKey, peerKey }: Pair): boolean => sessions.has(`${devices.get(ownKey)} ${peerKey}`);
+  return ({ ownKey, peerKey }: Pair): boolean =>
+    devices.get(ownKey)?.some((device) => sessions.has(`${device} ${peerKey}`)) === true;
 }

@@ -17,6 +17,8 @@ import type { TunnelPlan } from '@skein/vxlan';
 import { FirstHandshakes } from './first-handshakes';
 import { keepEncrypted } from './kept-encryption';
 import { OwnKeys, type KeyStorage, type OwnKeysOptions } from './own-keys';
+import { PathFinder } from './path-finder';
+import { PathReport } from './path-report';
 import { planTunnel, reachedPeers, stillIn, usesOldKey } from './tunnel-plan';
 
 /** What outlives the agent and the boot. */
@@ -37,13 +39,16 @@ export interface TunnelOptions extends OwnKeysOptions {
   readonly onFirstShare?: (() => Promise<void>) | undefined;
   /** The plan has changed without a new share. */
   readonly onPlan: () => void;
+  /** After each reading of the handshakes, and when the kernel has got a plan. */
+  readonly onHandshakes?: (() => void) | undefined;
   readonly time: Pick<Time, 'after' | 'monotonicMs'>;
 }
 
 /** Between readings of the handshakes. While one is awaited, the pause is a part of the time since the last change. */
-const readEveryMs = { least: 15, most: 5_000, part: 1 / 4 } as const;
+const readEveryMs = { least: 15, most: 5_000, betweenSites: 1_000, part: 1 / 4 } as const;
 
 export class Tunnel {
+  readonly paths = new PathFinder();
   readonly #options: TunnelOptions;
   readonly #keys: OwnKeys;
   readonly #first: FirstHandshakes;
@@ -56,6 +61,7 @@ export class Tunnel {
   #programmed: TunnelPlan | undefined;
   #programmedAt = 0;
   #reached: ReadonlySet<string> = new Set();
+  #report: PathReport | undefined;
   readonly #waiting = new Set<() => void>();
   #cancelReading: (() => void) | undefined;
   #isStopped = false;
@@ -69,6 +75,15 @@ export class Tunnel {
 
   get plan(): TunnelPlan | undefined {
     return this.#plan;
+  }
+
+  /** From the share. */
+  get peers(): readonly TunnelPeer[] {
+    return this.#peers ?? [];
+  }
+
+  get report(): PathReport {
+    return (this.#report ??= new PathReport(this.#programmed, this.#found));
   }
 
   /** The kernel's peers, at most a few seconds old. */
@@ -158,12 +173,15 @@ export class Tunnel {
 
   /** Returns whether the plan has changed. */
   #replan(): boolean {
-    const { hostId: self, port, mtu } = this.#options;
+    const { hostId: self, port, mtu, time } = this.#options;
     const [peers = [], previous] = [this.#peers, this.#plan];
     // P4: a registry that does not know encryption sends no peers.
     if (peers.length === 0 && this.#overruled.length > 0) return false;
     const facts = { self, port, mtu: mtu(), keys: this.#keys.all, peers, found: this.#found };
-    const plan = this.#first.withoutRestarting(planTunnel({ ...facts, previous }));
+    this.paths.observe(facts.keys, peers, facts.found, time.monotonicMs());
+    const plan = this.#first.withoutRestarting(
+      planTunnel({ ...facts, paths: this.paths, previous }),
+    );
     if (JSON.stringify(plan) === JSON.stringify(previous)) return false;
     this.#plan = plan;
     return true;
@@ -172,7 +190,9 @@ export class Tunnel {
   #noteHandshakes(): void {
     this.#reached = reachedPeers(this.#programmed, this.#found);
     this.#first.follow(this.#programmed, this.#reached);
+    this.#report = undefined;
     for (const check of this.#waiting) check();
+    this.#options.onHandshakes?.();
   }
 
   async #read(): Promise<void> {
@@ -192,7 +212,8 @@ export class Tunnel {
     const isSettled = plan.peers.every(
       (peer) => this.#reached.has(peer.host) && !usesOldKey(plan, peer),
     );
-    const { least, most, part } = readEveryMs;
+    const { least, betweenSites, part } = readEveryMs;
+    const most = plan.peers.some(({ isIndirect }) => isIndirect) ? betweenSites : readEveryMs.most;
     const soonMs = Math.max(least, (time.monotonicMs() - this.#programmedAt) * part);
     const read = async (): Promise<void> => {
       await this.#read();
