@@ -168,7 +168,7 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     await eventually(async () => (await page.evaluate<string[]>(labels)).includes('pg ×2'), 30_000);
   });
 
-  it.each(['Topology', 'Services', 'Raft', 'Addresses', 'Hosts', 'Timeline'])(
+  it.each(['Topology', 'Services', 'Flows', 'Raft', 'Addresses', 'Hosts', 'Timeline'])(
     'has no accessibility problems in %s, in light and dark mode, on desktop and phone',
     async (title) => {
       const { page } = await view(title);

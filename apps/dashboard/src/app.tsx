@@ -8,6 +8,7 @@ import { SourceContext, type Source } from './gateway/live-context';
 import { ErrorBoundary } from './parts/error-boundary';
 import {
   AddressesIcon,
+  FlowsIcon,
   HostsIcon,
   RaftIcon,
   ServicesIcon,
@@ -33,6 +34,12 @@ const views: readonly View[] = [
     title: 'Services',
     Icon: ServicesIcon,
     Component: lazy(() => import('./views/services/services-view')),
+  },
+  {
+    path: 'flows',
+    title: 'Flows',
+    Icon: FlowsIcon,
+    Component: lazy(() => import('./views/flows/flows-view')),
   },
   {
     path: 'raft',

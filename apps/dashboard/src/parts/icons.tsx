@@ -39,6 +39,12 @@ export const ServicesIcon = () => (
   </Icon>
 );
 
+export const FlowsIcon = () => (
+  <Icon>
+    <path d="M3 7h17m-4-4 4 4-4 4M3 17h10m3-3 5 6m0-6-5 6" />
+  </Icon>
+);
+
 export const RaftIcon = () => (
   <Icon>
     <circle cx="12" cy="12" r="9" />

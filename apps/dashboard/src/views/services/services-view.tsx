@@ -4,20 +4,27 @@ import { useState } from 'react';
 import type { ServiceView } from '@skein/contracts';
 import { portsText, serviceWarnings } from '@skein/gateway-client';
 import { useLive } from '../../gateway/live-context';
+import { usePolled, type Poll } from '../../gateway/use-polled';
 import { Card, Nothing } from '../../parts/card';
 import { FoundRows } from '../../parts/found-rows';
 import { useNetworkChoice } from '../../parts/network-legend';
 import { StateMark } from '../../parts/state-mark';
 import { Headings, Table } from '../../parts/table';
 import { ServiceDetails } from './service-details';
-import { useServices } from './use-services';
 import '../../style/topology.css';
+
+/** Events are not enough: the faults of hosts cause none. */
+const poll: Poll<readonly ServiceView[]> = {
+  read: (client, network) =>
+    client.list('/v1/networks/{network}/services', 'services', { network }),
+  everyMs: (last = []) => 1_500 + last.length * 2,
+};
 
 export default function ServicesView() {
   const { world } = useLive();
   const [selected, setSelected] = useState<string>();
   const { network, choice } = useNetworkChoice(() => setSelected(undefined));
-  const services = useServices(network?.id);
+  const { value: services } = usePolled(network?.id, poll);
   if (network === undefined)
     return (
       <Card title="Services">

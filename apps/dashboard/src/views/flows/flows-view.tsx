@@ -1,0 +1,123 @@
+// Who has talked to whom in a network, as a picture and as a table. A refused flow can be allowed from both.
+
+import type { FlowList } from '@skein/contracts';
+import { coverageWarnings, verdictText } from '@skein/gateway-client';
+import { flowKey, flowPortText, peerText, type Flow } from '@skein/share';
+import { allowFlow } from '../../actions/policy-actions';
+import { useSource } from '../../gateway/live-context';
+import { usePolled, type Poll } from '../../gateway/use-polled';
+import { isRefused, maxDrawnFlows } from '../../model/flow-map';
+import { Permitted, useActions } from '../../parts/actions';
+import { Card, Nothing } from '../../parts/card';
+import { FoundRows } from '../../parts/found-rows';
+import { useNetworkChoice } from '../../parts/network-legend';
+import { StateMark } from '../../parts/state-mark';
+import { Headings, numeric, Table } from '../../parts/table';
+import { agoText, dateText, useNow } from '../../parts/time';
+import { FlowPicture, flowTitle } from './flow-picture';
+import '../../style/topology.css';
+import '../../style/flows.css';
+
+const poll: Poll<FlowList> = {
+  read: (client, network) => client.ask('/v1/networks/{network}/flows', { network }),
+  everyMs: (last) => 2_000 + (last?.flows.length ?? 0) * 2,
+};
+
+export default function FlowsView() {
+  const { client } = useSource();
+  const { mayChange, open, dialog } = useActions();
+  const { network, choice } = useNetworkChoice(() => undefined);
+  const { value: list, fault } = usePolled(network?.id, poll);
+  if (network === undefined)
+    return (
+      <Card title="Flows">
+        <Nothing title="No networks">
+          <code>skein network create web --policy audit</code> creates one
+        </Nothing>
+      </Card>
+    );
+  const allowing = (flow: Flow) => {
+    const action = mayChange && isRefused(flow) ? allowFlow(client, network.name, flow) : undefined;
+    return action && (() => open(action));
+  };
+  const flows = list?.flows ?? [];
+  const since = list?.since === undefined ? '' : `, since ${dateText(list.since)}`;
+  return (
+    <div className="grid">
+      <Card className="wide" title="Flows" note={`of network ${network.name}${since}`}>
+        {choice}
+        {[fault ?? [], list ? coverageWarnings(list) : []].flat().map((warning) => (
+          <p key={warning}>
+            <StateMark tone="warn">{warning}</StateMark>
+          </p>
+        ))}
+        {list && flows.length === 0 && <NoFlows list={list} network={network.name} />}
+        {flows.length > 0 && (
+          <>
+            <FlowPicture flows={flows} allowing={allowing} />
+            <p className="soft">
+              Clients are on the left. Red: denied. Red dashes: would be denied.
+              {mayChange && ' Select a red line to allow it.'}
+              {flows.length > maxDrawnFlows && ` ${maxDrawnFlows} of ${flows.length} are drawn.`}
+            </p>
+          </>
+        )}
+      </Card>
+      {flows.length > 0 && (
+        <Card className="wide" title="All flows" end={<Permitted />}>
+          <FlowTable flows={flows} allowing={allowing} />
+        </Card>
+      )}
+      {dialog}
+    </div>
+  );
+}
+
+function NoFlows({ list, network }: { readonly list: FlowList; readonly network: string }) {
+  if (list.collected === 'all')
+    return <Nothing title="No flows">no connection was seen yet</Nothing>;
+  return (
+    <Nothing title={list.collected === 'none' ? 'Flows are not collected' : 'Nothing was denied'}>
+      <code>skein network update {network} --flows</code> collects all flows
+    </Nothing>
+  );
+}
+
+function FlowTable({ flows, allowing }: Parameters<typeof FlowPicture>[0]) {
+  const now = useNow();
+  const columns = ['From', 'To', 'Port', 'Verdict', ...numeric('Count', 'Last seen')];
+  return (
+    <FoundRows
+      items={flows}
+      textsOf={(flow) => [flowTitle(flow), verdictText(flow)]}
+      placeholder="name, port, verdict"
+    >
+      {(shown) => (
+        <Table label="Flows">
+          <Headings columns={columns} hasActions />
+          <tbody>
+            {shown.map((flow) => (
+              <tr key={flowKey(flow)}>
+                <th scope="row">{peerText(flow.from)}</th>
+                <td>{peerText(flow.to)}</td>
+                <td className="mono">{flowPortText(flow)}</td>
+                <td>
+                  <StateMark tone={isRefused(flow) ? 'bad' : 'good'}>{verdictText(flow)}</StateMark>
+                </td>
+                <td className="number">{flow.count}</td>
+                <td className="number">{agoText(flow.lastAt, now)}</td>
+                <td className="number">
+                  {allowing(flow) && (
+                    <button className="plain" onClick={allowing(flow)}>
+                      Allow<span className="unseen"> {flowTitle(flow)}</span>
+                    </button>
+                  )}
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </Table>
+      )}
+    </FoundRows>
+  );
+}
