@@ -63,6 +63,12 @@ export function registerPolicyCommands(program: SkeinCommand): void {
     .examples('skein policy apply shop -f rules.yaml --dry-run')
     .runs(load, 'apply');
   policy
+    .command('suggest <network>')
+    .description('print a file for apply: the rules, and new ones for the flows that have passed')
+    .option('--denied', 'also allow the flows that were denied')
+    .examples('skein policy suggest shop >rules.yaml')
+    .runs(() => import('./commands/flows'), 'suggest');
+  policy
     .command('export <network>')
     .description('print the rules as a file for apply')
     .examples('skein policy export shop')

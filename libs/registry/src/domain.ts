@@ -151,6 +151,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const portLabels = new PortLabels({ view, records, time, logger });
   const ports = new PublishedPorts({ view, feeds, records, labels: portLabels, restore });
   const { serviceKeepMs: keepMs = defaultKeepMs } = config;
+  const flows = new FlowQuery({ view, messenger });
   const services = new ServiceCatalog({ ports, store, view, time, send, keepMs });
   return {
     view,
@@ -196,13 +197,13 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     ownEndpoints,
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
-    flows: new FlowQuery({ view, messenger }),
+    flows,
     traffic: new TrafficQuery({ view, messenger, time }),
     queries: new Queries({ view, allowances, roster, feeds, time, leaseMs, registry, restore }),
     services,
     ports,
     portLabels,
-    policies: new Policies({ store, view, feeds, time, fence, restore }),
+    policies: new Policies({ store, view, feeds, flows, time, fence, restore }),
     serviceUpkeep: new ServiceUpkeep({ view, send, keepMs, time, logger }),
     explainer: new Explainer({ store, view, feeds, services, messenger }),
     liveness: new LivenessLoop({
@@ -235,8 +236,10 @@ export function startDomain({
   declaredNetworks,
   stages,
   keyRotation,
+  flows,
 }: Domain): () => void {
   feeds.start();
+  const stopFlows = flows.start();
   restore.start();
   liveness.start();
   fencing.start();
@@ -260,6 +263,7 @@ export function startDomain({
     declaredNetworks.stop();
     stages.stop();
     keyRotation.stop();
+    stopFlows();
     commands.stop();
     feeds.stop();
   };

@@ -21,10 +21,10 @@ export async function flows({ api, out }: Session, network: string, options: Flo
   const look = (): Promise<FlowList> =>
     api.get('/v1/networks/{network}/flows', { network, ...query });
   const list = await look();
-  if (isFollowing === true) return follow(out, list, look, (each) => notesOf(each, network));
+  if (isFollowing === true) return follow(out, list, look, (each) => coverageNotes(each, network));
   const none = options.denied === true ? 'no refused flows' : 'no flows';
   out.show(list, () => flowTable(out, list.flows, none));
-  for (const note of [...sinceNote(list), ...notesOf(list, network)]) out.note(note);
+  for (const note of [...sinceNote(list), ...coverageNotes(list, network)]) out.note(note);
 }
 
 export function flowTable(out: Output, all: readonly Flow[], none: string): string {
@@ -49,7 +49,7 @@ function sinceNote({ since }: FlowCoverage): string[] {
   return since === undefined ? [] : [`collected since ${time(since)}`];
 }
 
-export function notesOf(coverage: FlowCoverage, network: string): string[] {
+export function coverageNotes(coverage: FlowCoverage, network: string): string[] {
   const command = `skein network update ${network} --flows`;
   const notes = {
     all: [],
@@ -104,5 +104,6 @@ export async function suggest({ api, out }: Session, network: string, query: { d
   out.show(suggestion, ({ rules }) => policyFileText(rules).trimEnd());
   const { rules, added } = suggestion;
   out.note(`${counted(added.length, 'new rule')}, ${rules.length - added.length} kept`);
-  for (const note of [...sinceNote(suggestion), ...notesOf(suggestion, network)]) out.note(note);
+  for (const note of [...sinceNote(suggestion), ...coverageNotes(suggestion, network)])
+    out.note(note);
 }

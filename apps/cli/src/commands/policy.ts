@@ -4,6 +4,7 @@ import type { changePolicyContract, ReplyOf } from '@skein/contracts';
 import { colors, counted } from '@skein/cli-output';
 import { policyFileText, ruleLine } from '@skein/share';
 import type { Session } from '../session';
+import { coverageNotes, flowTable } from './flows';
 
 type Changed = ReplyOf<typeof changePolicyContract>;
 
@@ -70,19 +71,37 @@ export async function apply(
 
 async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promise<Changed>) {
   const changed = await out.progress('changing the rules', changing);
-  const { added, removed, rule, hostFaults = [] } = changed;
+  const { added, removed, rule, refused, hostFaults = [] } = changed;
   const lines = [
     ...removed.map((each) => ({ name: each.name, text: colors.red(`- ${ruleLine(each)}`) })),
     ...added.map((each) => ({ name: each.name, text: colors.green(`+ ${ruleLine(each)}`) })),
   ].sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
   const kept = rule && lines.length === 0 ? [`  ${ruleLine(rule)}`] : [];
   out.show(changed, () =>
-    [...kept, ...lines.map(({ text }) => text), summary(changed, dryRun)].join('\n'),
+    [
+      ...kept,
+      ...lines.map(({ text }) => text),
+      ...refusedLines(out, changed),
+      summary(changed, dryRun),
+    ].join('\n'),
   );
   for (const { host, message, code } of hostFaults) {
     out.note(`${colors.yellow('warning:')} ${host} failed to program it: ${message} (${code})`);
   }
   for (const note of notesOf(changed)) out.note(note);
+  for (const note of refused ? coverageNotes(refused, changed.network) : []) out.note(note);
+}
+
+function refusedLines(out: Session['out'], { refused }: Changed): string[] {
+  if (refused === undefined || refused.collected === 'none') return [];
+  if (refused.flows.length === 0)
+    return ['these rules allow every connection that was seen lately'];
+  return [
+    '',
+    'seen lately, and not allowed by these rules:',
+    flowTable(out, refused.flows, ''),
+    '',
+  ];
 }
 
 function summary(

@@ -16,7 +16,7 @@ const suggestionQuery = z.strictObject({
   denied: queryFlag('Also allow the flows that were denied.').optional(),
 });
 const at = 1_790_000_000_000;
-const coverage = { collected: 'all' as const, since: at, silent: [], missed: 0 };
+const coverage = { collected: 'all' as const, since: at, silent: [], restarted: [], missed: 0 };
 
 @Controller()
 @Tag('policies')

@@ -58,6 +58,7 @@ async function seen(found: Partial<FlowReading> = {}): Promise<string[]> {
 
 beforeEach(() => {
   [requests, timers, now] = [[], [], 0];
+  reading = { elements: [], counters: {}, open: [] };
   const time: Time = {
     ...{ wallMs: () => now, monotonicMs: () => now, soon: (action) => action() },
     after: (_, action) => (timers.push(action), () => undefined),
@@ -134,6 +135,25 @@ describe('in a network that audits', () => {
     expect(
       await seen({ elements: [element('denied', counted('10.1.0.4', '10.1.0.2', 81))] }),
     ).toEqual(['job > db 80/tcp allowed 1', 'unknown 10.1.0.4 > db 81/tcp denied 1']);
+  });
+
+  it('reads once more when the host leaves the network, and keeps its flows', async () => {
+    const elements = [element('denied', counted('10.1.0.2', '10.1.0.3', 80))];
+    reading = { elements, counters: {}, open: [] };
+    setShare({}, { networks: [], endpoints: [] });
+    await collector.report('n');
+    expect(await seen()).toEqual(['db > web-1 80/tcp denied 1']);
+    expect(requests).toHaveLength(1);
+    setShare({ policy: 'audit' });
+    expect(await seen()).toEqual(['db > web-1 80/tcp denied 1']);
+  });
+
+  it('tells that it has restarted only if its first share had the network', async () => {
+    await seen();
+    expect(await collector.report('n')).toMatchObject({ isRestarted: true });
+    setShare({});
+    setShare({ flows: true });
+    expect(await collector.report('n')).toEqual({ flows: [], since: 0, missed: 0 });
   });
 
   it('uses a name that the runtime reports after the first connection', async () => {

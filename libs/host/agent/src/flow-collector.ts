@@ -12,9 +12,9 @@ import {
 import type { FlowReader, FlowRequest } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import { collectedFlows } from '@skein/share';
-import { bareAddress } from '@skein/vxlan';
+import { bareAddress, policyTable } from '@skein/vxlan';
 import { FlowPeers } from './flow-peers';
-import { FlowTable } from './flow-table';
+import { FlowTable, keepMs } from './flow-table';
 import type { ShareChanges } from './share-intake';
 
 export interface FlowCollectorOptions {
@@ -26,14 +26,16 @@ export interface FlowCollectorOptions {
   readonly logger: Logger;
 }
 
-const table = 'inet skein-policy';
-export const readFlowsEveryMs = 2_000;
+const readFlowsEveryMs = 2_000;
 /** Listing open connections costs more. It happens when collecting begins, and at most this often while somebody looks. */
 const listOpenEveryMs = 15_000;
+/** A host leaves a network with its last container, which may be the one whose flows somebody looks for. */
+const maxLeftNetworks = 16;
 
 interface Collecting {
   network: ShareNetwork;
   since: number;
+  isRestarted: boolean;
   listedAt: number | undefined;
   /** Readings happen one after the other. */
   reading: Promise<unknown>;
@@ -45,6 +47,9 @@ export class FlowCollector {
   readonly #options: FlowCollectorOptions;
   /** By id of the network. */
   #networks = new Map<string, Collecting>();
+  /** The oldest first. */
+  readonly #left = new Map<string, Collecting>();
+  #hasShare = false;
   #cancel: (() => void) | undefined;
   #isStopped = false;
 
@@ -72,12 +77,17 @@ export class FlowCollector {
   }
 
   async report(networkId: string): Promise<ReplyOf<typeof agentFlowsContract>> {
-    const collecting = this.#networks.get(networkId);
+    const present = this.#networks.get(networkId);
+    const collecting = present ?? this.#left.get(networkId);
     if (collecting === undefined) return { flows: [], missed: 0 };
-    await this.#read(collecting, listOpenEveryMs);
-    const { table, since } = collecting;
-    const { flows, lost } = flowsInMessage(table.flows(this.#options.time.wallMs()));
-    return { flows, since, missed: table.missed + lost };
+    await (present ? this.#read(present, listOpenEveryMs) : collecting.reading);
+    const { table, since, isRestarted } = collecting;
+    const now = this.#options.time.wallMs();
+    const { flows, lost } = flowsInMessage(table.flows(now));
+    return {
+      ...{ flows, since: Math.max(since, now - keepMs), missed: table.missed + lost },
+      ...(isRestarted && now - since < keepMs && { isRestarted }),
+    };
   }
 
   stop(): void {
@@ -87,26 +97,38 @@ export class FlowCollector {
 
   #followAll(): void {
     const share = this.#options.share();
-    const before = this.#networks;
+    const before = new Map([...this.#left, ...this.#networks]);
+    const wanted = new Map(share.networks.map((network) => [network.id, network]));
+    for (const [id, collecting] of this.#networks) {
+      // The share is not programmed yet, so the kernel still has the sets.
+      if (wanted.get(id)?.policy !== collecting.network.policy || !wanted.has(id))
+        void this.#readOrWarn(collecting);
+      if (!wanted.has(id)) this.#left.set(id, collecting);
+    }
     this.#networks = new Map();
-    for (const network of share.networks.filter((each) => collectedFlows(each) !== undefined)) {
+    for (const network of share.networks) {
+      this.#left.delete(network.id);
+      if (collectedFlows(network) === undefined) continue;
       const collecting = before.get(network.id) ?? this.#begin(network);
       if (collectedFlows(network) === 'all' && collectedFlows(collecting.network) !== 'all') {
         collecting.since = this.#options.time.wallMs();
+        collecting.isRestarted = false;
         collecting.listedAt = undefined;
       }
       collecting.network = network;
       collecting.peers.replace(network, share);
       this.#networks.set(network.id, collecting);
     }
+    for (const id of [...this.#left.keys()].slice(0, -maxLeftNetworks)) this.#left.delete(id);
+    this.#hasShare = true;
     this.#schedule();
   }
 
   #begin(network: ShareNetwork): Collecting {
     const peers = new FlowPeers(this.#options.hostId);
     return {
-      ...{ network, since: this.#options.time.wallMs(), listedAt: undefined },
-      ...{ reading: Promise.resolve(), peers, table: new FlowTable(peers) },
+      ...{ network, since: this.#options.time.wallMs(), isRestarted: !this.#hasShare },
+      ...{ listedAt: undefined, reading: Promise.resolve(), peers, table: new FlowTable(peers) },
     };
   }
 
@@ -116,14 +138,16 @@ export class FlowCollector {
   }
 
   async #readAll(): Promise<void> {
-    for (const collecting of this.#networks.values()) {
-      await this.#read(collecting, Infinity).catch((thrown: unknown) => {
-        const facts = { network: collecting.network.name, fault: String(thrown) };
-        if (!this.#isStopped) this.#options.logger.warn(facts, 'failed to read flows');
-      });
-    }
+    for (const collecting of this.#networks.values()) await this.#readOrWarn(collecting);
     this.#cancel = undefined;
     this.#schedule();
+  }
+
+  #readOrWarn(collecting: Collecting): Promise<void> {
+    return this.#read(collecting, Infinity).catch((thrown: unknown) => {
+      const facts = { network: collecting.network.name, fault: String(thrown) };
+      if (!this.#isStopped) this.#options.logger.warn(facts, 'failed to read flows');
+    });
   }
 
   #read(collecting: Collecting, listAfterMs: number): Promise<void> {
@@ -132,16 +156,16 @@ export class FlowCollector {
       const { network, listedAt, peers } = collecting;
       const now = time.monotonicMs();
       const isListDue = listedAt === undefined || now - listedAt >= listAfterMs;
-      const request = { netns: `${netnsPrefix}${network.vni}`, table };
+      const request = { netns: `${netnsPrefix}${network.vni}`, table: policyTable };
       const done = peers.reading();
+      if (isListDue) collecting.listedAt = now;
       const found = await kernel.readFlows(
         isListDue ? { ...request, open: this.#sandboxesIn(network) } : request,
       );
-      if (isListDue) collecting.listedAt = now;
       collecting.table.take(found, time.wallMs());
       done();
     });
-    collecting.reading = reading.catch(() => undefined);
+    collecting.reading = reading.catch(() => (collecting.listedAt = undefined));
     return reading;
   }
 

@@ -7,7 +7,7 @@ import { addFlow, fewerFlows, flowKey, type Flow } from '@skein/share';
 import type { FlowPeers } from './flow-peers';
 
 /** Long enough for a weekly job. */
-const keepMs = 8 * 86_400_000;
+export const keepMs = 8 * 86_400_000;
 /** A full table shrinks to this size, so that it does not have to with every reading. */
 const shrunkFlows = (maxFlows * 5) / 6;
 

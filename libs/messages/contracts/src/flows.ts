@@ -11,8 +11,11 @@ export const maxFlows = 3_000;
 const maxFlowBytes = 800_000;
 
 /** As `fewerFlows`, for one message. */
-export function flowsInMessage(all: readonly Flow[]): { flows: Flow[]; lost: number } {
-  for (let limit = maxFlows; ; limit >>= 1) {
+export function flowsInMessage(
+  all: readonly Flow[],
+  most = maxFlows,
+): { flows: Flow[]; lost: number } {
+  for (let limit = most; ; limit >>= 1) {
     const fewer = fewerFlows(all, limit);
     if (jsonBytes(fewer.flows) <= maxFlowBytes) return fewer;
   }
@@ -28,6 +31,8 @@ export const agentFlowsContract = defineContract({
     flows: z.array(flowSchema),
     /** Absent: the host does not collect in this network. */
     since: z.number().optional(),
+    /** The network was collecting before this agent started. */
+    isRestarted: z.boolean().optional(),
     missed: z.int(),
   }),
   idempotent: true,
@@ -38,8 +43,10 @@ export const agentFlowsContract = defineContract({
 export const flowCoverageSchema = z.object({
   /** The flows that the network's options let hosts count. */
   collected: z.enum(['all', 'denied', 'none']),
-  /** From when on all hosts that answered have counted. An agent forgets its flows when it restarts. */
+  /** When the first of the hosts that answered began to count. */
   since: z.number().optional(),
+  /** Names of hosts whose agent has restarted lately, and so has forgotten its flows. */
+  restarted: z.array(z.string()),
   /** Names of the network's hosts that are down or did not answer in time. Their flows are missing. */
   silent: z.array(z.string()),
   /** Connections and flows for which a host or this answer had no room. */
@@ -62,32 +69,6 @@ export const flowsContract = defineContract({
     endpoints: z.boolean().optional(),
   }),
   reply: flowListSchema,
-  idempotent: true,
-  timeoutMs: 6_000,
-});
-
-export const suggestPolicyContract = defineContract({
-  service: 'registry',
-  verb: 'suggest-policy',
-  description: 'Suggests the fewest rules that allow the flows of a network. Changes nothing.',
-  request: z.strictObject({
-    network: referenceSchema,
-    /** Also allow the flows that were denied. */
-    denied: z.boolean().optional(),
-  }),
-  reply: flowCoverageSchema.extend({
-    /** The existing rules and the new ones, as in a policy file. */
-    rules: z.array(
-      z.object({
-        name: z.string(),
-        from: z.string(),
-        to: z.string(),
-        ports: z.array(z.string()).optional(),
-      }),
-    ),
-    /** The names of the new ones. */
-    added: z.array(z.string()),
-  }),
   idempotent: true,
   timeoutMs: 6_000,
 });

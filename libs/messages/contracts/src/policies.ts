@@ -4,6 +4,7 @@ import { hostOptionsSchema, policyLimits } from '@skein/share';
 import * as z from 'zod';
 import { defineContract } from './contract';
 import { networkFaultSchema } from './faults';
+import { flowCoverageSchema, flowListSchema } from './flows';
 import { idSchema, nameSchema, referenceSchema, revisionSchema } from './names';
 import { ifRevisionsSchema } from './precondition';
 
@@ -78,10 +79,31 @@ export const changePolicyContract = defineContract({
     added: z.array(ruleTextSchema),
     removed: z.array(ruleTextSchema),
     ruleCount: z.int(),
+    /** In a dry run: the flows that have passed lately, and that `deny` would refuse with these rules. */
+    refused: flowListSchema.optional(),
     /** Hosts that have not confirmed the rules. Those that are down count too, since their containers may still run. */
     behind: z.array(idSchema),
     hostFaults: z.array(networkFaultSchema).optional(),
   }),
   idempotent: false,
   timeoutMs: 15_000,
+});
+
+export const suggestPolicyContract = defineContract({
+  service,
+  verb: 'suggest-policy',
+  description: 'Suggests the fewest rules that allow the flows of a network. Changes nothing.',
+  request: z.strictObject({
+    network: referenceSchema,
+    /** Also allow the flows that were denied. */
+    denied: z.boolean().optional(),
+  }),
+  reply: flowCoverageSchema.extend({
+    /** The existing rules and the new ones, as in a policy file. */
+    rules: z.array(ruleTextSchema),
+    /** The names of the new ones. */
+    added: z.array(z.string()),
+  }),
+  idempotent: true,
+  timeoutMs: 6_000,
 });

@@ -10,9 +10,12 @@ export function verdictText({ verdict, rule }: Flow): string {
 }
 
 /** Why flows may be missing. */
-export function coverageWarnings({ silent, missed }: FlowCoverage): string[] {
+export function coverageWarnings({ silent, restarted, missed }: FlowCoverage): string[] {
   return [
     ...(silent.length > 0 ? [`no answer from ${silent.join(', ')}: flows are missing`] : []),
-    ...(missed > 0 ? [`too many different flows: ${missed} were not counted`] : []),
+    ...(restarted.length > 0
+      ? [`the agent has restarted on ${restarted.join(', ')}: earlier flows are missing`]
+      : []),
+    ...(missed > 0 ? [`too many different flows: ${missed} are not listed`] : []),
   ];
 }

@@ -23,12 +23,14 @@ import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { Mutex } from '../state/mutex';
+import type { FlowQuery } from '../views/flow-query';
 import { planRules } from './rule-changes';
 
 export interface PoliciesOptions {
   readonly store: Store;
   readonly view: FreshView;
   readonly feeds: Feeds;
+  readonly flows: Pick<FlowQuery, 'refusedBy'>;
   readonly time: Pick<Time, 'wallMs'>;
   readonly fence: Fence;
   readonly restore: { demandMerged(context: RequestContext): Promise<void> };
@@ -54,7 +56,7 @@ export class Policies {
     request: Request,
     context: RequestContext,
   ): Promise<ReplyOf<typeof changePolicyContract>> {
-    const { view, feeds, restore } = this.options;
+    const { view, feeds, flows, restore } = this.options;
     if (view.isRestored) await restore.demandMerged(context);
     const { network, rules, rule, added, removed, revision } = await this.#mutex.pass(() =>
       this.#commit(request, context),
@@ -77,6 +79,7 @@ export class Policies {
       added: added.map(ruleText),
       removed: removed.map(ruleText),
       ruleCount: rules.length,
+      ...(request.dryRun && { refused: await flows.refusedBy(network, rules, context) }),
       ...programmed,
       behind: withDownHosts(view, programmed.behind, hosts()),
     };

@@ -26,12 +26,29 @@ export interface FlowQueryOptions {
 
 /** Hosts that do not answer in this time are listed as silent. */
 const agentTimeoutMs = 3_000;
+/** Its answer needs room for the rules too. */
+const maxInDryRun = 200;
 
 export class FlowQuery {
   readonly #options: FlowQueryOptions;
+  /** By network: the hosts that have joined or left it while it was collecting. A host keeps its flows when its last container ends. */
+  readonly #met = new Map<string, Set<string>>();
 
   constructor(options: FlowQueryOptions) {
     this.#options = options;
+  }
+
+  /** Returns what stops it. */
+  start(): () => void {
+    const { view } = this.#options;
+    return view.onChange(({ touched }) => {
+      for (const [host, { networks }] of touched) {
+        for (const id of networks) {
+          if (collectedFlows(view.state.network(id) ?? {}) === undefined) this.#met.delete(id);
+          else this.#met.set(id, (this.#met.get(id) ?? new Set<string>()).add(host));
+        }
+      }
+    });
   }
 
   async list(asked: ParsedRequestOf<typeof flowsContract>, context: RequestContext) {
@@ -46,7 +63,8 @@ export class FlowQuery {
   async refusedBy(network: NetworkEntry, rules: readonly PolicyRule[], context: RequestContext) {
     const { flows, ...coverage } = await this.#gather(network, context);
     const judged = this.#judged(network, flows, rules, true);
-    return listOf(flowsByService(judged.filter(({ verdict }) => verdict === 'audited')), coverage);
+    const refused = judged.filter(({ verdict }) => verdict === 'audited');
+    return listOf(flowsByService(refused), coverage, maxInDryRun);
   }
 
   async suggest(
@@ -97,23 +115,26 @@ export class FlowQuery {
     const { view, messenger } = this.#options;
     const { id: networkId } = network;
     const collected = collectedFlows(network) ?? 'none';
-    if (collected === 'none') return { collected, flows: [], silent: [], missed: 0 };
+    const silent: string[] = [];
+    if (collected === 'none') return { collected, flows: [], silent, restarted: [], missed: 0 };
     const { state } = view;
-    const hosts = new Set([
+    const present = new Set([
       ...state.participantsOf(networkId).keys(),
       ...state.entryHostsOf(networkId),
     ]);
-    const silent: string[] = [];
     const ask = async (instance: string) => {
-      const host = state.host(instance);
+      const { name = instance, state: hostState } = state.host(instance) ?? {};
       const options = { instance, timeoutMs: agentTimeoutMs, requestId };
       const asking =
-        host?.state === 'up' && messenger.request(agentFlowsContract, { networkId }, options);
+        hostState === 'up' && messenger.request(agentFlowsContract, { networkId }, options);
       const answer = await Promise.resolve(asking).catch(() => false as const);
-      if (answer && answer.since !== undefined) return [{ ...answer, since: answer.since }];
-      silent.push(host?.name ?? instance);
+      if (answer && answer.since !== undefined) return [{ ...answer, since: answer.since, name }];
+      if (present.has(instance)) silent.push(name);
+      // It has left the network, and has nothing of it any more.
+      else if (answer || hostState === undefined) this.#met.get(networkId)?.delete(instance);
       return [];
     };
+    const hosts = new Set([...present, ...(this.#met.get(networkId) ?? [])]);
     const answers = (await Promise.all([...hosts].map(ask))).flat();
     // Containers that share a name have generated ones of their own.
     const named = (peer: FlowPeer): FlowPeer => {
@@ -126,8 +147,9 @@ export class FlowQuery {
       flows: answers.flatMap(({ flows }) =>
         flows.map((flow) => ({ ...flow, from: named(flow.from), to: named(flow.to) })),
       ),
-      ...(answers.length > 0 && { since: Math.max(...answers.map(({ since }) => since)) }),
+      ...(answers.length > 0 && { since: Math.min(...answers.map(({ since }) => since)) }),
       silent: silent.sort(),
+      restarted: answers.flatMap(({ name, isRestarted }) => (isRestarted ? name : [])).sort(),
       missed: answers.reduce((sum, { missed }) => sum + missed, 0),
     };
   }
@@ -136,8 +158,8 @@ export class FlowQuery {
 const verdictOrder = ['denied', 'audited', 'allowed'];
 
 /** Refused flows come first. */
-function listOf(all: readonly Flow[], coverage: FlowCoverage): FlowList {
-  const { flows, lost } = flowsInMessage(all);
+function listOf(all: readonly Flow[], coverage: FlowCoverage, most?: number): FlowList {
+  const { flows, lost } = flowsInMessage(all, most);
   const orderOf = ({ verdict, from, to, protocol, port = 0 }: Flow): string =>
     [verdictOrder.indexOf(verdict), peerText(from), peerText(to), protocol, 100_000 + port].join(
       ' ',
