@@ -10,6 +10,7 @@ import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
 import { install, reachDockerPort } from './install';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
+import { policy } from './policy-step';
 import { restore } from './restore-step';
 import {
   clientAddress,
@@ -33,6 +34,7 @@ const steps = [
   replaceFirst,
   removeWorker,
   besideSwarm,
+  policy,
   redeploy,
   downAndUp,
   move,

@@ -2,6 +2,7 @@
 
 import type { Observation } from './report';
 import type { Stage } from './stage';
+import { learnPolicy } from './step-policy';
 import { redeployService } from './step-service';
 import * as attach from './steps-attach';
 import * as failure from './steps-failure';
@@ -24,6 +25,7 @@ export const demoSteps = (members: string): readonly Step[] => [
   { id: 'repair', title: 'Delete a forwarding entry by hand', run: failure.repairRow },
   { id: 'refuse', title: 'Request an address that is in use', run: failure.refuseTaken },
   { id: 'redeploy', title: 'Replace the backend of a service', run: redeployService },
+  { id: 'policy', title: 'Learn a policy from the traffic, and enforce it', run: learnPolicy },
   { id: 'leave', title: 'Detach all endpoints', run: failure.leave },
   {
     id: 'restart',

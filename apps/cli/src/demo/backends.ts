@@ -1,0 +1,39 @@
+// Small servers in the demo's containers, and their clients.
+
+import { hostsWaitMs, type Stage } from './stage';
+
+type Client = { readonly container: string } | { readonly world: true };
+type Target = readonly [address: string, port: string];
+
+/** Answers each connection with its name and the client's address. */
+const serverScript = `require('net').createServer((socket) => socket.end(process.argv[1] + ' ' + socket.remoteAddress)).listen(80, '0.0.0.0')`;
+const clientScript = `require('net').connect(process.argv[2], process.argv[1]).on('error', ({ code }) => process.stdout.write(code)).pipe(process.stdout)`;
+
+/** Returns what detaches and stops it. */
+export async function startBackend(stage: Stage, service: string, name: string, host: string) {
+  const { control } = stage.cluster;
+  const { endpoint } = await stage.attachContainer(name, host, { service });
+  const argv = [process.execPath, '-e', serverScript, name];
+  const running = control.call('run', { container: name, argv, tag: name, timeoutMs: 120_000 });
+  running.catch(() => undefined);
+  return async (): Promise<void> => {
+    const values = { network: 'web', endpoint: endpoint.id, wait: hostsWaitMs };
+    await stage.api.delete('/v1/networks/{network}/endpoints/{endpoint}', values);
+    await control.call('interrupt', { tag: name });
+    await running;
+  };
+}
+
+/** Waits for the backend to listen, and returns the client's address as the backend saw it. */
+export function answerOf(stage: Stage, backend: string, from: Client, to: Target): Promise<string> {
+  return stage.until(`${backend} answers at ${to.join(':')}`, 10_000, async () => {
+    const [name, client] = (await connect(stage, from, to)).split(' ');
+    return name === backend && client !== undefined ? client : null;
+  });
+}
+
+/** Returns the answer, or the code of the error. */
+export async function connect(stage: Stage, from: Client, to: Target): Promise<string> {
+  const argv = [process.execPath, '-e', clientScript, ...to];
+  return (await stage.cluster.control.call('run', { ...from, argv })).stdout;
+}

@@ -1,0 +1,81 @@
+// The way to a policy that docs/policies.md describes, under traffic: audit, suggest, apply, deny. The database is put into nginx's network
+// for this step, so that only the policy keeps them apart.
+
+import { demand, demandEqual } from './checks';
+import { rates } from './client';
+import { reachDockerPort } from './install';
+import { nameInSkein, networks, type Operator, type Step } from './step';
+
+const both = [networks.front, networks.back].map(nameInSkein);
+const [front = '', back = ''] = both;
+const database = 'shop_redis_1';
+
+async function setPolicy(operator: Operator, policy: string): Promise<void> {
+  for (const network of both) await operator.skein(`network update ${network} --policy ${policy}`);
+}
+
+/** Tells whether the database answers nginx. */
+async function reachesDatabase(operator: Operator): Promise<boolean> {
+  const address = await operator.addressOf('h3', database, networks.front);
+  const ping = `docker exec shop_nginx_1 timeout 5 redis-cli -h ${address} ping`;
+  return (await operator.hosts.try('h1', ping)).stdout.trim() === 'PONG';
+}
+
+/** The numbers that Redis has given the connections of the replicas. */
+function pooledConnections({ hosts }: Operator): Promise<string> {
+  return hosts.on(
+    'h3',
+    `docker exec ${database} redis-cli client list | grep cmd=incr | cut -d ' ' -f 1`,
+  );
+}
+
+async function rulesOf(operator: Operator, network: string): Promise<string> {
+  const { rules } = JSON.parse(await operator.skein(`policy list ${network} --json`)) as {
+    rules: { from: string; to: string; ports?: string[] }[];
+  };
+  return rules.map(({ from, to, ports }) => `${from} to ${to} ${ports}`).join(', ');
+}
+
+export const policy: Step = {
+  name: 'policy',
+  title: 'audit, suggest, apply, deny',
+  rate: rates.busy,
+  prepare: async (operator) => {
+    await operator.hosts.on('h3', `docker network connect ${networks.front} ${database}`);
+    demand(await reachesDatabase(operator), 'nginx does not reach the database without a policy');
+  },
+  run: async (operator) => {
+    const { client } = operator;
+    await client.untilServed();
+    const pool = (await pooledConnections(operator)).split('\n');
+    await setPolicy(operator, 'audit');
+    await client.untilServed();
+    await reachDockerPort(operator);
+    for (const network of both) {
+      await operator.skein(`policy suggest ${network} >/root/${network}.yaml`);
+      await operator.skein(`policy apply ${network} -f /root/${network}.yaml`);
+    }
+    const rules = [await rulesOf(operator, front), await rulesOf(operator, back)];
+    const wanted = 'service=nginx to service=web 8000, outside to service=nginx 80';
+    demandEqual(`the rules of ${front}`, rules[0] ?? '', wanted);
+    await setPolicy(operator, 'deny');
+    await client.untilServed();
+    const open = (await pooledConnections(operator)).split('\n');
+    const lost = pool.filter((connection) => !open.includes(connection));
+    demandEqual("the database's connections that were lost", String(lost), '');
+    demand(!(await reachesDatabase(operator)), 'nginx still reaches the database');
+    const listed = await operator.skein(`flows ${front} --denied`);
+    const attempt = /^nginx +redis +6379\/tcp .* denied$/m.exec(listed)?.[0];
+    demand(attempt !== undefined, `the attempt is not among the denied flows: ${listed}`);
+    return [
+      `suggested: ${rules.join('; ')}`,
+      `${pool.length} connections to the database from before the audit are still open`,
+      `flows --denied: ${attempt.replace(/ +/g, ' ')}`,
+    ];
+  },
+  // The other steps start containers that these rules do not know.
+  tidy: async (operator) => {
+    await setPolicy(operator, 'allow');
+    await operator.hosts.on('h3', `docker network disconnect ${networks.front} ${database}`);
+  },
+};
