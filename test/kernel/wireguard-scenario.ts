@@ -254,7 +254,7 @@ async function end() {
   await a.want(ofA);
   const withoutDevice = programs().length;
   const changes = [await a.want([]), await b.want([])];
-  const left = sh('ls /run/netns; ls /run/wireguard 2>/dev/null; ss -Hlun');
+  const left = sh('ls /run/netns; ls /run/wireguard 2>/dev/null || true; ss -Hlun');
   return { withoutDevice, changes, programs: programs(), left };
 }
 
