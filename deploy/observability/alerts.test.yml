@@ -22,7 +22,10 @@ tests:
           values: '1+1x80',
         }
       - { series: 'skein_nats_connected{instance="m1"}', values: '1x80' }
+      - { series: 'skein_tunnel_peers{instance="h1",state="connected"}', values: '1x80' }
+      - { series: 'skein_tunnel_peers{instance="h1",state="stale"}', values: '0x80' }
     alert_rule_test:
+      - { eval_time: 15m, alertname: SkeinHandshakeStale }
       - { eval_time: 15m, alertname: SkeinNoLeader }
       - { eval_time: 15m, alertname: SkeinManagerUnhealthy }
       - { eval_time: 15m, alertname: SkeinNoRegistry }
@@ -170,3 +173,16 @@ tests:
                 },
             },
           ]
+
+  - name: a peer has no handshake
+    interval: 15s
+    input_series:
+      - { series: 'skein_tunnel_peers{instance="h1",state="stale"}', values: '2x80' }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SkeinHandshakeStale
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: h1, state: stale }
+            exp_annotations:
+              summary: h1 has no recent handshake with 2 peers
+              description: Check `skein host matrix`, and that both UDP ports of the tunnel are open.

@@ -77,6 +77,13 @@ groups:
         annotations:
           summary: The agent on {{ $labels.instance }} repaired its kernel {{ $value }} times in 10 minutes
           description: Another program changes the network configuration. Check `skein events --prefix kernel.`.
+      - alert: SkeinHandshakeStale
+        expr: skein_tunnel_peers{state="stale"} > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has no recent handshake with {{ $value }} peers'
+          description: Check `skein host matrix`, and that both UDP ports of the tunnel are open.
       - alert: SkeinNatsGone
         expr: skein_nats_connected < 1
         for: 10s

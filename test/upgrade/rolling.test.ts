@@ -128,4 +128,33 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     await runbook.service('registry', root);
     await become('assumed');
   }, 300_000);
+
+  it('never gives an encrypted network a clear device, under an older registry or agent', async () => {
+    await runbook.agents(root);
+    const spec = { name: 'secret', encrypted: true, subnets: [{ cidr: '10.73.0.0/24' }] };
+    const { vni } = (await cluster.rest('POST', '/v1/networks', spec)).body;
+    for (const host of ['h1', 'h2']) {
+      const { netns } = await control.call('addContainer', { name: `secret-${host}` });
+      const endpoint = { host, sandbox: { netns } };
+      await cluster.rest('POST', '/v1/networks/secret/endpoints?wait=9000', endpoint);
+    }
+    const run = async (where: object, ...argv: string[]) =>
+      (await control.call('run', { ...where, argv })).stdout;
+    const state = async () => {
+      // Its answer shows that the hosts have got their shares, unless they get none.
+      await cluster.rest('POST', '/v1/networks/steady/endpoints', { host: 'h1' });
+      const pinged = await run({ container: 'secret-h1' }, 'ping', '-c1', '-W2', '10.73.0.3');
+      const links = await run({ netns: `sk-h1-${vni}` }, 'ip', 'link');
+      return `${pinged.includes(' 1 received')} ${links.match(/vxlan\d/g)}`;
+    };
+    expect(await state()).toBe('true vxlan1');
+    await runbook.service('registry', old);
+    expect(await state()).toBe('true vxlan1');
+    await runbook.service('registry', root);
+    expect(await state()).toBe('true vxlan1');
+    await runbook.agents(old);
+    expect(await state()).toBe('true vxlan1');
+    await runbook.service('registry', old);
+    expect(await state()).toBe('false null');
+  }, 300_000);
 });

@@ -20,6 +20,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         'resync',
         'scale',
         'hosts',
+        'keys',
         'membership',
         'dataplane',
         'services',

@@ -106,7 +106,7 @@ function networks(program: SkeinCommand): void {
     .option('--label <name=value>', 'set a label; can be repeated', label)
     .option('--remove-label <name>', 'remove a label; can be repeated', repeat)
     .option('--wait <ms>', 'how long to wait until all hosts have programmed it', milliseconds)
-    .examples('skein network update web --mtu 1400', 'skein network update web --no-outbound')
+    .examples('skein network update web --mtu 1400', 'skein network update web --encrypted')
     .runs(load, 'update');
   network
     .command('delete <network>')

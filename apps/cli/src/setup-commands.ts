@@ -22,6 +22,8 @@ export function registerSetupCommands(program: SkeinCommand): void {
     .description('create a cluster with this machine as its first manager')
     .option('--store <url>', 'keep the state in an external etcd: etcd://HOST:2379,HOST:2379')
     .option('--public-address <address>', 'behind 1:1 NAT or forwarded ports: the address outside')
+    .option('--encrypted', 'encrypt new networks; default: if the address is public')
+    .option('--no-encrypted', 'do not encrypt new networks')
     .examples('skein init', 'skein init --address 192.0.2.1')
     .action(async (options: InitOptions) => (await import('./setup/init')).init(options));
   withHostOptions(program.command('join [token]'))
@@ -57,6 +59,18 @@ export function registerRoleCommands(host: SkeinCommand): void {
     .option('--off', 'stop relaying')
     .examples('skein host relay h1')
     .runs(() => import('./commands/host'), 'relay');
+  const loadKeys = () => import('./commands/host-keys');
+  host
+    .command('keys')
+    .description('list the public keys with which hosts encrypt')
+    .examples('skein host keys')
+    .lists(loadKeys, 'list');
+  host
+    .command('rotate-key [hosts...]')
+    .description('replace the keys of these hosts, or of all, without losing a packet')
+    .option('--wait <seconds>', 'how long to wait for the end; default 60', seconds)
+    .examples('skein host rotate-key', 'skein host rotate-key h2')
+    .runs(loadKeys, 'rotate');
   for (const [verb, description] of [
     ['promote', 'make a host a manager: start NATS, consensus and the services there'],
     ['demote', 'make a manager a worker, and delete its secrets'],

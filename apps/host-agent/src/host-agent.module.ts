@@ -1,16 +1,17 @@
 // The module of the agent. `Runtimes`, `NameFeed`, `TunnelStart` and `UnsavedFiles` come from service.ts: they start before NATS is reachable.
 
 import { Inject, Module } from '@nestjs/common';
-import { Programmer } from '@skein/agent';
+import { Programmer, Tunnel } from '@skein/agent';
 import { METER } from '@skein/service-boot';
 import type { Meter } from '@skein/telemetry';
 import { measureAgent } from './agent-metrics';
 import { HostAgent } from './host-agent';
 import { ShareController } from './share.controller';
 import { AgentStatusController } from './status.controller';
+import { TunnelController } from './tunnel.controller';
 
 @Module({
-  controllers: [ShareController, AgentStatusController],
+  controllers: [ShareController, AgentStatusController, TunnelController],
   providers: [
     HostAgent,
     {
@@ -18,6 +19,7 @@ import { AgentStatusController } from './status.controller';
       inject: [HostAgent],
       useFactory: (agent: HostAgent) => agent.programmer,
     },
+    { provide: Tunnel, inject: [HostAgent], useFactory: (agent: HostAgent) => agent.tunnel },
   ],
 })
 export class HostAgentModule {

@@ -7,7 +7,6 @@ import {
   agentTrafficContract,
   reportEndpointsContract,
   reportServicesContract,
-  tunnelStatusContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { Serve } from '@skein/service-boot';
@@ -30,11 +29,6 @@ export class AgentStatusController {
   @Serve(agentFlowsContract)
   flows({ networkId }: ParsedRequestOf<typeof agentFlowsContract>) {
     return this.agent.flows.report(networkId);
-  }
-
-  @Serve(tunnelStatusContract)
-  tunnelStatus(request: ParsedRequestOf<typeof tunnelStatusContract>) {
-    return this.agent.tunnel.status(request);
   }
 
   @Serve(reportEndpointsContract)

@@ -1,7 +1,7 @@
 // Settings of the registry: SKEIN_REPLICA_ID, SKEIN_DATA_DIR, …
 
 import { idSchema } from '@skein/contracts';
-import { defaultHostLeaseMs, type StandingToken } from '@skein/registry';
+import { defaultHostLeaseMs, defaultMaxKeyAgeMs, type StandingToken } from '@skein/registry';
 import { jsonText, wholeNumber } from '@skein/service-boot';
 import * as z from 'zod';
 
@@ -37,7 +37,7 @@ export const registryConfigSchema = z.object({
   /** A host's key in the tunnel is rotated at this age. 0: only on command. */
   tunnelKeyMaxAgeMs: wholeNumber({ min: 0, max: 100 * yearMs })
     .refine((ms) => ms === 0 || ms >= 1_000, 'expected 0, or at least 1000')
-    .optional(),
+    .default(defaultMaxKeyAgeMs),
   /** A failed replica is replaced after this time. */
   activationTtlMs: wholeNumber({ min: 500, max: 60_000 }).default(2_500),
 

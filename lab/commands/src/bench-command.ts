@@ -51,6 +51,8 @@ export async function bench(
       return (await import('./bench-scale')).benchScaleCommand(settings);
     case 'hosts':
       return (await import('./bench-hosts')).benchHostsCommand(settings);
+    case 'keys':
+      return (await import('./bench-keys')).benchKeysCommand(settings);
     case 'kills':
       return (await import('./bench-kills')).benchKillsCommand(settings);
     default:

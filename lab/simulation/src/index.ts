@@ -23,4 +23,5 @@ export { lifeguardGoals, lifeguardReport } from './swim/lifeguard-report';
 export type { LifeguardRow, Percentiles } from './swim/lifeguard-report';
 export { SimulatedKernel } from './system/kernel';
 export { changeByHand } from './system/manual-changes';
+export { countTunnelWork, type TunnelWork, type Work } from './tunnel-work';
 export { serveControllers } from './serve-controllers';

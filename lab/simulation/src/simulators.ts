@@ -1,11 +1,11 @@
-// All simulators by the name used on the command line. `raft` and `ipam` are `cluster` and `system` with a focus on one part;
-// `etcd` is `system` on an external etcd.
+// All simulators by the name used on the command line. `raft` is `cluster`, `ipam` and `encryption` are `system`, with a focus on one
+// part; `etcd` is `system` on an external etcd.
 
 import { plantedClusterFaults } from './cluster/planted-faults';
 import { simulateCluster } from './cluster/simulate-cluster';
 import type { SimulationResult, TraceOptions } from './simulation';
 import { simulateSwim } from './swim/simulate';
-import { plantedSystemFaults } from './system/planted-faults';
+import { plantedSystemFaults, plantedTunnelFaults } from './system/planted-faults';
 import { simulateSystem } from './system/simulate-system';
 
 /** The result of one seed, for every simulator. */
@@ -67,6 +67,10 @@ export const simulators: Readonly<Record<string, Simulator>> = {
   etcd: {
     run: (seed, options) => simulateSystem(seed, { ...(options as object), store: 'etcd' }),
     plantedFaults: plantedSystemFaults,
+  },
+  encryption: {
+    run: (seed, options) => simulateSystem(seed, { ...(options as object), focus: 'encryption' }),
+    plantedFaults: plantedTunnelFaults,
   },
   swim: {
     run: async (seed, options) => withDetail(await simulateSwim(seed, options)),

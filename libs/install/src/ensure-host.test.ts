@@ -42,6 +42,15 @@ const disturbed = (setup: HostSetup): string[] =>
     .map((words) => words.join(' '));
 
 describe('the files of a host', () => {
+  it('give managers and workers the key that encrypts gossip', () => {
+    for (const setup of [manager, worker]) {
+      writeHost(setup, root);
+      expect(readFileSync(pathOf('agent.env'), 'utf8')).toMatch(
+        /^SKEIN_GOSSIP_KEYS='?[\w+/]{43}=/m,
+      );
+    }
+  });
+
   it('give a manager behind NAT its public address, and its own NATS server at the private one', async () => {
     const managers = [{ id: 'h1', address: '203.0.113.1' }, h2];
     const host = { ...manager.host, managers, isBehindNat: true as const };

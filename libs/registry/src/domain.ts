@@ -55,7 +55,7 @@ export interface DomainParts {
     readonly hostLeaseMs?: number;
     /** How long an implied service keeps its addresses without backends. */
     readonly serviceKeepMs?: number;
-    readonly tunnelKeyMaxAgeMs?: number | undefined;
+    readonly tunnelKeyMaxAgeMs?: number;
   };
   readonly messenger: Pick<Messenger, 'request'>;
   readonly logger: Logger;
@@ -149,7 +149,14 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   });
   const records = new PortRecords({ store, view, time, fence });
   const portLabels = new PortLabels({ view, records, time, logger });
-  const ports = new PublishedPorts({ view, feeds, records, labels: portLabels, restore });
+  const ports = new PublishedPorts({
+    view,
+    feeds,
+    handshakes,
+    records,
+    labels: portLabels,
+    restore,
+  });
   const { serviceKeepMs: keepMs = defaultKeepMs } = config;
   const flows = new FlowQuery({ view, messenger });
   const services = new ServiceCatalog({ ports, store, view, time, send, keepMs });

@@ -39,6 +39,10 @@ export async function create({ api, out }: Session, name: string, options: Creat
     families: families.length > 0 ? families : undefined,
   };
   const made = await out.progress(`creating ${name}`, api.post('/v1/networks', body));
+  if (options.encrypted === true && made.encryptedSince === undefined) {
+    const message = `Network ${name} was created, but is not encrypted: delete it, and upgrade all managers`;
+    throw new SkeinError('feature_missing', message);
+  }
   out.show(made, describe);
 }
 
@@ -49,8 +53,11 @@ interface UpdateOptions extends HostOptions {
   readonly wait?: number;
 }
 
+/** For all stages of turning encryption on or off. Long enough for a second attempt of a handshake. */
+const stagesWaitMs = 10_000;
+
 export async function update(session: Session, network: string, options: UpdateOptions) {
-  const { wait, ...given } = options;
+  const { wait = options.encrypted === undefined ? undefined : stagesWaitMs, ...given } = options;
   if (Object.keys(given).length === 0) {
     const message = 'Nothing to change: see `skein network update --help` for the options';
     throw new SkeinError('invalid_request', message);
@@ -58,9 +65,14 @@ export async function update(session: Session, network: string, options: UpdateO
   const { mtu, label, removeLabel, ...rest } = given;
   const labels = labelChanges({ label, removeLabel });
   const body = { ...rest, mtu: mtu === 'auto' ? null : mtu, labels };
-  session.out.show(await change(session, network, body, wait), (made) =>
-    describe(made, made.behind),
-  );
+  const made = await change(session, network, body, wait);
+  if (options.encrypted !== undefined && made.encryptionStage !== undefined && wait !== 0) {
+    const hosts = made.behind.length > 0 ? made.behind.join(', ') : 'its hosts';
+    const message = `Network ${made.name} is not ${made.encrypted ? 'encrypted' : 'clear'} yet: the stage ${made.encryptionStage} waits for ${hosts}`;
+    const hint = 'The cluster keeps trying, and traffic goes on. Repeat the command to wait.';
+    throw new SkeinError('deadline_exceeded', message, { facts: { hint, hosts: made.behind } });
+  }
+  session.out.show(made, () => describe(made, made.behind));
 }
 
 export async function change({ api, out }: Session, network: string, body: object, wait?: number) {
@@ -196,7 +208,8 @@ function describe(network: NetworkView, behind?: readonly string[]): string {
     ['gateways', network.subnets.map((subnet) => subnet.gateway).join(', ')],
     ['mtu', mtuText(network)],
     ['internal', network.internal],
-    ...optionLines(network),
+    ...optionLines(network).filter(([name]) => name !== 'encrypted'),
+    ['encrypted', encryptionText(network)],
     ['fence pending', network.isFencePending && pendingFence],
     ['labels', labels.length === 0 ? undefined : labels.join(', ')],
     ['endpoints', network.endpoints],
@@ -205,6 +218,15 @@ function describe(network: NetworkView, behind?: readonly string[]): string {
     ['revision', network.revision],
     ['programmed', behind && programmedText(behind)],
   ]);
+}
+
+function encryptionText({ encrypted, encryptionStage, encryptedSince }: NetworkView) {
+  if (encryptionStage !== undefined)
+    return `being turned ${encrypted ? 'on' : 'off'}, in the stage ${encryptionStage}`;
+  // Earlier releases accept the option without effect.
+  if (encryptedSince === undefined) return false;
+  const { at, revision } = encryptedSince;
+  return `yes, since ${revision === undefined ? 'its creation' : `${time(at)} (revision ${revision})`}`;
 }
 
 function mtuText({ mtu, effectiveMtu }: NetworkView): string | number {

@@ -43,12 +43,14 @@ import {
   routedPrefixes,
 } from './machine-checks';
 import { checkManagerPrograms } from './manager-programs';
+import { setDefaults } from './network-defaults';
 import { connectRuntimes, findDocker, type Docker } from './runtimes';
 import { Steps } from './steps';
 import { untilAnswered } from './until-answered';
 
 export interface InitOptions extends HostOptions {
   readonly store?: string | undefined;
+  readonly encrypted?: boolean | undefined;
   readonly publicAddress?: string | undefined;
 }
 
@@ -82,7 +84,7 @@ export async function init(given: InitOptions): Promise<void> {
   else await bringUp(steps, existing);
 
   const api = new Api(managerGateway()!);
-  await untilAnswered(() => setDefaults(api));
+  await untilAnswered(() => setDefaults(api, steps, { ...options, hostId, address }));
   await api.post('/v1/managers', {
     managers: existing?.host.managers ?? [
       { id: hostId, address: options.publicAddress ?? address },
@@ -181,10 +183,4 @@ async function create(steps: Steps, place: Place, options: InitOptions): Promise
     steps.done(`Created the keys of cluster ${setup.host.clusterId}`);
     await bringUp(steps, setup);
   });
-}
-
-/** Keeps defaults that an operator has set. */
-async function setDefaults(api: Api): Promise<void> {
-  const { revision } = await api.get('/v1/cluster/defaults');
-  if (revision === 0) await api.patch('/v1/cluster/defaults', { services: 'vip', outbound: true });
 }

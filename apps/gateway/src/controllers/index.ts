@@ -9,6 +9,7 @@ import { EndpointsController } from './endpoints.controller';
 import { EnrolmentsController } from './enrolments.controller';
 import { FlowsController } from './flows.controller';
 import { HistoryController } from './history.controller';
+import { HostKeysController } from './host-keys.controller';
 import { HostsController } from './hosts.controller';
 import { JoinTokensController } from './join-tokens.controller';
 import { KvController } from './kv.controller';
@@ -34,6 +35,7 @@ export const apiControllers = [
   FlowsController,
   PoliciesController,
   HostsController,
+  HostKeysController,
   ManagersController,
   ReachabilityController,
   JoinTokensController,

@@ -110,6 +110,12 @@ export class CommittedHistory {
     return this.shares.get(host)?.findLast(({ since }) => since <= revision);
   }
 
+  /** The host's share at that revision, and all later ones. */
+  sharesSince(host: string, revision: number): (ShareAt | undefined)[] {
+    const later = this.shares.get(host)?.filter(({ since }) => since > revision) ?? [];
+    return [this.shareAt(host, revision), ...later];
+  }
+
   /** Whether the host was up at that revision and has been up since. */
   wasUpSince(host: string, revision: number): boolean {
     return (this.upSince.get(host) ?? Infinity) <= revision;
@@ -117,9 +123,7 @@ export class CommittedHistory {
 
   /** Whether the host's share had the network's endpoints at that revision and ever since. A host that only publishes has none. */
   tookPartSince(host: string, networkId: string, revision: number): boolean {
-    const then = this.shareAt(host, revision);
-    const later = this.shares.get(host)?.filter(({ since }) => since > revision) ?? [];
-    return [then, ...later].every(
+    return this.sharesSince(host, revision).every(
       (each) => each?.share.endpoints.some((e) => e.networkId === networkId) === true,
     );
   }

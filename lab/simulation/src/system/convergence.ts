@@ -64,7 +64,12 @@ export class Convergence {
       const isUp = record?.state === 'up' && record.bootId === host.bootId;
       if (!isUp) wrong.push(`${host.id} is ${record?.state ?? 'unknown'} in ${record?.bootId}`);
       if (record?.isDraining === true) wrong.push(`${host.id} is drained`);
+      if (record?.tunnel?.isRotationDue ?? record?.tunnel?.keys[1])
+        wrong.push(`${host.id} rotates`);
       wrong.push(...authority.differences(host), ...misbalanced(host, committed));
+    }
+    for (const { name, encryptionStage } of committed.state.networks()) {
+      if (encryptionStage !== undefined) wrong.push(`${name} is in the stage ${encryptionStage}`);
     }
     wrong.push(...this.silentPairs());
     const wanted = new Set(workloads.alive.map(({ endpointId }) => endpointId));

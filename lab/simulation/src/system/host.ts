@@ -6,6 +6,7 @@ import {
   LeaseGuard,
   Programmer,
   Reconciler,
+  Tunnel,
   type Names,
   type ProgramReply,
   type ProgramRequest,
@@ -17,13 +18,15 @@ import { createSwim, seededRandom, swimConfig } from '@skein/swim';
 import type { Change } from '@skein/kernel';
 import type { OverlaySettings } from '@skein/vxlan';
 import { ShareController } from '../../../../apps/host-agent/src/share.controller';
+import { TunnelController } from '../../../../apps/host-agent/src/tunnel.controller';
 import type { EventQueue } from '../event-queue';
 import { GossipMember, type GossipPacket } from '../gossip-member';
 import type { SimulatedNetwork } from '../network';
-import type { Random } from '../random';
+import { Random } from '../random';
 import { serveControllers } from '../serve-controllers';
 import type { SimulatedNats } from './simulated-nats';
 import { simulatedConversations } from './simulated-transport';
+import { statusOf, TunnelDisk } from './host-tunnel';
 import { SimulatedKernel, type KernelConditions } from './kernel';
 import { Place } from '../place';
 import type { KernelPlace } from './reach';
@@ -34,6 +37,7 @@ export interface HostWorld {
   readonly nats: SimulatedNats;
   readonly gossip: SimulatedNetwork<GossipPacket>;
   readonly kernelConditions: KernelConditions;
+  readonly hosts: ReadonlyMap<string, Host>;
   readonly onRun: () => void;
   readonly observer: HostObserver;
   /** A planted fault: the agent answers a push before it has programmed it. */
@@ -72,6 +76,7 @@ export class Host implements KernelPlace {
   readonly labels: Readonly<Record<string, string>>;
   readonly place: Place;
   readonly kernel: SimulatedKernel;
+  readonly disk: TunnelDisk;
   /** Counts starts of the machine. */
   boots = 1;
   /** Counts how often all its containers ended at once. */
@@ -99,6 +104,8 @@ export class Host implements KernelPlace {
       clock,
       (change) => world.observer.kernelChanged(this, change),
     );
+    this.kernel.statusOf = (peer) => statusOf(this, peer, world.hosts.values());
+    this.disk = new TunnelDisk(new Random(index));
   }
 
   get bootId(): string {
@@ -131,12 +138,17 @@ export class Host implements KernelPlace {
       names: noNames,
     });
     const guard = new LeaseGuard({ ...common, guarded: () => reconciler.guarded });
+    const tunnel = new Tunnel({
+      ...{ ...common, hostId, netnsPrefix, messenger, storage: this.disk },
+      ...{ port: 51_830, mtu: () => 1_440, onPlan: () => programmer.replan() },
+    });
     const programmer: Programmer = new Programmer({
       hostId,
       bootId,
       reconcileMs,
       time,
       reconciler,
+      tunnel,
       onRepair: ({ kind, count }) => observer.repaired(this, kind, count),
       onProgrammed: () => guard.refresh(),
       onGuardMended: () => guard.reopen(),
@@ -144,7 +156,10 @@ export class Host implements KernelPlace {
     });
     this.programmer = programmer;
     const shares = new ShareController({ program: (push) => this.program(programmer, push) });
-    serveControllers(new ServiceTransport(messenger, hostId), [shares]);
+    serveControllers(new ServiceTransport(messenger, hostId), [
+      shares,
+      new TunnelController(tunnel),
+    ]);
     this.startGossip();
     const heartbeats = new HeartbeatLoop({
       messenger,

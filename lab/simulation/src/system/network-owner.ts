@@ -5,6 +5,7 @@ import { elapsed, type Time } from '@skein/basics';
 import {
   addSubnetContract,
   publishPortsContract,
+  rotateHostKeysContract,
   SkeinError,
   unpublishPortsContract,
   updateNetworkContract,
@@ -19,6 +20,8 @@ export interface NetworkOwnerOptions {
   readonly time: Time;
   readonly messenger: Conversations;
   readonly random: Random;
+  /** It also turns encryption on and off, and rotates keys. */
+  readonly encrypts: boolean;
   readonly said: (line: string) => void;
   readonly onFailure: (message: string) => void;
 }
@@ -31,7 +34,7 @@ const ports = ['8080:80', '8081:80', '8080-8082:80-82', '8080:53/udp', '9090:90'
 
 const changes: readonly NetworkChange[] = [
   { services: 'vip' },
-  { services: 'vip', mtu: 1_400 },
+  { services: 'vip', mtu: 1_380 },
   { services: 'dns' },
   { outbound: true },
   { hostAccess: true },
@@ -51,6 +54,7 @@ export class NetworkOwner {
       if (this.isStopped) return;
       // Without waiting for the answer, so that requests overlap.
       void this.changeSomething();
+      if (this.options.encrypts) void this.changeEncryption();
     }
   }
 
@@ -84,6 +88,17 @@ export class NetworkOwner {
         return this.note(request, messenger.request(unpublishPortsContract, request, asking));
       }
     }
+  }
+
+  private changeEncryption(): Promise<void> {
+    const { messenger, random } = this.options;
+    if (random.chance(0.3))
+      return this.note({}, messenger.request(rotateHostKeysContract, {}, asking));
+    const request = {
+      network: random.pick(networks).id,
+      change: { encrypted: random.chance(0.7) },
+    };
+    return this.note(request, messenger.request(updateNetworkContract, request, asking));
   }
 
   private async note(request: object, reply: Promise<unknown>): Promise<void> {

@@ -9,8 +9,8 @@ export interface SystemSimulationOptions {
   /** Simulated time with faults, before all of them stop. Default: drawn, 30 to 90 s. */
   readonly faultMs?: number;
   readonly planted?: PlantedSystemFault;
-  /** `addresses`: many short-lived containers, and faults of the address service above all. */
-  readonly focus?: 'addresses';
+  /** `addresses`: many short-lived containers, and faults of the address service above all. `encryption`: encrypted networks. */
+  readonly focus?: 'addresses' | 'encryption';
   /** Default: Skein's managers. */
   readonly store?: 'etcd';
   /** Called with one line for each event. */

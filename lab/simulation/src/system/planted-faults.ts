@@ -28,7 +28,14 @@ export const plantedSystemFaults = [
   /** A revision counts as programmed as soon as it was sent. */
   'sent-is-acknowledged',
 ] as const;
-export type PlantedSystemFault = (typeof plantedSystemFaults)[number];
+/** These show only with encrypted networks. */
+export const plantedTunnelFaults = [
+  /** A network counts as encrypted after its first stage. */
+  'encrypted-at-once',
+  /** A new key replaces the old one without waiting for the peers. */
+  'old-key-withdrawn-at-once',
+] as const;
+export type PlantedSystemFault = (typeof plantedSystemFaults | typeof plantedTunnelFaults)[number];
 
 export function alterRegistry(
   planted: PlantedSystemFault | null,
@@ -40,6 +47,14 @@ export function alterRegistry(
       return { ...parts, store: comparing(parts.store, ({ key }) => !key.startsWith(keys.actors)) };
     case 'suspended-forgotten':
       return { ...parts, store: forgetting(parts.store, endpointKeys(committed)) };
+    case 'encrypted-at-once':
+      return rewriting(
+        parts,
+        '"encryptionStage":"moving"',
+        '"encryptedSince":{"at":1,"revision":1}',
+      );
+    case 'old-key-withdrawn-at-once':
+      return rewriting(parts, /(?<="keys":\[)\{[^}]*\},/, '');
     case 'shares-for-all':
       return { ...parts, program: sendingAllNetworks(parts.program, committed) };
     case 'sent-is-acknowledged':
@@ -92,6 +107,16 @@ function sendingAllNetworks(program: Program, { state }: CommittedHistory): Prog
     const all = state.hosts().flatMap(({ id }) => state.shareOf(id).networks);
     return program(host, { ...request, share: { ...request.share, networks: all } });
   };
+}
+
+function rewriting(parts: RegistryAlterations, text: string | RegExp, by: string) {
+  const store = altered(parts.store, ({ success = [], ...request }) => ({
+    ...request,
+    success: success.map((each) =>
+      each.type === 'put' ? { ...each, value: each.value.replace(text, by) } : each,
+    ),
+  }));
+  return { ...parts, store };
 }
 
 function comparing(store: Store, isKept: (compare: Compare) => boolean): Store {

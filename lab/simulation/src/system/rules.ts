@@ -2,6 +2,7 @@
 
 import type { Violations } from '../violations';
 
-export type SystemRule = 'P1' | 'P2' | 'P3' | 'P4' | 'P5' | 'P6' | 'P7' | 'audit' | 'liveness';
+export type SystemRule =
+  'P1' | 'P2' | 'P3' | 'P4' | 'P5' | 'P6' | 'P7' | 'P9' | 'audit' | 'liveness';
 
 export type SystemViolations = Violations<SystemRule>;

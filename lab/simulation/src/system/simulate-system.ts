@@ -1,6 +1,7 @@
 // Simulates the whole system: managers, address service, registry, agents, gossip, kernels and containers, with a checker for each promise.
 
 import type { RevisionEvents } from '@skein/contracts';
+import { isTunnelNetns } from '@skein/kernel';
 import type { Conversations } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { GossipPacket } from '../gossip-member';
@@ -17,6 +18,7 @@ import { KeptWrites } from './checkers/kept-writes';
 import { Reachability } from './checkers/reachability';
 import { ServiceAddresses } from './checkers/service-addresses';
 import { NeedToKnow } from './checkers/need-to-know';
+import { NoClearFrames } from './checkers/no-clear-frames';
 import { OneHolder } from './checkers/one-holder';
 import { CommittedHistory } from './committed';
 import { Convergence } from './convergence';
@@ -49,6 +51,7 @@ interface SystemDetails {
   /** Pairs of containers whose connection was checked. */
   readonly pairs: number;
   readonly revisions: number;
+  readonly tunnel: NoClearFrames['counts'];
   readonly repairs: Readonly<Record<string, number>>;
   /** Time from the end of all faults until the system had recovered. */
   readonly convergedMs: number;
@@ -93,6 +96,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
   private readonly serviceAddresses: ServiceAddresses;
   private readonly keptWrites: KeptWrites;
   private readonly needToKnow: NeedToKnow;
+  private readonly noClearFrames: NoClearFrames;
   private readonly reachability: Reachability;
   private readonly kernelConditions = { readMs: 10, changeMs: 1.5, refusal: 0 };
   private readonly harmedAt = new Map<string, number>();
@@ -154,6 +158,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       this.workloads.reclaimed(id);
     });
     this.needToKnow = new NeedToKnow(violations, committed);
+    this.noClearFrames = new NoClearFrames(violations, committed, this.hosts);
     this.reachability = new Reachability(violations, committed, this.hosts, (host, atMs) =>
       this.isHarmedSince(host, atMs),
     );
@@ -189,6 +194,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     this.networkOwner = new NetworkOwner({
       ...{ time: this.gateway.time, messenger: this.gatewayMessenger, random: fork() },
       ...{ said: (line) => simulation.record(line), onFailure },
+      encrypts: options.focus === 'encryption',
     });
     this.faults = this.makeFaults();
   }
@@ -200,6 +206,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       checker.took(revision);
     }
     this.keptWrites.took();
+    this.noClearFrames.took();
     this.simulation.record(
       `commit ${revision.revision} ${revision.events.map(({ kv }) => kv.key).join(' ')}`,
     );
@@ -267,6 +274,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       nats: this.nats,
       gossip: this.gossip,
       kernelConditions: this.kernelConditions,
+      hosts: this.hosts,
       onRun: this.simulation.ran,
       answersEarly: this.planted === 'early-answer',
       observer: {
@@ -276,12 +284,15 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
           }
           this.oneHolder.kernelChanged(changed, change);
           this.authority.kernelChanged(changed, change);
+          this.noClearFrames.look(changed);
+          if (change !== null && isTunnelNetns(change.object.netns)) this.dataPlane.look();
         },
         pushed: (to, push) => {
           this.simulation.record(
             `${to.id} is pushed a ${push.kind} at ${push.revision} by ${push.fencing}`,
           );
           this.needToKnow.pushed(to, push);
+          this.noClearFrames.pushed(to, push);
         },
         programmed: (by, push, reply) => {
           this.simulation.record(`${by.id} has programmed ${reply.programmed}`);
@@ -388,6 +399,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       answers: { all: reachability.answered, behind: reachability.behind },
       pairs: dataPlane.pairsSeen,
       revisions: committed.revision,
+      tunnel: this.noClearFrames.counts,
       repairs: authority.repairs,
       convergedMs: Math.round(convergedMs),
     };

@@ -29,6 +29,7 @@ export { PushParts, ShareIntake, type ProgramRequest, type ServiceChange } from 
 export { statusRows } from './status-rows';
 export type { KeyPair, StoredKey } from './own-keys';
 export { Tunnel, type TunnelStorage } from './tunnel';
+export { planTunnel } from './tunnel-plan';
 export { reviveTunnel } from './tunnel-revival';
 export { LostHosts, type LostHostsOptions } from './lost-hosts';
 export { pingEveryMs } from './path-finder';

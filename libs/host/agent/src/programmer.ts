@@ -287,7 +287,7 @@ export class Programmer {
     const { reconciler, onShare, onProgrammed, hostId, tunnel } = this.#options;
     const changes = this.#intake.changes();
     onShare?.(changes);
-    await tunnel?.follow(this.#intake.peers);
+    if (tunnel !== undefined) await tunnel.follow(this.#intake.peers);
     reconciler.tunnelPlan = tunnel?.plan;
     if (changes !== null && (await reconciler.programChanges(changes))) {
       this.#noteProgrammed();

@@ -38,11 +38,10 @@ export function planTunnel(facts: TunnelFacts): TunnelPlan | undefined {
   const peers = others.map(({ id, keys: theirs, isIndirect, relay }): PlannedPeer => {
     const pairs = pairsOf(keys, theirs);
     const [newest, before] = [pairs.at(-1) as Pair, sent.get(id)];
-    // Invariant: a sender never goes back to an older key, which is withdrawn once it has left it.
+    // Invariant: a sender that has a session never goes back to an older key, which is withdrawn once it has left it.
     const kept = pairs.find((pair) => before !== undefined && isSamePair(pair, before));
-    const send = (
-      hasSession(newest) ? newest : (kept ?? pairs.findLast(hasSession) ?? pairs[0])
-    ) as Pair;
+    const send =
+      [newest, ...(kept ? [kept] : []), ...pairs.toReversed()].find(hasSession) ?? newest;
     const hasRelay = relay !== undefined && planned.has(relay);
     return {
       host: id,
@@ -72,15 +71,24 @@ export function usesOldKey(plan: TunnelPlan, { keys, send }: PlannedPeer): boole
   return !isSamePair(send, pairsOf(plan.keys, keys).at(-1) as Pair);
 }
 
-/** Without the peers that the kernel loses with this plan. If they or their device come back, they have no session. */
-export function stillIn(plan: TunnelPlan | undefined, found: readonly Peer[]): Peer[] {
-  const slots = new Set(plan?.keys.map(({ slot }) => String(slot)));
-  const keys = new Set(plan?.peers.flatMap((peer) => peer.keys.map(({ publicKey }) => publicKey)));
-  return found.filter(
-    ({ device, publicKey }) => slots.has(device.slice(-1)) && keys.has(publicKey),
-  );
+/** The peers of the devices that have the same key `before` and `after`. A device with a new key has no sessions. */
+export function onSameDevices(
+  found: readonly Peer[],
+  before: OwnKeys = [],
+  after: OwnKeys = [],
+): Peer[] {
+  const same = after.filter(({ publicKey }) => before.some((key) => key.publicKey === publicKey));
+  const devices = same.flatMap(({ slot }) => [outerDevice(slot), nestedDevice(slot)]);
+  return found.filter(({ device }) => devices.includes(device));
 }
 
+/** Without the peers that the kernel loses with this plan. If they come back, they have no session. */
+export function stillIn(plan: TunnelPlan | undefined, found: readonly Peer[]): Peer[] {
+  const keys = new Set(plan?.peers.flatMap((peer) => peer.keys.map(({ publicKey }) => publicKey)));
+  return found.filter(({ publicKey }) => keys.has(publicKey));
+}
+
+type OwnKeys = TunnelFacts['keys'];
 type Pair = Pick<PlannedPeer['send'], 'ownKey' | 'peerKey'>;
 type Keys = readonly { readonly publicKey: string }[];
 

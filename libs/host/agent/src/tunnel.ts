@@ -13,13 +13,13 @@ import {
 } from '@skein/contracts';
 import { tunnelNetns, type Kernel, type Peer } from '@skein/kernel';
 import type { TunnelPeer } from '@skein/share';
-import type { TunnelPlan } from '@skein/vxlan';
+import type { PlannedPeer, TunnelPlan } from '@skein/vxlan';
 import { FirstHandshakes } from './first-handshakes';
 import { keepEncrypted } from './kept-encryption';
 import { OwnKeys, type KeyStorage, type OwnKeysOptions } from './own-keys';
 import { PathFinder } from './path-finder';
 import { PathReport } from './path-report';
-import { planTunnel, reachedPeers, stillIn, usesOldKey } from './tunnel-plan';
+import { onSameDevices, planTunnel, reachedPeers, stillIn, usesOldKey } from './tunnel-plan';
 
 /** What outlives the agent and the boot. */
 export interface TunnelStorage extends KeyStorage {
@@ -131,7 +131,7 @@ export class Tunnel {
   programmed(plan: TunnelPlan | undefined): void {
     const { storage, time, onPlan } = this.#options;
     if (plan === this.#programmed && plan === storage.plan) return;
-    this.#found = stillIn(plan, this.#found);
+    this.#found = stillIn(plan, onSameDevices(this.#found, this.#kernelKeys, plan?.keys));
     this.#programmed = plan;
     this.#programmedAt = time.monotonicMs();
     this.#noteHandshakes();
@@ -144,7 +144,7 @@ export class Tunnel {
     const { port, storage } = this.#options;
     await this.#awaitHandshakes(asked.peers, asked.waitMs);
     const plan = this.#programmed ?? storage.plan;
-    const old = plan?.peers.filter((peer) => usesOldKey(plan, peer)) ?? [];
+    const old = plan?.peers.filter((peer) => !this.#hasSettled(plan, peer)) ?? [];
     // A peer that is gone must not hold up a rotation.
     return {
       port,
@@ -159,6 +159,16 @@ export class Tunnel {
     this.#isStopped = true;
     this.#keys.stop();
     this.#cancelReading?.();
+  }
+
+  /** Those of the kernel's devices. */
+  get #kernelKeys(): TunnelPlan['keys'] | undefined {
+    return (this.#programmed ?? this.#options.storage.plan)?.keys;
+  }
+
+  /** Whether this host will keep sending to the peer with the keys that it uses now. */
+  #hasSettled(plan: TunnelPlan, peer: PlannedPeer): boolean {
+    return this.#reached.has(peer.host) && !usesOldKey(plan, peer);
   }
 
   async #awaitHandshakes(peers: readonly string[], waitMs: number): Promise<void> {
@@ -177,7 +187,9 @@ export class Tunnel {
     const [peers = [], previous] = [this.#peers, this.#plan];
     // P4: a registry that does not know encryption sends no peers.
     if (peers.length === 0 && this.#overruled.length > 0) return false;
-    const facts = { self, port, mtu: mtu(), keys: this.#keys.all, peers, found: this.#found };
+    const keys = this.#keys.all;
+    const found = onSameDevices(this.#found, this.#kernelKeys, keys);
+    const facts = { self, port, mtu: mtu(), keys, peers, found };
     this.paths.observe(facts.keys, peers, facts.found, time.monotonicMs());
     const plan = this.#first.withoutRestarting(
       planTunnel({ ...facts, paths: this.paths, previous }),
@@ -209,9 +221,7 @@ export class Tunnel {
     const plan = this.#programmed;
     this.#cancelReading?.();
     if (plan === undefined || this.#isStopped) return;
-    const isSettled = plan.peers.every(
-      (peer) => this.#reached.has(peer.host) && !usesOldKey(plan, peer),
-    );
+    const isSettled = plan.peers.every((peer) => this.#hasSettled(plan, peer));
     const { least, betweenSites, part } = readEveryMs;
     const most = plan.peers.some(({ isIndirect }) => isIndirect) ? betweenSites : readEveryMs.most;
     const soonMs = Math.max(least, (time.monotonicMs() - this.#programmedAt) * part);

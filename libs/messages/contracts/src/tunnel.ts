@@ -47,7 +47,7 @@ export const tunnelStatusContract = defineContract({
     ...ownKeys,
     /** Those of `peers` without a recent handshake. */
     unreached: z.array(idSchema),
-    /** Peers with which it still uses an old key, its own or theirs. */
+    /** Peers with which it may still use an old key, its own or theirs. */
     usesOldKeyWith: z.array(idSchema),
     /** The networks that it keeps encrypted, whatever its share says (P9). */
     encrypted: z.array(z.object({ id: idSchema, timesDecrypted: z.int().optional() })),

@@ -36,6 +36,8 @@ import type {
   leaseTimeToLiveContract,
   listEndpointsContract,
   listExclusionsContract,
+  listHostKeysContract,
+  rotateHostKeysContract,
   listHostsContract,
   listJoinTokensContract,
   listManagersContract,
@@ -97,6 +99,7 @@ export interface GetReplies {
   '/v1/events': ReplyOf<typeof eventsContract>;
   '/v1/exclusions': Paged<ReplyOf<typeof listExclusionsContract>>;
   '/v1/explain': ReplyOf<typeof explainContract>;
+  '/v1/host-keys': ReplyOf<typeof listHostKeysContract>;
   '/v1/hosts': ReplyOf<typeof listHostsContract>;
   '/v1/hosts/{host}': HostView;
   '/v1/hosts/{host}/networks': ReplyOf<typeof hostNetworksContract>;
@@ -134,6 +137,7 @@ export interface PostReplies {
   '/v1/cluster/settings': ReplyOf<typeof settingsContract>;
   '/v1/enrolments': EnrolmentReply;
   '/v1/exclusions': ReplyOf<typeof excludeContract>;
+  '/v1/host-keys:rotate': ReplyOf<typeof rotateHostKeysContract>;
   '/v1/hosts/{host}:demote': ReplyOf<typeof changeRoleContract>;
   '/v1/hosts/{host}:drain': ReplyOf<typeof drainHostContract>;
   '/v1/hosts/{host}:promote': ReplyOf<typeof changeRoleContract>;

@@ -46,11 +46,14 @@ export class NetworkUpdates {
       const found = await view.findNetwork(request.network, context.deadline);
       request.change = { ...request.change, routes: await this.#checked(found, routes, context) };
     }
-    const { network, revision } = await messenger.request(changeNetworkContract, request, {
-      context,
-    });
-    if (encrypted !== undefined && network.encryptionStage && !network.isFencePending)
-      return stages.passed({ ...network, revision }, waitOf({ waitMs }, context));
+    const made = await messenger.request(changeNetworkContract, request, { context });
+    let network = { ...made.network, revision: made.revision };
+    if (encrypted !== undefined && network.encryptionStage !== undefined) {
+      const staged = await stages.passed(network, waitOf({ waitMs }, context));
+      if (staged.network.encryptionStage !== undefined) return staged;
+      ({ network } = staged);
+    }
+    const { revision } = network;
     const isOfPolicy = request.change.policy !== undefined;
     const hosts = () => hostsOf(view, network.id);
     const { faults: _, ...programmed } = await feeds.programmed(
@@ -59,7 +62,7 @@ export class NetworkUpdates {
       revision,
       waitOf({ waitMs }, context),
     );
-    const updated = { ...programmed, network: { ...network, revision } };
+    const updated = { ...programmed, network };
     const behind = withDownHosts(view, programmed.behind, hosts());
     if (network.isFencePending !== true) return isOfPolicy ? { ...updated, behind } : updated;
     if (behind.length > 0 || view.revision < revision) return { ...updated, behind };

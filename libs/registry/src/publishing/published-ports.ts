@@ -27,6 +27,7 @@ import {
 import type { Feeds } from '../feeds/feeds';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import type { Handshakes } from '../tunnel/tunnel-status';
 import { portsOfLabels, type PortLabels } from './port-labels';
 import type { PortRecords } from './port-records';
 import { namedPorts, planPorts, withPublished, type PortsChange } from './port-rules';
@@ -34,6 +35,7 @@ import { namedPorts, planPorts, withPublished, type PortsChange } from './port-r
 export interface PublishedPortsOptions {
   readonly view: FreshView;
   readonly feeds: Feeds;
+  readonly handshakes: Handshakes;
   readonly records: PortRecords;
   readonly labels: PortLabels;
   readonly restore: { demandMerged(context: RequestContext): Promise<void> };
@@ -152,7 +154,7 @@ export class PublishedPorts {
     context: RequestContext,
     plan: (network: NetworkEntry, known: readonly PublishedPort[]) => readonly PortsChange[],
   ): Promise<Changed> {
-    const { view, feeds, records, restore } = this.#options;
+    const { view, handshakes, records, restore } = this.#options;
     const { state } = view;
     if (view.isRestored) await restore.demandMerged(context);
     const network = await view.findNetwork(reference, context.deadline);
@@ -175,7 +177,11 @@ export class PublishedPorts {
       ...state.entryHostsOf(network.id),
       ...state.participantsOf(network.id).keys(),
     ];
-    const programmed = await feeds.programmed(network.id, hosts, revision, waitMs);
+    const programmed = await handshakes.programmed(network.id, hosts, {
+      from: state.entryHostsOf(network.id),
+      revision,
+      waitMs,
+    });
     const publishing = this.describe(network, name) ?? { ...nothing, ports: [], labelFaults: [] };
     const hostFaults = [...publishing.hostFaults, ...(programmed.hostFaults ?? [])];
     const behind = new Set([...programmed.behind, ...hostFaults.map(({ host }) => host)]);

@@ -7,7 +7,7 @@ import { keys, storedNetwork, type NetworkRecord, type TunnelStatus } from '@ske
 import { Deadline, type Logger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Feeds, Programmed } from '../feeds/feeds';
-import { hostsOf } from '../networks/network-hosts';
+import { hostsOf, withDownHosts } from '../networks/network-hosts';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -110,8 +110,7 @@ export class EncryptionStages {
       ? handshakes.programmed(id, hosts, { from: hosts(), revision, waitMs: roundMs })
       : feeds.programmed(id, hosts, revision, roundMs));
     // Invariant (P9): a host that is down has confirmed nothing, and its containers may still send.
-    const down = hosts().filter((host) => view.state.host(host)?.state === 'down');
-    const behind = [...new Set([...programmed.behind, ...down])].sort();
+    const behind = withDownHosts(view, programmed.behind, hosts());
     if (behind.length > 0) return void this.#awaited.set(id, { ...programmed, behind });
     this.#awaited.delete(id);
     const next = encrypted

@@ -1,4 +1,4 @@
-// Begins rotations on schedule, and ends them: the old key of a host is withdrawn when neither it nor a live peer sends with it any more.
+// Begins rotations on schedule, and ends them: the old key of a host is withdrawn when neither it nor a peer sends with it any more.
 // The state is in the records of the hosts, so the next active replica continues. Without a host that has a key there is no timer.
 
 import { elapsed, type Time } from '@skein/basics';
@@ -31,6 +31,8 @@ interface Rotation {
   readonly confirmed: Set<string>;
   /** The peers to which the host itself still sends with it. Undefined until it has answered. */
   lagging?: readonly string[];
+  /** The peers that are down, and with which it has no handshake either. */
+  gone?: ReadonlySet<string>;
 }
 
 export const defaultMaxKeyAgeMs = 7 * 86_400_000;
@@ -108,16 +110,14 @@ export class KeyRotation {
     });
   }
 
-  /**
-   * A peer that is down is not asked. If its kernel still has the old key, the rotating host keeps sending with that, and so waits for it
-   * (P4).
-   */
+  /** Invariant (P4): a peer that is down counts while its kernel makes handshakes, since its containers still talk. */
   #awaited(id: string): string[] {
     const { state } = this.#options.view;
-    const { confirmed, lagging = [id] } = this.#rotations.get(id) ?? {};
+    const { confirmed, gone, lagging = [id] } = this.#rotations.get(id) ?? {};
     const unconfirmed = [...state.peers.peersOf(id)].filter((peer) => {
       const { state: life, tunnel } = state.host(peer) ?? {};
-      return peer !== id && life === 'up' && tunnel !== undefined && !confirmed?.has(peer);
+      const isGone = life === 'down' && gone?.has(peer) === true;
+      return peer !== id && !isGone && tunnel !== undefined && !confirmed?.has(peer);
     });
     return [...new Set([...unconfirmed, ...lagging])];
   }
@@ -139,20 +139,25 @@ export class KeyRotation {
     if (done.size > 0) await elapsed(time, inFlightMs);
     await keys.change([...done.keys()], ({ id, tunnel }) => {
       const isSame = tunnel?.keys[1]?.publicKey === done.get(id)?.newKey;
-      return tunnel && isSame ? { ...tunnel, keys: tunnel.keys.slice(1) } : tunnel;
+      return tunnel && isSame && this.#awaited(id).length === 0
+        ? { ...tunnel, keys: tunnel.keys.slice(1) }
+        : tunnel;
     });
     return this.#rotations.size > 0;
   }
 
   async #ask(asked: string, about: ReadonlyMap<string, Rotation>): Promise<void> {
-    const { feeds, messenger } = this.#options;
+    const { view, feeds, messenger } = this.#options;
     const acked = feeds.feed(asked)?.acked ?? 0;
     const known = [...about].filter(([, { revision }]) => revision <= acked);
-    const status = known.length > 0 ? await askTunnel(messenger, asked) : undefined;
+    const all = about.has(asked) ? [...view.state.peers.peersOf(asked)] : [];
+    const peers = all.filter((id) => view.state.host(id)?.state === 'down');
+    const status = known.length > 0 ? await askTunnel(messenger, asked, { peers }) : undefined;
     if (status === undefined) return;
     const lagging = new Set(status.usesOldKeyWith);
     for (const [id, rotation] of known) {
-      if (id === asked) rotation.lagging = status.usesOldKeyWith;
+      if (id === asked)
+        [rotation.lagging, rotation.gone] = [[...lagging], new Set(status.unreached)];
       else if (!lagging.has(id)) rotation.confirmed.add(asked);
     }
   }

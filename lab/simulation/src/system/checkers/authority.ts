@@ -70,7 +70,7 @@ export class Authority {
   /** After faults have stopped: differences between the host's kernel and the committed state. */
   differences(host: Host): string[] {
     const share = this.committed.state.shareOf(host.id);
-    const changes = host.kernel.changesFor(share, host.settings);
+    const changes = host.kernel.changesFor(share, host.settings, host.disk.plan);
     return changes.map(({ object }) => `${host.id} ${object.netns} ${keyOf(object)}`);
   }
 }

@@ -79,17 +79,26 @@ export class Reachability {
   }
 
   private firstFault(host: Host, endpoint: Endpoint, revision: number): string | null {
-    if (host.id !== endpoint.host) return this.rowFault(host, [endpoint]);
+    if (host.id !== endpoint.host) return this.rowFault(host, [endpoint], revision);
     const { state } = this.committed;
     const others = [...state.endpointsOf(endpoint.networkId).values()].filter(
       ({ id, host: place }) =>
         place !== host.id && (this.committed.endpoint(id)?.attachedAt ?? Infinity) <= revision,
     );
-    return this.rowFault(host, others);
+    return this.rowFault(host, others, revision);
   }
 
-  private rowFault(host: Host, endpoints: readonly Endpoint[]): string | null {
-    const missing = missingRow(host, this.committed.state.shareOf(host.id), endpoints);
-    return missing === null ? null : `${host.id} lacks ${missing}`;
+  /** In a network with the tunnel, a row may still follow the stage and the keys of an earlier share. */
+  private rowFault(host: Host, endpoints: readonly Endpoint[], revision: number): string | null {
+    const current = this.committed.state.shareOf(host.id);
+    const earlier = current.peers ? this.committed.sharesSince(host.id, revision) : [];
+    for (const endpoint of endpoints) {
+      const missing = missingRow(host, current, [endpoint]);
+      if (missing === null) continue;
+      if (earlier.some((each) => each && missingRow(host, each.share, [endpoint]) === null))
+        continue;
+      return `${host.id} lacks ${missing}`;
+    }
+    return null;
   }
 }
