@@ -40,7 +40,8 @@ export const restartAll: Step = {
 export const upgrade: Step = {
   name: 'upgrade',
   title: 'upgrade the package on each host',
-  run: (operator) => onEachHost(operator, 'apt-get -qq install --reinstall /root/skein.deb'),
+  run: (operator) =>
+    onEachHost(operator, 'apt-get -qq install --no-install-recommends --reinstall /root/skein.deb'),
 };
 
 /** Longer than any helper process or cache of the agent bridges a restart. */

@@ -84,7 +84,7 @@ export class Operator {
   async installPackage(host: HostId): Promise<void> {
     await this.hosts.on(
       host,
-      `{ ${networkSettings}; } >/root/first-settings; apt-get -qq install /root/skein.deb`,
+      `{ ${networkSettings}; } >/root/first-settings; apt-get -qq install --no-install-recommends /root/skein.deb`,
     );
   }
 
