@@ -377,6 +377,10 @@ function machine(program: SkeinCommand): void {
     const { runProber } = await (await loadLab('verify system')).prober();
     runProber();
   });
+  program.command('chaos-witness', { hidden: true }).action(async () => {
+    const { runWitness } = await (await loadLab('verify encryption')).prober();
+    await runWitness();
+  });
   const topic = new Argument('[topic...]', 'a topic, or a command');
   topic.argChoices = helpTopics.map(({ name }) => name);
   program

@@ -25,6 +25,7 @@ export function registerProofCommands(program: SkeinCommand): void {
       new Argument('<what>', 'what to verify').choices([
         'consensus',
         'system',
+        'encryption',
         'gateway',
         'etcd-api',
         'application',
@@ -33,7 +34,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     .description('verify the promises on real processes, disks and kernels while faults occur')
     .option(
       '--seconds <n>',
-      'duration; default 120 for consensus, 600 for system, 60 for gateway',
+      'duration; default 120 for consensus and encryption, 600 for system, 60 for gateway',
       count,
     )
     .option(
@@ -43,7 +44,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--seed <n>',
-      'system: the order of faults and attaches; gateway, etcd-api: the requests',
+      'system, encryption: the order of faults and attaches; gateway, etcd-api: the requests',
       count,
     )
     .option(

@@ -2,6 +2,8 @@
 
 export { clusterProblems, until } from './audit';
 export { readCommitted, type Committed } from './committed';
+export { runEncryption, type EncryptionReport } from './encryption/run';
+export { runWitness } from './encryption/witness-main';
 export { kernelFaults } from './kernel-audit';
 export { proberCommand } from './prober';
 export { runProber } from './prober-main';

@@ -9,7 +9,7 @@ const afterMs = 3_000;
 const maxLines = 60;
 
 /** `at` is of the run's clock. The lines are in order of time, each with its distance from `at` and its process. */
-export function loggedAround(dataDir: string, at: number): string[] {
+export function loggedAround(dataDir: string, at: number, earliestMs = beforeMs): string[] {
   const folder = join(dataDir, 'logs');
   const wallMs = Date.now() - (nowMs() - at);
   return readdirSync(folder)
@@ -22,8 +22,10 @@ export function loggedAround(dataDir: string, at: number): string[] {
           return { process: file.replace(/\.log$/, ''), ms: Date.parse(time) - wallMs, line };
         }),
     )
-    .filter(({ ms }) => ms >= -beforeMs && ms <= afterMs)
+    .filter(({ ms }) => ms >= -earliestMs && ms <= afterMs)
     .sort((a, b) => a.ms - b.ms)
     .slice(-maxLines)
     .map(({ process, ms, line }) => `${ms} ms ${process} ${line}`);
 }
+
+export const lastLogged = (dataDir: string): string[] => loggedAround(dataDir, nowMs(), Infinity);

@@ -18,7 +18,7 @@ import { Prober, proberCommand } from './prober';
 import { proof, sortedCounts, type ChaosReport, type Proof } from './report';
 import { Sandboxes } from './sandboxes';
 import { FaultHistory } from './fault-history';
-import { World } from './world';
+import { World, type WorldOptions } from './world';
 
 export interface ChaosOptions {
   readonly home: string;
@@ -39,16 +39,24 @@ export interface ChaosOptions {
 
 const clientIds = ['ann', 'ben', 'cyd', 'dan'];
 
-export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
-  const { home, path, store, step } = options;
+export function runChaos(options: ChaosOptions): Promise<ChaosReport> {
+  return inWorld(options, (world, abort) => new Run(options, world, abort).execute());
+}
+
+/** Gives the work a cluster, and adds to its report that nothing is left of that. */
+export async function inWorld<Report extends Pick<ChaosReport, 'passed' | 'proofs'>>(
+  options: ChaosOptions & Pick<WorldOptions, 'size'>,
+  work: (world: World, abort: (reason: Error) => void) => Promise<Report>,
+): Promise<Report> {
+  const { home, path, store, size, step } = options;
   const leftovers = new Leftovers();
   const aborting = new AbortController();
   const signal = AbortSignal.any([options.signal, aborting.signal]);
-  const world = await World.start({ home, path, store, signal, progress: step });
+  const world = await World.start({ home, path, store, size, signal, progress: step });
   leftovers.entered(world.cluster.record.supervisor.pid, world.dataDir);
-  let report: ChaosReport;
+  let report: Report;
   try {
-    const run = new Run(options, world, (reason) => aborting.abort(reason)).execute();
+    const run = work(world, (reason) => aborting.abort(reason));
     report = await Promise.race([run, aborted(signal)]);
   } finally {
     // Aborts all requests that are still open.

@@ -19,6 +19,8 @@ export interface WorldOptions {
   readonly path: string;
   /** `etcd`: three members of etcd take the place of the managers. */
   readonly store?: 'etcd' | undefined;
+  /** Default: that of plan.ts. */
+  readonly size?: { hosts: number; managers: number; replicas: number; apart: boolean } | undefined;
   readonly progress: (step: string) => void;
   readonly signal: AbortSignal;
 }
@@ -42,6 +44,7 @@ export class World {
       managers: managerIds.length,
       replicas,
       apart: true,
+      ...options.size,
       store,
       progress,
       signal,

@@ -1,7 +1,13 @@
-// skein verify system: runs a whole cluster on the real kernel with faults of all kinds, and checks that the promises hold. Prints progress
-// and the report. The implementation is in lab/chaos.
+// skein verify system and encryption: runs a whole cluster on the real kernel with faults, and checks that the promises hold. Prints
+// progress and the report. The implementation is in lab/chaos.
 
-import { runChaos, type ChaosReport, type Proof } from '@skein/chaos';
+import {
+  runChaos,
+  runEncryption,
+  type ChaosReport,
+  type EncryptionReport,
+  type Proof,
+} from '@skein/chaos';
 import { colors, type Output } from '@skein/cli-output';
 import { pathWithEtcd } from './provided';
 import { runProof, type ProofOptions, type ProofRun } from './verify-run';
@@ -10,6 +16,19 @@ export async function verifySystem(options: ProofOptions, store?: 'etcd'): Promi
   const path = store === 'etcd' ? await pathWithEtcd(options.path, options.home) : options.path;
   const chaos = (run: ProofRun) => runChaos({ ...run, store, fault: run.detail });
   return runProof('faults', { ...options, path }, chaos, reportText);
+}
+
+export function verifyEncryption(options: ProofOptions): Promise<void> {
+  const run = (given: ProofRun) => runEncryption({ ...given, fault: given.detail });
+  return runProof('faults', options, run, (out, report) => {
+    const rows = Object.entries(report.faults).map(([kind, times]) => [
+      kind,
+      String(times),
+      `${report.recoveryMs[kind]} ms`,
+    ]);
+    const faults = out.table(['fault', 'times', 'slowest recovery'], rows, 'no faults');
+    return [faults, ...verdictOf(report)].join('\n\n');
+  });
 }
 
 function reportText(out: Output, report: ChaosReport): string {
@@ -27,11 +46,17 @@ function reportText(out: Output, report: ChaosReport): string {
     out.table(['pings', 'sent', 'answered', 'lost'], pings, 'no pings'),
     out.table(['figure', 'value'], counts(report.figures), 'nothing was measured'),
     silenceText(out, report.silence),
+    ...verdictOf(report),
+  ].join('\n\n');
+}
+
+function verdictOf(report: ChaosReport | EncryptionReport): string[] {
+  return [
     ...report.proofs.map(proofText),
     report.passed
       ? colors.green(`✔ all checks passed (seed ${report.seed}, ${report.seconds} s)`)
       : colors.red(`✘ a check failed; repeat with --seed ${report.seed}`),
-  ].join('\n\n');
+  ];
 }
 
 function silenceText(out: Output, { fromMs, ms, told }: ChaosReport['silence']): string {

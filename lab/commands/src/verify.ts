@@ -49,14 +49,17 @@ const comparedRequests = 10_000;
 const maxSeed = 1_000_000;
 const consensusSeconds = 120;
 const systemSeconds = 600;
+const encryptionSeconds = 120;
 const gatewaySeconds = 60;
 
 /** The parts that can be verified. */
-export type Verifiable = 'consensus' | 'system' | 'gateway' | 'etcd-api' | 'application';
+export type Verifiable =
+  'consensus' | 'system' | 'encryption' | 'gateway' | 'etcd-api' | 'application';
 
 const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> = {
   consensus: ['seconds', 'only'],
   system: ['seconds', 'seed', 'store'],
+  encryption: ['seconds', 'seed'],
   gateway: ['seconds', 'seed'],
   'etcd-api': ['requests', 'seed'],
   application: ['only', 'package', 'swarm', 'adopt', 'sites', 'distribution'],
@@ -89,6 +92,11 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
     const { verifySystem } = await import('./verify-system');
     const { seconds = systemSeconds, store } = options;
     return verifySystem({ home, path, seed, json, seconds }, store);
+  }
+  if (what === 'encryption') {
+    const { verifyEncryption } = await import('./verify-system');
+    const { seconds = encryptionSeconds } = options;
+    return verifyEncryption({ home, path, seed, json, seconds });
   }
   if (what === 'gateway') {
     const { verifyGatewayCommand } = await import('./verify-gateway');
