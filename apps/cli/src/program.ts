@@ -336,9 +336,14 @@ function history(program: SkeinCommand): void {
   program
     .command('explain <network> <from> <to>')
     .description(
-      'trace the path between two endpoints, services or addresses, or from an outside address to a published service',
+      'trace the path between endpoints, services, addresses inside and outside, and the host',
     )
-    .examples('skein explain web a b', 'skein explain web 203.0.113.9 api')
+    .option('--port <port>', 'name the rule that allows this port, such as 5432, 53/udp or icmp')
+    .examples(
+      'skein explain web a b',
+      'skein explain shop web db --port 5432',
+      'skein explain web 203.0.113.9 api',
+    )
     .runs(load, 'explain');
   program
     .command('flows <network>')

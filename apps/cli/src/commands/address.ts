@@ -75,8 +75,14 @@ export async function audit(
 }
 
 /** Exit code 4 if the path is broken, 5 if a part of it is unknown. */
-export async function explain({ api, out }: Session, network: string, from: string, to: string) {
-  const asked = api.get('/v1/explain', { network, from, to });
+export async function explain(
+  { api, out }: Session,
+  network: string,
+  from: string,
+  to: string,
+  { port }: { port?: string },
+) {
+  const asked = api.get('/v1/explain', { network, from, to, port });
   const found = await out.progress('asking all hosts on the path', asked);
   out.show(found, () => {
     const steps = found.steps.map((each, at) => {

@@ -69,6 +69,10 @@ const explainQuery = z.strictObject({
   network: networkParam,
   from: referenceSchema,
   to: referenceSchema,
+  port: explainContract.request.shape.port.meta({
+    description: 'The port for which the rules are checked, such as `5432`, `53/udp` or `icmp`.',
+    example: '5432',
+  }),
 });
 
 @Controller()

@@ -33,7 +33,7 @@ const netavarkCommands: ReadonlySet<string> = new Set(['create', 'setup', 'teard
 
 /** Undefined if the agent has no folder for the calls. */
 export function openCniPlugin(
-  { hostId, cniDir: path, resolvConf }: HostAgentConfig,
+  { hostId, cniDir: path, resolvConf, podmanSocket }: HostAgentConfig,
   endpoints: HostEndpoints,
   logger: Logger,
 ): CniPlugin | undefined {
@@ -45,6 +45,7 @@ export function openCniPlugin(
     path,
     endpoints,
     searchDomains,
+    podmanSocket,
     logger,
     time: systemTime,
   });

@@ -12,7 +12,9 @@ import {
 import { address, cidr, contains } from '@skein/ip';
 import type { Logger } from '@skein/messaging';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
+import { hasPolicy } from '@skein/share';
 import type { Time } from '@skein/basics';
+import { endpointNames } from '../docker/plugin-core';
 import { skeinLabels } from '../runtimes/container-labels';
 import {
   noLimit,
@@ -22,6 +24,7 @@ import {
   type TimeLimit,
 } from '../runtimes/host-endpoints';
 import { portLabels, type PublishedPort } from '../runtimes/published-ports';
+import { podmanLabels } from './podman-events';
 import { hasInterface } from './sandbox-checks';
 import { reportWayOut } from './way-out';
 
@@ -65,6 +68,7 @@ export interface ContainerInterfacesOptions {
   readonly endpoints: HostEndpoints;
   /** Of the host. */
   readonly searchDomains?: () => readonly string[];
+  readonly podmanSocket?: string | undefined;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -195,6 +199,7 @@ export class ContainerInterfaces {
             return ask({ endpointId: ids.unnamed });
           }));
       if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed, isWanted);
+      await this.#introduce(endpoint, containerId, request.labels, isWanted);
       await reportWayOut(this.#options, endpoint, spec, this.#withinLimit(isWanted));
       return this.#describe(endpoint, runtime);
     } catch (thrown) {
@@ -202,6 +207,23 @@ export class ContainerInterfaces {
       if (!isWanted()) return undefined;
       throw forRuntime(thrown);
     }
+  }
+
+  async #introduce(
+    endpoint: CommittedEndpoint,
+    containerId: string,
+    given: Readonly<Record<string, string>>,
+    isWanted: () => boolean,
+  ): Promise<void> {
+    const { endpoints, podmanSocket } = this.#options;
+    if (podmanSocket === undefined || !hasPolicy(endpoints.network(endpoint.networkId) ?? {}))
+      return;
+    const find = async () => {
+      const labels = await podmanLabels(podmanSocket, containerId);
+      const { names } = endpointNames({ name: '', aliases: [], labels: labels ?? {} });
+      return labels && { service: names.service, labels: { ...names.labels, ...given } };
+    };
+    await endpoints.introduce(endpoint, find, this.#withinLimit(isWanted));
   }
 
   /** An attach is refused if another endpoint has one of its names. A description shares them with that endpoint. */

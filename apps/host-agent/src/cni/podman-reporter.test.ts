@@ -78,7 +78,7 @@ it('reports a pod by its name, with the health of its running containers', async
   ]);
 });
 
-it('sends the labels for Skein once, with the ports, and those of all containers of a pod', async () => {
+it('sends the labels once, with the ports, and those of all containers of a pod', async () => {
   const Ports = [{ host_port: 8080, container_port: 80, protocol: 'tcp', range: 1 }];
   const pod = { Pod: 'p1', PodName: 'infra' };
   const containers = [
@@ -87,6 +87,7 @@ it('sends the labels for Skein once, with the ports, and those of all containers
     container('server', { ...pod, Labels: { 'skein.service.check': 'tcp:80' } }),
   ];
   expect(await reported(['plain', 'infra'], containers, 2)).toMatchObject([
+    { labels: { tier: 'front' } },
     { labels: { 'skein.service.check': 'tcp:80', 'skein.ports': '8080:80/tcp' } },
   ]);
 });

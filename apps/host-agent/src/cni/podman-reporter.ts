@@ -10,7 +10,7 @@ import { Client } from 'undici';
 import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
 import type { HostAgentConfig } from '../host-agent.config';
-import { skeinLabels } from '../runtimes/container-labels';
+import { endpointLabels } from '../runtimes/container-labels';
 import { containerReadiness } from '../runtimes/container-readiness';
 import { describeEndpoint, isCommitted } from '../runtimes/describe-endpoint';
 import type { HostEndpoints } from '../runtimes/host-endpoints';
@@ -156,9 +156,9 @@ function withContainers(
   });
 }
 
-/** Undefined if the container has no label for Skein, so that it causes no write. A pod has those of all its containers. */
+/** Undefined if the container has no label, so that it causes no write. A pod has those of all its containers. */
 function labelsOf({ Ports: ports }: Container, members: readonly Container[]) {
-  const own = skeinLabels(
+  const own = endpointLabels(
     Object.fromEntries(members.flatMap(({ Labels }) => Object.entries(Labels ?? {}))),
   );
   if (Object.keys(own).length === 0) return undefined;

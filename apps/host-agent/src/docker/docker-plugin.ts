@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { SkeinError } from '@skein/contracts';
 import type { Deadline, Logger } from '@skein/messaging';
+import { hasPolicy } from '@skein/share';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import type { Sandbox } from '../names/resolver-protocol';
@@ -20,6 +21,7 @@ import {
   type KnownNetwork,
 } from './plugin-core';
 import { PluginStateFile } from './plugin-state-file';
+import type { JoiningEndpoint } from './early-labels';
 import { EngineLink } from './engine-link';
 import { declareNetwork } from './engine-objects';
 import { Enrolment } from './enrolment';
@@ -183,6 +185,7 @@ export class DockerPlugin implements RuntimePlugin {
   async #answer(call: Call, deadline: Deadline): Promise<object> {
     try {
       const body = await this.#execute(call, deadline);
+      if (call.method === 'NetworkDriver.Join') await this.#introduce(call.body, deadline);
       const told = this.#tellSandboxes();
       this.#file.write(this.#plugin.pluginState);
       await told;
@@ -212,6 +215,18 @@ export class DockerPlugin implements RuntimePlugin {
     throw new SkeinError(
       'unavailable',
       `${call.method} was not completed after ${maxRounds} attempts`,
+    );
+  }
+
+  async #introduce(joining: JoiningEndpoint, deadline: Deadline): Promise<void> {
+    const hold = this.#plugin.pluginState.byEngineId(joining.EndpointID);
+    const engine = this.#cluster?.engine;
+    if (!hold || !engine || !hasPolicy(this.#find(hold.network) ?? {})) return;
+    const endpoint = { id: hold.id, networkId: hold.network };
+    await this.#options.endpoints.introduce(
+      endpoint,
+      () => engine.joiningContainer(joining),
+      deadline,
     );
   }
 

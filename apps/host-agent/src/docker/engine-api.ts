@@ -85,6 +85,12 @@ const networkSchema = z
     }),
   );
 
+const membersSchema = z.object({
+  Containers: z
+    .record(z.string(), z.object({ Name: z.string(), EndpointID: z.string() }))
+    .nullish(),
+});
+
 const attachmentSchema = z.object({
   NetworkID: z.string().default(''),
   EndpointID: z.string().default(''),
@@ -203,6 +209,14 @@ export class EngineApi {
   async networks(...drivers: readonly string[]): Promise<EngineNetwork[]> {
     const query = filters({ driver: drivers });
     return z.array(networkSchema).parse(await this.#call('GET', `/networks?${query}`));
+  }
+
+  /** The names of the containers on a network, by the ids of their endpoints. The engine answers without their locks. */
+  async containerNamesOn(networkId: string, timeoutMs: number): Promise<Map<string, string>> {
+    const signal = AbortSignal.timeout(timeoutMs);
+    const found = await this.#call('GET', `/networks/${encodeURIComponent(networkId)}`, { signal });
+    const endpoints = Object.values(membersSchema.parse(found).Containers ?? {});
+    return new Map(endpoints.map(({ EndpointID, Name }) => [EndpointID, Name]));
   }
 
   /** All, or the one with this id. Includes stopped containers, since a container that is starting already has endpoints. */

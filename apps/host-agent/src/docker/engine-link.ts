@@ -7,6 +7,7 @@ import { systemTime } from '@skein/machine';
 import type { FormerAddresses } from '../runtimes/former-addresses';
 import type { HostEndpoints } from '../runtimes/host-endpoints';
 import { ContainerReporter } from './container-reporter';
+import { joiningContainer, type JoiningEndpoint } from './early-labels';
 import { EngineApi, type Container, type ContainerSummary, type EngineEvent } from './engine-api';
 import { driverName, EngineObjects, objectDrivers } from './engine-objects';
 import type { Enrolment } from './enrolment';
@@ -98,6 +99,10 @@ export class EngineLink {
     this.#comparing ??= this.#compareWhileDue().finally(() => {
       this.#comparing = undefined;
     });
+  }
+
+  joiningContainer(endpoint: JoiningEndpoint): ReturnType<typeof joiningContainer> {
+    return joiningContainer(this.#promptApi, endpoint);
   }
 
   /** Sends the names of all containers again. */

@@ -4,6 +4,7 @@
 import {
   asksForRetry,
   attachOwnContract,
+  describeOwnContract,
   detachOwnContract,
   enrolmentContract,
   leavesOpen,
@@ -19,6 +20,7 @@ import {
 import type { Logger } from '@skein/messaging';
 import { elapsed, type Time } from '@skein/basics';
 import { FormerAddresses } from './former-addresses';
+import type { Description } from './describe-endpoint';
 import type { ClusterSide } from './runtime-plugin';
 
 export type AttachRequest = Omit<RequestOf<typeof attachOwnContract>, 'host'>;
@@ -47,6 +49,7 @@ const answerMs = 200;
 const outageMs = 10_000;
 const sharePollMs = 200;
 const busyPauseMs = 200;
+const introduceWaitMs = 3_000;
 
 export class HostEndpoints {
   readonly former: FormerAddresses;
@@ -183,6 +186,30 @@ export class HostEndpoints {
       }
       await elapsed(this.#options.time, busyPauseMs);
       reply = undefined;
+    }
+  }
+
+  /**
+   * For a network with rules: reports the names and labels of a container that has not started yet, and waits until the hosts know which
+   * rules match it. Never rejects: the container then starts all the same, and is refused until its runtime reports it (P10).
+   */
+  async introduce(
+    { id: endpointId, networkId: network }: Pick<CommittedEndpoint, 'id' | 'networkId'>,
+    find: () => Promise<Partial<Description> | undefined>,
+    limit: TimeLimit,
+  ): Promise<void> {
+    const { hostId: host, logger } = this.#options;
+    try {
+      const found = await find();
+      if (found === undefined) return;
+      const body = { ...found, host, network, endpointId, waitMs: introduceWaitMs };
+      await this.ask(
+        ({ messenger }, timeoutMs) => messenger.request(describeOwnContract, body, { timeoutMs }),
+        limit,
+      );
+    } catch (thrown) {
+      const facts = { endpoint: endpointId, fault: String(thrown) };
+      logger.warn(facts, 'the labels of a container are not known before its start');
     }
   }
 

@@ -138,6 +138,8 @@ export const describeOwnContract = defineContract({
     /** Replace all earlier results. */
     checks: checksSchema.optional(),
     checkFaults: checkFaultsSchema.optional(),
+    /** How long the answer waits until the hosts of the network have programmed the endpoint. Default: not at all. */
+    waitMs: z.int().min(0).max(30_000).optional(),
   }),
   speaker,
   reply: z.object({

@@ -254,7 +254,13 @@ export const explainContract = defineContract({
   verb: 'explain',
   description:
     'Checks each step of the path from one endpoint to another: what is committed and what is programmed.',
-  request: z.strictObject({ network: referenceSchema, from: referenceSchema, to: referenceSchema }),
+  request: z.strictObject({
+    network: referenceSchema,
+    from: referenceSchema,
+    to: referenceSchema,
+    /** Such as `5432`, `53/udp` or `icmp`, for the network's rules. */
+    port: z.string().max(32).optional(),
+  }),
   reply: z.object({
     revision: revisionSchema,
     ok: z.boolean(),

@@ -114,6 +114,19 @@ export class OwnEndpoints {
   }
 
   async describe(request: Describe, context: RequestContext): Promise<Described> {
+    const described = await this.#describe(request, context);
+    const { endpoint } = described;
+    const { waitMs = 0 } = request;
+    if (waitMs > 0)
+      await this.#options.attachments.waitForHosts(
+        endpoint.networkId,
+        [endpoint],
+        waitOf({ waitMs }, context),
+      );
+    return described;
+  }
+
+  async #describe(request: Describe, context: RequestContext): Promise<Described> {
     const { view, send, time } = this.#options;
     const { deadline } = context;
     const { id: networkId } = await view.findNetwork(request.network, deadline);

@@ -13,7 +13,7 @@ import {
 } from '@skein/contracts';
 import { cidr, contains, formatAddress, parseAddress, sortableAddress } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { formatPort, networkMtu } from '@skein/share';
+import { formatPort, hasPolicy, networkMtu } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import { entriesOf, familyOfAddress, slotsOf } from '@skein/vxlan';
 import type { Feeds } from '../feeds/feeds';
@@ -21,6 +21,14 @@ import type { ServiceCatalog } from '../services/service-catalog';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { entrySteps, rowKeysOf, stepsOf, verdictOf } from './explain-steps';
+import {
+  askedPort,
+  policySteps,
+  targetPorts,
+  uplinkStep,
+  type AskedPort,
+  type Party,
+} from './policy-step';
 import {
   balancerStep,
   maxTraced,
@@ -66,19 +74,65 @@ export class Explainer {
   ): Promise<ReplyOf<typeof explainContract>> {
     const { view } = this.#options;
     const network = await view.findNetwork(request.network, context.deadline);
-    const client = outsideAddress(network, request.from);
-    const all = await (client === undefined
-      ? this.#inside(network, request, context)
-      : this.#fromOutside(network, { client, request }, context));
+    const all = await this.#steps(network, request, context);
     // Paths to the backends of a service have steps in common.
     const hasService = all.some(({ step }) => step === 'service');
     const steps = hasService ? [...new Map(all.map((each) => [each.detail, each])).values()] : all;
     return { revision: view.revision, ...verdictOf(steps), steps };
   }
 
+  async #steps(network: NetworkEntry, request: Request, context: RequestContext): Promise<Step[]> {
+    const [from, to] = [request.from, request.to].map((text) => this.#beyond(network, text));
+    if (from !== undefined && 'outside' in from) {
+      return this.#fromOutside(network, { client: from.outside, request }, context);
+    }
+    const beyond = from ?? to;
+    if (beyond === undefined) return this.#inside(network, request, context);
+    const own = this.#party(await this.#side(network.id, from ? 'to' : 'from', request, context));
+    const parties = from ? { from, to: own } : { from: own, to: beyond };
+    return [
+      uplinkStep(network, from !== undefined),
+      ...this.#policySteps(network, parties, portOf(request)),
+    ];
+  }
+
+  /** Undefined if the text means something in the network. */
+  #beyond(network: NetworkEntry, text: string): Party | undefined {
+    const { view } = this.#options;
+    const outside = outsideAddress(network, text);
+    if (outside !== undefined) return { outside };
+    const isTaken =
+      view.endpoint(network.id, 'host') ?? view.state.servicesOf(network.id).get('host');
+    return text.toLowerCase() === 'host' && isTaken === undefined ? { host: true } : undefined;
+  }
+
+  /** With all backends, not only the traced ones. A service without any stands for its next one. */
+  #party({ endpoints, service }: Side): Party {
+    if (service === undefined) return { endpoints };
+    const { networkId, name } = service;
+    const { backends = [] } =
+      this.#options.view.state.servicesOf(networkId).get(name)?.describe() ?? {};
+    const all = backends.map(({ endpoint }) => endpoint);
+    return {
+      service: name,
+      endpoints: all.length > 0 ? all : [{ name, aliases: [], service: name }],
+    };
+  }
+
+  #policySteps(
+    network: NetworkEntry,
+    parties: { from: Party; to: Party },
+    port?: AskedPort,
+  ): Step[] {
+    const { rules = [] } = this.#options.view.state.policyOf(network.id) ?? {};
+    return policySteps({ network, rules, ...parties, port });
+  }
+
   async #inside(network: NetworkEntry, request: Request, context: RequestContext): Promise<Step[]> {
     const sources = await this.#side(network.id, 'from', request, context);
     const targets = await this.#side(network.id, 'to', request, context);
+    const parties = { from: this.#party(sources), to: this.#party(targets) };
+    const policy = this.#policySteps(network, parties, portOf(request));
     const { service } = targets;
     const balancing = service === undefined || targets.isDirect ? [] : sources.endpoints;
     const steps = await Promise.all([
@@ -92,7 +146,7 @@ export class Explainer {
       ),
     ]);
     const services = [sources.service, service].flatMap((each) => (each ? serviceStep(each) : []));
-    return [...services, ...steps.flat()];
+    return [...services, ...steps.flat(), ...policy];
   }
 
   async #fromOutside(
@@ -101,11 +155,14 @@ export class Explainer {
     context: RequestContext,
   ): Promise<Step[]> {
     const { state } = this.#options.view;
-    const { service, endpoints } = await this.#side(network.id, 'to', request, context, true);
+    const side = await this.#side(network.id, 'to', request, context, true);
+    const { service, endpoints } = side;
     if (service === undefined) {
       const message = `${client} is outside of network ${network.name}, so it reaches only the published ports of services, and ${request.to} is no service`;
       throw new SkeinError('service_not_found', message, { field: 'to' });
     }
+    const isAsked = hasPolicy(network) || request.port !== undefined;
+    const ports = isAsked ? targetPorts(service.publishing?.ports ?? [], portOf(request)) : [];
     const accepting = state.servicesOf(network.id).get(service.name)?.accepted.keys() ?? [];
     const up = [...accepting].filter((id) => state.host(id)?.state === 'up').sort();
     const entries = await Promise.all(
@@ -122,6 +179,9 @@ export class Explainer {
       ...portSteps(service, client),
       ...entries.flatMap(({ steps }) => steps),
       ...entries.flatMap(({ end }) => backends.flatMap((each) => entrySteps(network, end, each))),
+      ...ports.flatMap((port) =>
+        this.#policySteps(network, { from: { outside: client }, to: this.#party(side) }, port),
+      ),
     ];
   }
 
@@ -277,6 +337,10 @@ export class Explainer {
       return { unreachable: SkeinError.from(thrown).message };
     }
   }
+}
+
+function portOf({ port }: Request): AskedPort | undefined {
+  return port === undefined ? undefined : askedPort(port);
 }
 
 /** The text in canonical form, if it is an address outside of the network's subnets. */

@@ -1,0 +1,43 @@
+// Finds the labels of a container while Podman waits for the plugin, so that rules know them before its first packet. Podman has locked the
+// container then, and neither inspects nor lists it. But each event of a container has its labels.
+
+import { existsSync } from 'node:fs';
+import { Client } from 'undici';
+import * as z from 'zod';
+
+const eventSchema = z.object({
+  Actor: z.object({ Attributes: z.record(z.string(), z.string()) }),
+});
+/** Podman adds these to the labels. */
+const added = ['image', 'name', 'podId', 'containerExitCode'];
+/** The first call starts Podman's service. */
+const answerMs = 3_000;
+
+/** Undefined if Podman does not know the container, as one of another runtime. */
+export async function podmanLabels(
+  socketPath: string,
+  containerId: string,
+): Promise<Record<string, string> | undefined> {
+  if (!existsSync(socketPath)) return undefined;
+  const client = new Client('http://podman', { socketPath });
+  const signal = AbortSignal.timeout(answerMs);
+  const filters = JSON.stringify({ container: [containerId] });
+  try {
+    // Most containers have just been created, and the journal may be long.
+    for (const since of ['1m', '1']) {
+      const query = new URLSearchParams({ stream: 'false', since, filters });
+      const path = `/v4.0.0/libpod/events?${query}`;
+      const { statusCode, body } = await client.request({ method: 'GET', path, signal });
+      const text = (await body.text()).trim();
+      if (statusCode !== 200)
+        throw new Error(`Podman answered ${statusCode}: ${text.slice(0, 500)}`);
+      const events =
+        text === '' ? [] : text.split('\n').map((line) => eventSchema.parse(JSON.parse(line)));
+      const all = events.flatMap(({ Actor }) => Object.entries(Actor.Attributes));
+      if (all.length > 0) return Object.fromEntries(all.filter(([key]) => !added.includes(key)));
+    }
+    return undefined;
+  } finally {
+    await client.destroy();
+  }
+}
