@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { lackingForCni } from '@skein/docker-engines';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type EndpointAnswer } from './docker-stack';
+import { connectAtStart } from './first-connections';
 import { InterruptedCalls, type Calls } from './interrupted-calls';
 import { killDuringAttach, killDuringJoinAndLeave, killUnreported } from './leftovers';
 import { killDuringCheckAndGc, killDuringNetworkCreation } from './network-calls';
@@ -96,7 +97,11 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
     docker = await DockerStack.start(path, { gossipPreset: 'wan' });
     interrupted = new InterruptedCalls(docker.stack, 'h2');
     [runtimes, onH3] = await Promise.all([
-      openRuntimes(docker, 'h2', { folder, path, networks: ['web', 'side', 'open', 'checked'] }),
+      openRuntimes(docker, 'h2', {
+        folder,
+        path,
+        networks: ['web', 'side', 'open', 'checked', 'ruled'],
+      }),
       openRuntimes(docker, 'h3', { folder, path, networks: ['lost'] }),
       startSwarm(docker),
     ]);
@@ -335,6 +340,12 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
   it(
     'get the health checks that their labels ask for',
     () => checkBackends(docker, runtimes.podmanClient),
+    timeoutMs,
+  );
+
+  it(
+    'are known to rules by their labels when they send their first packet',
+    () => connectAtStart(docker, runtimes.podmanClient),
     timeoutMs,
   );
 

@@ -9,6 +9,7 @@ export interface AttachOptions {
   readonly families?: ('ipv4' | 'ipv6')[];
   readonly mac?: string;
   readonly service?: string;
+  readonly labels?: Record<string, string>;
 }
 
 /** Requested addresses come from the first few of a subnet, so that requests collide. Some of them must not be allocated. */
@@ -17,9 +18,11 @@ const wantedMacs = 6;
 const families = ['ipv4', 'ipv6'] as const;
 
 export const services = ['api', 'db', 'my_queue'];
+export const tiers = ['front', 'back'];
 
 export function drawService(random: Random): AttachOptions {
-  return random.chance(0.6) ? { service: random.pick(services) } : {};
+  const service = random.chance(0.6) && { service: random.pick(services) };
+  return { ...service, ...(random.chance(0.5) && { labels: { tier: random.pick(tiers) } }) };
 }
 
 /** Most requests have no options. */

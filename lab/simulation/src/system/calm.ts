@@ -3,6 +3,7 @@
 import type { Random } from '../random';
 import type { Simulation } from '../simulation';
 import type { Authority } from './checkers/authority';
+import type { Policies } from './checkers/policies';
 import type { CommittedHistory } from './committed';
 import type { Host } from './host';
 import type { SystemRule } from './rules';
@@ -16,6 +17,7 @@ export interface CalmSystem {
   readonly hosts: readonly Host[];
   readonly workloads: Workloads;
   readonly authority: Authority;
+  readonly policies: Policies;
   readonly networks: readonly string[];
   readonly random: Random;
   readonly wallMs: () => number;

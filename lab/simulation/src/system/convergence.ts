@@ -71,7 +71,7 @@ export class Convergence {
     for (const { name, encryptionStage } of committed.state.networks()) {
       if (encryptionStage !== undefined) wrong.push(`${name} is in the stage ${encryptionStage}`);
     }
-    wrong.push(...this.silentPairs());
+    wrong.push(...this.silentPairs(), ...this.world.policies.differences());
     const wanted = new Set(workloads.alive.map(({ endpointId }) => endpointId));
     for (const { id, name } of committed.state.endpoints()) {
       if (!wanted.has(id)) wrong.push(`endpoint ${id} (${name}) has no container`);

@@ -31,4 +31,10 @@ describe('planted faults of the whole system', () => {
     async (planted, firstSeed) => expect(await findsWithin(planted, firstSeed)).toBe('P2'),
     timeoutMs,
   );
+
+  it(
+    'finds rules-not-awaited',
+    async () => expect(await findsWithin('rules-not-awaited', 1)).toBe('P10'),
+    timeoutMs,
+  );
 });

@@ -27,6 +27,8 @@ export const plantedSystemFaults = [
   'shares-for-all',
   /** A revision counts as programmed as soon as it was sent. */
   'sent-is-acknowledged',
+  /** A change of rules is answered before the hosts have it. */
+  'rules-not-awaited',
 ] as const;
 /** These show only with encrypted networks. */
 export const plantedTunnelFaults = [

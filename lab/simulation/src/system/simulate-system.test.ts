@@ -45,5 +45,6 @@ describe('the simulated system', () => {
     expect(sum(({ containers }) => containers.attached)).toBeGreaterThan(100);
     expect(sum(({ containers }) => containers.detached)).toBeGreaterThan(50);
     expect(sum(({ pairs }) => pairs)).toBeGreaterThan(500);
+    expect(sum(({ refused }) => refused)).toBeGreaterThan(500);
   });
 });

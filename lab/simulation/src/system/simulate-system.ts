@@ -20,6 +20,7 @@ import { ServiceAddresses } from './checkers/service-addresses';
 import { NeedToKnow } from './checkers/need-to-know';
 import { NoClearFrames } from './checkers/no-clear-frames';
 import { OneHolder } from './checkers/one-holder';
+import { Policies } from './checkers/policies';
 import { CommittedHistory } from './committed';
 import { Convergence } from './convergence';
 import { SystemFaults } from './faults';
@@ -38,6 +39,7 @@ import { makeNetworks, networks } from './networks';
 import { NetworkOwner } from './network-owner';
 import { Operator } from './operator';
 import type { PlantedSystemFault } from './planted-faults';
+import { PolicyOwner } from './policy-owner';
 import { Programs } from './programs';
 import type { Service } from './service';
 import type { SystemRule } from './rules';
@@ -50,6 +52,8 @@ interface SystemDetails {
   readonly answers: { readonly all: number; readonly behind: number };
   /** Pairs of containers whose connection was checked. */
   readonly pairs: number;
+  /** Checked connections that rules had to refuse. */
+  readonly refused: number;
   readonly revisions: number;
   readonly tunnel: NoClearFrames['counts'];
   readonly repairs: Readonly<Record<string, number>>;
@@ -86,6 +90,8 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
   readonly ipams: Service[];
   readonly workloads: Workloads;
   private readonly networkOwner: NetworkOwner;
+  private readonly policyOwner: PolicyOwner;
+  private readonly policies: Policies;
   readonly faults: SystemFaults;
   readonly authority: Authority;
   readonly dataPlane: DataPlane;
@@ -169,6 +175,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       (sandbox) => this.workloads.bySandbox(sandbox)?.state === 'live',
       (netns) => this.isFenced(netns),
     );
+    this.policies = new Policies(violations, committed, this.hosts, (id) => this.mayBeHarmed(id));
     this.programs = new Programs({
       store: this.store,
       nats: this.nats,
@@ -191,10 +198,19 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     });
     this.gatewayStore = this.programs.storeClient(this.gateway, this.gatewayMessenger);
     this.workloads = this.makeWorkloads();
+    const said = (line: string): void => simulation.record(line);
+    const owner = { time: this.gateway.time, messenger: this.gatewayMessenger, said, onFailure };
     this.networkOwner = new NetworkOwner({
-      ...{ time: this.gateway.time, messenger: this.gatewayMessenger, random: fork() },
-      ...{ said: (line) => simulation.record(line), onFailure },
+      ...owner,
+      random: fork(),
       encrypts: options.focus === 'encryption',
+    });
+    const answersEarly = this.planted === 'rules-not-awaited';
+    this.policyOwner = new PolicyOwner({
+      ...owner,
+      random: fork(),
+      checker: this.policies,
+      answersEarly,
     });
     this.faults = this.makeFaults();
   }
@@ -207,6 +223,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     }
     this.keptWrites.took();
     this.noClearFrames.took();
+    this.policies.took(revision);
     this.simulation.record(
       `commit ${revision.revision} ${revision.events.map(({ kv }) => kv.key).join(' ')}`,
     );
@@ -298,8 +315,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
           this.simulation.record(`${by.id} has programmed ${reply.programmed}`);
           // A reply with another revision confirms nothing: it reports what the agent had before.
           if (reply.programmed !== push.revision || reply.digest !== push.digest) return;
-          const isHarmed = by.place.awakeMs < (this.repairedBy.get(by.id) ?? 0);
-          this.authority.acknowledged(by, reply, isHarmed);
+          this.authority.acknowledged(by, reply, this.mayBeHarmed(by.id));
         },
         repaired: (by, kind, count) => {
           this.simulation.record(`${by.id} repairs ${count} ${kind}`);
@@ -314,6 +330,11 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     this.harmedAt.set(host.id, this.simulation.queue.nowMs);
     this.repairedBy.set(host.id, host.place.awakeMs + repairMs);
     this.dataPlane.harmed(host.id);
+    this.policies.harmed(host.id);
+  }
+
+  private mayBeHarmed(hostId: string): boolean {
+    return (this.hosts.get(hostId)?.place.awakeMs ?? 0) < (this.repairedBy.get(hostId) ?? 0);
   }
 
   private isHarmedSince(hostId: string, atMs: number): boolean {
@@ -350,12 +371,14 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     if (!isInTime && simulation.violations.isClean) throw new Error('the system did not start');
     workloads.start();
     void this.networkOwner.work();
+    void this.policyOwner.work();
     this.lookForever();
   }
 
   private lookForever(): void {
     this.simulation.queue.after(lookEveryMs, () => {
       this.dataPlane.look();
+      this.policies.look();
       for (const host of this.hosts.values()) {
         this.needToKnow.look(host, this.isCalmFor(host), lookEveryMs);
       }
@@ -376,6 +399,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     simulation.record('faults stop');
     workloads.stop();
     this.networkOwner.stop();
+    this.policyOwner.stop();
     faults.stop();
     const convergence = new Convergence({
       simulation,
@@ -384,6 +408,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       hosts: [...hosts.values()],
       workloads,
       authority,
+      policies: this.policies,
       networks: networks.map(({ id }) => id),
       wallMs: () => this.gateway.time.wallMs(),
       random: simulation.random.fork(),
@@ -398,6 +423,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       containers: workloads.counts,
       answers: { all: reachability.answered, behind: reachability.behind },
       pairs: dataPlane.pairsSeen,
+      refused: this.policies.refused,
       revisions: committed.revision,
       tunnel: this.noClearFrames.counts,
       repairs: authority.repairs,

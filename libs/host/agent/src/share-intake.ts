@@ -7,6 +7,7 @@ import type {
   Share,
   ShareDelta,
   ShareEndpoint,
+  ShareNetwork,
   ShareRule,
   ShareService,
 } from '@skein/contracts';
@@ -108,6 +109,7 @@ export class ShareIntake {
     if (push.revision === this.#revision && push.digest === this.#kept.digest) return true;
     if (push.kind === 'snapshot') {
       const before = this.#kept.toShare();
+      if (!push.knowsPolicies && this.#losesRules(before, push.share)) return false;
       this.#kept.replace(push.share);
       if (this.#kept.digest !== push.digest) {
         this.#kept.replace(before);
@@ -131,6 +133,21 @@ export class ShareIntake {
     this.#share = null;
     if (this.#changed === null) this.#peers = null;
     return true;
+  }
+
+  /**
+   * Invariant (P10): a registry of an earlier release does not open a network with `deny`. It sends the network as it was before, or only
+   * its endpoints. Such a share is refused, so the kernel stays as it is.
+   */
+  #losesRules(before: Share, after: Share): boolean {
+    const used = new Set(after.endpoints.map(({ networkId }) => networkId));
+    const lacks = ({ networks }: Share) =>
+      [...used].some((id) => !networks.some((each) => each.id === id));
+    const isOpened = ({ id, policy }: ShareNetwork): boolean =>
+      policy === 'deny' && after.networks.some((each) => each.id === id && each.policy !== 'deny');
+    const isMissing = ({ id, policy }: ShareNetwork): boolean => policy === 'deny' && used.has(id);
+    if (before.networks.some(isOpened)) return true;
+    return lacks(after) && (before.networks.some(isMissing) || lacks(this.amend(after)));
   }
 
   #noteChanges({ put, removed }: ShareDelta): void {
@@ -214,7 +231,10 @@ function isOlder(one: Part, other: Part): boolean {
   return fencing === otherFencing ? one.revision < other.revision : fencing < otherFencing;
 }
 
-function joined(parts: readonly Part[], { fencing, base, revision, digest }: Part): Push {
+function joined(
+  parts: readonly Part[],
+  { fencing, knowsPolicies, base, revision, digest }: Part,
+): Push {
   const all = parts.map((part) => part.delta);
   const services = all.flatMap((delta) => delta.put.services ?? []);
   const peers = all.flatMap((delta) => delta.put.peers ?? []);
@@ -228,7 +248,8 @@ function joined(parts: readonly Part[], { fencing, base, revision, digest }: Par
     ...(rules.length === 0 ? {} : { rules }),
   };
   const head = { ...(fencing === undefined ? {} : { fencing }), revision, digest };
-  if (base === undefined) return { kind: 'snapshot', ...head, share: put };
+  if (base === undefined)
+    return { kind: 'snapshot', ...head, share: put, ...(knowsPolicies && { knowsPolicies }) };
   const removed: ShareDelta['removed'] = {
     hosts: all.flatMap((delta) => delta.removed.hosts),
     peers: all.flatMap((delta) => delta.removed.peers ?? []),

@@ -19,6 +19,9 @@ const service = 'host-agent';
 /** Fencing token of the active registry. An agent refuses a push with a lower token than it has seen. */
 const fencing = revisionSchema.optional();
 
+/** The registry knows policies. Only in snapshots, and only for agents that do too. */
+const knowsPolicies = z.literal(true).optional();
+
 /** Maximum number of parts of one push that an agent stores. */
 export const maxPushParts = 256;
 
@@ -35,6 +38,7 @@ export const programContract = defineContract({
     z.strictObject({
       kind: z.literal('snapshot'),
       fencing,
+      knowsPolicies,
       revision: revisionSchema,
       digest: digestSchema,
       share: shareSchema,
@@ -55,6 +59,7 @@ export const programContract = defineContract({
     z.strictObject({
       kind: z.literal('part'),
       fencing,
+      knowsPolicies,
       /** For a delta. Absent: the parts are a snapshot. */
       base: revisionSchema.optional(),
       revision: revisionSchema,

@@ -1,12 +1,14 @@
 // The record of a network as it is stored. Earlier releases stored `encrypted: true` without effect, and would send such a network to hosts
 // as a clear one. So an encrypted network has a value there that they can't read: their registry ignores it (P9).
+// So has a network with the policy `deny`, which they would send without its rules (P10).
 
 import type { NetworkRecord } from './state';
 
 const storedAs = 'wireguard';
 
 export function storedNetwork(record: NetworkRecord): object {
-  return record.encrypted ? { ...record, encrypted: storedAs } : record;
+  if (record.encrypted) return { ...record, encrypted: storedAs };
+  return record.policy === 'deny' ? { ...record, encrypted: 'no' } : record;
 }
 
 /** Does not check the other fields. */

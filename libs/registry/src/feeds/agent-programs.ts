@@ -117,7 +117,10 @@ function partsOf(push: ProgramRequest, maxBytes: number): Part[] {
     bytes += size;
   }
   const { fencing, revision, digest } = push;
-  const base = push.kind === 'delta' ? { base: push.base } : {};
+  const base =
+    push.kind === 'delta'
+      ? { base: push.base }
+      : push.knowsPolicies && { knowsPolicies: true as const };
   return deltas.map((delta, at) => ({
     ...{ kind: 'part', ...base, revision, digest, part: at + 1, parts: deltas.length, delta },
     ...(fencing === undefined ? {} : { fencing }),

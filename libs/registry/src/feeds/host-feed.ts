@@ -217,7 +217,10 @@ export class HostFeed {
     const { revision, state } = view;
     const digest = state.digestOf(hostId);
     if (this.#base === null) {
-      return { kind: 'snapshot', revision, digest, share: state.shareOf(hostId) };
+      const mark = state.host(hostId)?.features?.includes('policy') && {
+        knowsPolicies: true as const,
+      };
+      return { kind: 'snapshot', revision, digest, share: state.shareOf(hostId), ...mark };
     }
     const delta = state.deltaOf(hostId, this.#pending);
     return { kind: 'delta', base: this.#base.revision, revision, digest, delta };
