@@ -22,6 +22,20 @@ export const helpTopics: readonly HelpTopic[] = [
     page: 'docs/networks.md',
   },
   {
+    name: 'policies',
+    summary: 'rules that allow connections, and what happens to the others',
+    text: [
+      'In a network with the policy deny, a connection needs a rule. With audit nothing is refused, but all that would be is counted.',
+      'A rule selects endpoints by service, name or label, and other addresses by prefix. Rules only allow, so their order does not matter.',
+    ],
+    commands: [
+      'policy allow shop --from service=web --to service=db --port 5432',
+      'network update shop --policy deny',
+      'explain shop web db --port 5432',
+    ],
+    page: 'docs/policies.md',
+  },
+  {
     name: 'endpoints',
     summary: 'the connection of a container to a network',
     text: [
