@@ -7,7 +7,7 @@ import { ruledPorts, type Policies } from './checkers/policies';
 import type { NetworkOwnerOptions } from './network-owner';
 import { networks } from './networks';
 
-interface PolicyOwnerOptions extends NetworkOwnerOptions {
+interface PolicyOwnerOptions extends Omit<NetworkOwnerOptions, 'encrypts'> {
   readonly checker: Pick<Policies, 'answered'>;
   /** A planted fault: a change is answered before the hosts have it. */
   readonly answersEarly: boolean;
