@@ -23,8 +23,14 @@ const titles: Record<keyof Work, string> = {
 export async function benchKeysCommand({ json, quick }: { json: boolean; quick?: boolean }) {
   const out = new Output(json);
   const rows: TunnelWork[] = [];
-  for (const size of quick === true ? sizes.slice(0, 2) : sizes)
-    rows.push(await out.progress(`${size.hosts} hosts`, countTunnelWork(size, systemTime)));
+  // The registry's timers don't keep the process alive.
+  const alive = setInterval(() => undefined, 60_000);
+  try {
+    for (const size of quick === true ? sizes.slice(0, 2) : sizes)
+      rows.push(await out.progress(`${size.hosts} hosts`, countTunnelWork(size, systemTime)));
+  } finally {
+    clearInterval(alive);
+  }
   const linesOf = (change: 'join' | 'rotate') =>
     (Object.keys(titles) as (keyof Work)[]).map((kind) => [
       `${change}: ${titles[kind]}`,
