@@ -4,6 +4,7 @@
 import { demand, demandEqual } from './checks';
 import { rates } from './client';
 import { reachDockerPort } from './install';
+import { replaceReplica } from './service-steps';
 import { nameInSkein, networks, type Operator, type Step } from './step';
 
 const both = [networks.front, networks.back].map(nameInSkein);
@@ -63,13 +64,14 @@ export const policy: Step = {
     const open = (await pooledConnections(operator)).split('\n');
     const lost = pool.filter((connection) => !open.includes(connection));
     demandEqual("the database's connections that were lost", String(lost), '');
+    await replaceReplica(operator);
     demand(!(await reachesDatabase(operator)), 'nginx still reaches the database');
     const listed = await operator.skein(`flows ${front} --denied`);
     const attempt = /^nginx +redis +6379\/tcp .* denied$/m.exec(listed)?.[0];
     demand(attempt !== undefined, `the attempt is not among the denied flows: ${listed}`);
     return [
       `suggested: ${rules.join('; ')}`,
-      `${pool.length} connections to the database from before the audit are still open`,
+      `${pool.length} connections to the database from before the audit stayed open, and a new replica serves`,
       `flows --denied: ${attempt.replace(/ +/g, ' ')}`,
     ];
   },

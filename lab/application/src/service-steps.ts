@@ -68,18 +68,22 @@ export const clientAddress: Step = {
   },
 };
 
+export async function replaceReplica(operator: Operator): Promise<void> {
+  const [oldest] = await operator.replicas('h2');
+  await operator.hosts.on('h2', `docker stop ${oldest}; docker rm ${oldest}`);
+  await scale(operator, 'h2', 2);
+  await untilServing(operator, 'web', 'h2', 'h2');
+}
+
 export const redeploy: Step = {
   name: 'redeploy',
   title: 'replace one replica after the other',
   rate,
   run: async (operator) => {
-    const { hosts, client } = operator;
+    const { client } = operator;
     let replaced = 0;
     for (const from = client.sent; client.sent - from < redeployRequests; replaced += 1) {
-      const [oldest] = await operator.replicas('h2');
-      await hosts.on('h2', `docker stop ${oldest}; docker rm ${oldest}`);
-      await scale(operator, 'h2', 2);
-      await untilServing(operator, 'web', 'h2', 'h2');
+      await replaceReplica(operator);
     }
     return [`${replaced} replicas were replaced`];
   },
