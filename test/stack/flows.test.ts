@@ -1,6 +1,8 @@
 // From an audit to a policy on a whole cluster, with real connections: the command line, and then the page.
 
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -31,6 +33,7 @@ const server = `const net = require('net'); const db = net.createServer(() => {}
 let stack: Stack;
 let commands: CommandHost;
 let folder: string;
+let env: NodeJS.ProcessEnv;
 const running = new Map<Name, Promise<unknown>>();
 
 async function skein(line: string): Promise<string> {
@@ -74,7 +77,7 @@ beforeAll(async () => {
   stack = await Stack.shared();
   folder = mkdtempSync(join(tmpdir(), 'skein-flows-'));
   const { url, token } = stack.cluster;
-  const env = { PATH: process.env['PATH'], SKEIN_HOME: home, SKEIN_URL: url, SKEIN_TOKEN: token };
+  env = { PATH: process.env['PATH'], SKEIN_HOME: home, SKEIN_URL: url, SKEIN_TOKEN: token };
   commands = new CommandHost(join(home, 'dist/cli.js'), folder, env);
   await skein('network create shop --subnet 10.84.0.0/24 --subnet fd84::/64');
   for (const [name, more] of Object.entries(containers)) await attach(name, more);
@@ -186,4 +189,22 @@ it('keeps the attempt of a container that was the last one of its host, and has 
   await sh('job', 'true </dev/tcp/10.84.0.10/5432');
   await stack.call('DELETE', '/v1/networks/shop/endpoints/job?wait=20000');
   expect(await flows('--denied')).toEqual(['intruder db 80 denied 1', 'job db 5432 denied 1']);
+});
+
+it('follows new attempts, and tells when the kernel had no room for them', async () => {
+  const args = [join(home, 'dist/cli.js'), 'flows', 'shop', '--denied', '--follow'];
+  const child = spawn(process.execPath, args, { env });
+  const ended = once(child, 'close');
+  let printed = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (printed += text));
+  try {
+    await eventually(async () => printed.includes('job → db 5432/tcp  denied  1 in all'), 30_000);
+    await sh('pool', 'for port in {1..9000}; do echo >/dev/udp/10.84.0.10/$port; done');
+    await eventually(async () => /too many different flows: \d+/.test(printed), 30_000);
+  } finally {
+    child.kill('SIGINT');
+  }
+  expect(await ended).toEqual([0, null]);
+  expect(printed.match(/job → db/g)).toHaveLength(1);
+  expect(await skein('flows shop')).toMatch(/^pool +db +5432\/tcp +2 .* allowed by/m);
 });
