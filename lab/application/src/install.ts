@@ -6,6 +6,8 @@ import { dockerPort, networks, type Operator } from './step';
 import { createSwarm } from './swarm';
 
 const firstPingSeconds = 30;
+/** `init` does not take an address for documentation for a public one. */
+const atPublicAddress = `--public-address ${addressOf('h1')}`;
 
 export interface Installation {
   readonly seen: readonly string[];
@@ -64,7 +66,7 @@ async function initAndJoin(operator: Operator): Promise<Installation> {
   const before = await engines();
   const startedAt = performance.now();
   const elapsed = (): number => Math.round((performance.now() - startedAt) / 100) / 10;
-  const join = joinCommandIn(await hosts.on('h1', 'skein init'));
+  const join = joinCommandIn(await hosts.on('h1', `skein init ${operator.variant.sites ? atPublicAddress : ''}`));
   const created = elapsed();
   if (operator.variant.sites) await operator.skein('host relay h1');
   await hosts.on('h2', join);

@@ -53,9 +53,10 @@ describe('the files of a host', () => {
 
   it('give a manager behind NAT its public address, and its own NATS server at the private one', async () => {
     const managers = [{ id: 'h1', address: '203.0.113.1' }, h2];
-    const host = { ...manager.host, managers, isBehindNat: true as const };
+    const host = { ...manager.host, managers, isBehindNat: true, isWide: true } as const;
     writeHost({ ...manager, host }, root);
     expect(allText()).toContain('SKEIN_PUBLIC_ADDRESS=203.0.113.1');
+    expect(allText()).toContain('SKEIN_ELECTION_TICKS=40');
     expect(allText()).not.toContain('nats://203.0.113.1');
     const { secrets, access } = cluster;
     const { certificate } = await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);

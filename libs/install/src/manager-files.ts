@@ -12,7 +12,7 @@ export type Files = Readonly<Record<string, string | Settings>>;
 
 export type ManagerPlace = Pick<
   HostDescription,
-  'hostId' | 'address' | 'managers' | 'ports' | 'voters' | 'isVoter' | 'isBehindNat'
+  'hostId' | 'address' | 'managers' | 'ports' | 'voters' | 'isVoter' | 'isBehindNat' | 'isWide'
 >;
 type ServiceKeys = ManagerSecrets['keys'];
 
@@ -22,6 +22,9 @@ export const signedNames = [
 ];
 /** Folder in which the unit of the NATS server puts its files. */
 const natsFolder = '/run/skein-nats';
+
+/** One second, as in etcd. Between regions, TCP alone needs more than the default to repeat a lost packet. */
+const wideElectionTicks = 40;
 
 export const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 
@@ -68,6 +71,7 @@ export function managerFiles(
     'common.env': { SKEIN_NATS_URL: natsUrlsOf(place), SKEIN_NATS_CA: authorityPath },
     'consensus.env': {
       SKEIN_REPLICA_ID: hostId,
+      ...(place.isWide && { SKEIN_ELECTION_TICKS: String(wideElectionTicks) }),
       SKEIN_VOTERS: asked?.join(','),
       SKEIN_JOIN: asked === undefined ? 'true' : undefined,
     },

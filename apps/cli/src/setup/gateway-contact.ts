@@ -37,7 +37,8 @@ export async function contactCluster(token: ClusterToken, from?: string): Promis
     const refusal = errors.find((each) => each instanceof SkeinError);
     if (refusal !== undefined) throw refusal;
     const tried = token.addresses.map((address, at) => `${address} (${reasonOf(errors[at])})`);
-    throw blocked(`${token.port}/tcp`, tried.join(', '));
+    const ofNat = " A first manager behind NAT needs 'skein init --public-address'.";
+    throw blocked(`${token.port}/tcp`, tried.join(', '), ofNat);
   } finally {
     others.abort();
   }
@@ -102,10 +103,10 @@ const reasons: Readonly<Record<string, string>> = {
 const reasonOf = (error: NodeJS.ErrnoException | undefined): string =>
   reasons[error?.code ?? ''] ?? error?.message ?? '';
 
-const blocked = (port: string, where: string): SkeinError =>
+const blocked = (port: string, where: string, more = ''): SkeinError =>
   checkFailed(
     `Cannot reach port ${port} of ${where}`,
-    `Open ${port} in the firewalls between the hosts. 'skein status' on that host shows whether Skein runs there.`,
+    `Open ${port} in the firewalls between the hosts. 'skein status' on that host shows whether Skein runs there.${more}`,
   );
 
 export interface Listener {

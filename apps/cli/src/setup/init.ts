@@ -170,6 +170,7 @@ async function create(steps: Steps, place: Place, options: InitOptions): Promise
   const host: HostSetup['host'] = {
     ...{ format: 1, ...place, role: 'manager', clusterId: clusterIdOf(access.ca) },
     ...{ managers: [{ id, address }], voters: [id], store },
+    ...((options.publicAddress !== undefined || isPublic(address)) && { isWide: true }),
     ...(address !== place.address && { isBehindNat: true }),
   };
   const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), Date.now());

@@ -128,7 +128,7 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   demandUnused();
   const hostId = hostIdOf(options.hostId);
   const from = options.address === undefined ? undefined : givenAddress(options.address);
-  await out.progress('checking the kernel', checkKernel(steps));
+  const { hasWireguard } = await out.progress('checking the kernel', checkKernel(steps));
   checkManagerPrograms(steps, isManager);
   const contact = await out.progress('looking for the cluster', contactCluster(token, from));
   const { api, ownAddress: address } = contact;
@@ -150,6 +150,12 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   const { seenAddress = address, hostsWithoutTunnel } = enrolment;
   const publicAddress = seenAddress === address ? undefined : seenAddress;
   const neighbors = peers.filter((peer) => peer.publicAddress === publicAddress);
+  if (!hasWireguard && (publicAddress !== undefined || neighbors.length < peers.length)) {
+    throw checkFailed(
+      'There is NAT between this machine and other hosts, so it needs WireGuard',
+      'Install the kernel module wireguard, or the package wireguard-go.',
+    );
+  }
   if (publicAddress !== undefined && hostsWithoutTunnel !== undefined) {
     throw checkFailed(
       `This machine is behind NAT, at ${publicAddress}, and ${hostsWithoutTunnel.join(', ')} cannot make a tunnel to it`,
@@ -179,6 +185,7 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   return {
     host: {
       ...{ format: 1, hostId, address, role: 'worker', clusterId, managers, ports, store },
+      ...(enrolment.isWide && { isWide: true }),
       ...(publicAddress !== undefined && { isBehindNat: true }),
     },
     access: { ca, joinCredentials, gossipKeys },

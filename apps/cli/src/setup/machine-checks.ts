@@ -61,7 +61,7 @@ const kernelFeatures = {
     "nft 'add table inet t; add chain inet t c { type nat hook postrouting priority 100; }; add rule inet t c masquerade'",
 };
 
-export async function checkKernel(steps: Steps): Promise<void> {
+export async function checkKernel(steps: Steps): Promise<{ hasWireguard: boolean }> {
   const packages = { ip: 'iproute2', ss: 'iproute2', nft: 'nftables', unshare: 'util-linux' };
   for (const [program, name] of Object.entries(packages)) {
     if (await hasProgram(program)) continue;
@@ -74,21 +74,23 @@ export async function checkKernel(steps: Steps): Promise<void> {
       "Install the kernel's modules, and reboot if it has been upgraded. In a container, Skein needs all privileges.",
     );
   }
-  await checkWireguard(steps);
-  if (existsSync('/proc/sys/net/bridge')) return;
-  if ((await outputOf('modprobe', '--dry-run', 'br_netfilter')) !== undefined) return;
+  const found = { hasWireguard: await checkWireguard(steps) };
+  if (existsSync('/proc/sys/net/bridge')) return found;
+  if ((await outputOf('modprobe', '--dry-run', 'br_netfilter')) !== undefined) return found;
   steps.warn('The kernel lacks the module br_netfilter, which service addresses need');
+  return found;
 }
 
-async function checkWireguard(steps: Steps): Promise<void> {
+async function checkWireguard(steps: Steps): Promise<boolean> {
   const add = ['ip', 'link', 'add', 'name', 'wg0', 'type', 'wireguard'];
-  if ((await outputOf('unshare', '--net', ...add)) !== undefined) return;
+  if ((await outputOf('unshare', '--net', ...add)) !== undefined) return true;
   const lack = 'The kernel lacks the module wireguard';
   const needs = `${lack}, which encrypted networks and hosts behind NAT need`;
-  if (!(await hasProgram('wireguard-go')))
-    steps.warn(`${needs}: install it, or the package wireguard-go`);
-  else if (!existsSync('/dev/net/tun')) steps.warn(`${needs}, and wireguard-go lacks /dev/net/tun`);
+  const [hasGo, hasTun] = [await hasProgram('wireguard-go'), existsSync('/dev/net/tun')];
+  if (!hasGo) steps.warn(`${needs}: install it, or the package wireguard-go`);
+  else if (!hasTun) steps.warn(`${needs}, and wireguard-go lacks /dev/net/tun`);
   else steps.warn(`${lack}, so encrypted networks will use ${programCost}`);
+  return hasGo && hasTun;
 }
 
 export async function checkClock(steps: Steps): Promise<void> {

@@ -24,6 +24,8 @@ export const enrolmentSchema = z.object({
   ports: clusterPortsSchema,
   /** Address of an external etcd. */
   store: z.string().optional(),
+  /** Its managers may be far apart. */
+  isWide: z.literal(true).optional(),
   /** The cluster's root certificate, in PEM. */
   ca: z.string(),
   /** NATS credentials that only allow a request to join. */
