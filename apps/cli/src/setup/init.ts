@@ -43,7 +43,7 @@ import {
   routedPrefixes,
 } from './machine-checks';
 import { checkManagerPrograms } from './manager-programs';
-import { setDefaults } from './network-defaults';
+import { isPublic, setDefaults } from './network-defaults';
 import { connectRuntimes, findDocker, type Docker } from './runtimes';
 import { Steps } from './steps';
 import { untilAnswered } from './until-answered';

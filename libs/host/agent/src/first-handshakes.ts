@@ -7,11 +7,14 @@ import type { TunnelPlan } from '@skein/vxlan';
 interface Awaited {
   readonly keys: string;
   readonly since: number;
-  restarts: number;
+  /** The times after `since` that are left. */
+  readonly restarts: number[];
 }
 
 /** After the peer was added. Longer than a round trip between continents. */
 const restartAfterMs = [500, 1_500];
+/** Behind NAT the other host restarts too, when both have turned to public addresses: each must open its own hole. */
+const punchAfterMs = [2_000];
 /** Long enough for WireGuard's own second attempt. */
 const failedAfterMs = 7_000;
 
@@ -30,10 +33,11 @@ export class FirstHandshakes {
   follow(plan: TunnelPlan | undefined, reached: ReadonlySet<string>): void {
     const before = this.#awaited;
     this.#awaited = new Map([...before].filter(([host]) => this.#restarting.has(host)));
-    for (const { host, keys: all } of plan?.peers ?? []) {
+    for (const { host, keys: all, isIndirect } of plan?.peers ?? []) {
       if (reached.has(host)) continue;
       const [keys, known] = [all.map(({ publicKey }) => publicKey).join(), before.get(host)];
-      const fresh = { keys, since: this.time.monotonicMs(), restarts: 0 };
+      const restarts = this.self < host ? restartAfterMs : isIndirect ? punchAfterMs : [];
+      const fresh = { keys, since: this.time.monotonicMs(), restarts: [...restarts] };
       this.#awaited.set(host, known?.keys === keys ? known : fresh);
     }
   }
@@ -46,9 +50,9 @@ export class FirstHandshakes {
 
   restartOverdue(): void {
     for (const [host, awaited] of this.#awaited) {
-      const dueAt = awaited.since + (restartAfterMs[awaited.restarts] ?? Infinity);
-      if (host < this.self || this.time.monotonicMs() < dueAt) continue;
-      awaited.restarts += 1;
+      const dueAt = awaited.since + (awaited.restarts[0] ?? Infinity);
+      if (this.time.monotonicMs() < dueAt) continue;
+      awaited.restarts.shift();
       this.#restarting.add(host);
     }
   }

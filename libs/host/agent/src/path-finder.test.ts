@@ -1,13 +1,14 @@
 import { describe, expect, it } from '@jest/globals';
 import type { Peer } from '@skein/kernel';
 import type { TunnelPeer } from '@skein/share';
-import { candidateMs, PathFinder, silenceMs } from './path-finder';
+import type { TunnelPlan } from '@skein/vxlan';
+import { candidateMs, firstPrivateMs, PathFinder, silenceMs } from './path-finder';
 import { planTunnel } from './tunnel-plan';
 
 const [inside, outside] = ['10.0.0.2:51830', '198.51.100.2:51830'];
 const own = [{ publicKey: 'own', slot: 0 as const }];
 const peerWith = (...endpoints: string[]): TunnelPeer => ({
-  ...{ id: 'h2', isIndirect: true, relay: 'h3' },
+  ...{ id: 'h2', isIndirect: true, relay: 'h3', gossip: '10.0.0.2:7946' },
   keys: [{ publicKey: 'old', slot: 0, endpoints }],
 });
 const session = (
@@ -20,8 +21,8 @@ const session = (
   status: { hasSession: true, receivedBytes, sentBytes: 0 },
 });
 
-function finder(hasRelay = true) {
-  const paths = new PathFinder();
+function finder(hasRelay = true, saved?: TunnelPlan) {
+  const paths = new PathFinder(saved);
   const step = (now: number, found: Peer[] = [], peer = peerWith(inside, outside)) => {
     paths.observe(own, [peer], found, now);
     const relay = {
@@ -38,8 +39,12 @@ function finder(hasRelay = true) {
 describe('PathFinder', () => {
   it('tries each candidate in turn, and sends through the relay meanwhile', () => {
     const { step, paths } = finder();
-    expect([0, candidateMs - 1, candidateMs, 2 * candidateMs].map((now) => step(now))).toEqual(
-      [inside, inside, outside, inside].map((endpoint) => `relayed old ${endpoint}`),
+    expect(
+      [0, firstPrivateMs - 1, firstPrivateMs, candidateMs, firstPrivateMs + candidateMs].map(
+        (now) => step(now),
+      ),
+    ).toEqual(
+      [inside, inside, outside, outside, inside].map((endpoint) => `relayed old ${endpoint}`),
     );
     expect(paths.seenAt('old')).toBeUndefined();
   });
@@ -63,6 +68,13 @@ describe('PathFinder', () => {
     expect(step(silenceMs - 1, [session('wg0', 5)])).toBe(`direct old ${outside}`);
     expect(step(silenceMs, [session('wg0', 5), session('wgr0', 9)])).toBe(`relayed old ${inside}`);
     expect(step(silenceMs + 1, [session('wg0', 6)])).toBe(`direct old ${outside}`);
+  });
+
+  it('stays with the relay in a new agent, although a lost path still has its session', () => {
+    const send = { ownKey: 'own', peerKey: 'old', isRelayed: true as const };
+    const { step } = finder(true, { keys: [], peers: [{ ...peerWith(), host: 'h2', send }] });
+    expect(step(0, [session('wg0', 5)])).toBe(`relayed old ${inside}`);
+    expect(step(1, [session('wg0', 6)])).toBe(`direct old ${outside}`);
   });
 
   it('does not take handshakes that are never completed for a path', () => {

@@ -5,13 +5,15 @@
 
 import type { Peer } from '@skein/kernel';
 import type { TunnelPeer } from '@skein/share';
-import { outerDevice, type OwnKey, type PlannedPeer } from '@skein/vxlan';
+import { outerDevice, type OwnKey, type PlannedPeer, type TunnelPlan } from '@skein/vxlan';
 
 export const pingEveryMs = 2_000;
 /** Three pings in a row are lost. */
 export const silenceMs = 7_000;
 /** WireGuard starts a handshake at most every five seconds. */
 export const candidateMs = 6_000;
+/** For a private address that comes first. It answers at once, or is most likely in another site. */
+export const firstPrivateMs = 1_000;
 
 type Key = Pick<OwnKey, 'publicKey' | 'slot'>;
 type PeerKey = TunnelPeer['keys'][number];
@@ -27,12 +29,20 @@ interface Pair {
 interface Search {
   readonly endpoint: string | undefined;
   /** While no direct path works. */
-  readonly trial?: { readonly candidates: string; readonly turn: number; readonly since: number };
+  readonly trial?: { readonly candidates: string; readonly turn: number; readonly until: number };
 }
 
 export class PathFinder {
   #pairs = new Map<string, Pair>();
   #searches = new Map<string, Search>();
+
+  /** Keys that the agent before this one reached through the relay. */
+  readonly #relayed: ReadonlySet<string>;
+
+  constructor(saved?: TunnelPlan) {
+    const relayed = saved?.peers.flatMap(({ send, keys }) => (send.isRelayed ? keys : []));
+    this.#relayed = new Set(relayed?.map(({ publicKey }) => publicKey));
+  }
 
   /** `found`: the peers of all devices of the tunnel. */
   observe(
@@ -43,18 +53,29 @@ export class PathFinder {
   ): void {
     const byKey = new Map(found.map((each) => [`${each.device} ${each.publicKey}`, each]));
     const [pairs, searches] = [new Map<string, Pair>(), new Map<string, Search>()];
-    for (const key of peers.flatMap(({ isIndirect, keys }) => (isIndirect ? keys : []))) {
+    const all = peers.flatMap((peer) =>
+      (peer.isIndirect ? peer.keys : []).map((key) => ({ peer, key })),
+    );
+    for (const { peer, key } of all) {
       let working: string | undefined;
       for (const own of ownKeys) {
         const id = `${own.publicKey} ${key.publicKey}`;
         const outer = byKey.get(`${outerDevice(own.slot)} ${key.publicKey}`);
-        const pair = pairOf(this.#pairs.get(id), outer, now);
+        const { receivedBytes = 0, hasSession = false } = outer?.status ?? {};
+        // A new agent starts with the path that it finds (P4).
+        const first = {
+          receivedBytes,
+          heardAt: this.#relayed.has(key.publicKey) ? -Infinity : now,
+        };
+        const before = this.#pairs.get(id) ?? first;
+        const heardAt = before.receivedBytes === receivedBytes ? before.heardAt : now;
+        const pair = { receivedBytes, heardAt, isDirect: hasSession && now - heardAt < silenceMs };
         pairs.set(id, pair);
         if (pair.isDirect) working ??= outer?.endpoint;
       }
       const search =
         working === undefined
-          ? searched(this.#searches.get(key.publicKey), key, now)
+          ? searched(this.#searches.get(key.publicKey), key, peer.gossip, now)
           : { endpoint: working };
       searches.set(key.publicKey, search);
     }
@@ -78,18 +99,18 @@ export class PathFinder {
   }
 }
 
-/** A session that a new agent finds counts as working, so that its start changes no path (P4). */
-function pairOf(before: Pair | undefined, outer: Peer | undefined, now: number): Pair {
-  const { receivedBytes = 0, hasSession = false } = outer?.status ?? {};
-  const heardAt = before?.receivedBytes === receivedBytes ? before.heardAt : now;
-  const isDirect = hasSession && now - heardAt < silenceMs;
-  return { receivedBytes, heardAt, isDirect };
-}
-
-function searched(before: Search | undefined, { endpoints }: PeerKey, now: number): Search {
+function searched(
+  before: Search | undefined,
+  { endpoints }: PeerKey,
+  gossip = '',
+  now: number,
+): Search {
   const candidates = endpoints.join();
   const last = before?.trial?.candidates === candidates ? before.trial : undefined;
-  if (before !== undefined && last !== undefined && now - last.since < candidateMs) return before;
+  if (before !== undefined && last !== undefined && now < last.until) return before;
   const turn = last === undefined ? 0 : last.turn + 1;
-  return { endpoint: endpoints[turn % endpoints.length], trial: { candidates, turn, since: now } };
+  const endpoint = endpoints[turn % endpoints.length];
+  const isPrivate = endpoint?.replace(/\d+$/, '') === gossip.replace(/\d+$/, '');
+  const until = now + (turn === 0 && isPrivate ? firstPrivateMs : candidateMs);
+  return { endpoint, trial: { candidates, turn, until } };
 }

@@ -48,7 +48,7 @@ export interface TunnelOptions extends OwnKeysOptions {
 const readEveryMs = { least: 15, most: 5_000, betweenSites: 1_000, part: 1 / 4 } as const;
 
 export class Tunnel {
-  readonly paths = new PathFinder();
+  readonly paths: PathFinder;
   readonly #options: TunnelOptions;
   readonly #keys: OwnKeys;
   readonly #first: FirstHandshakes;
@@ -71,6 +71,7 @@ export class Tunnel {
     this.#keys = new OwnKeys(options, () => this.#replan() && options.onPlan());
     this.#first = new FirstHandshakes(options.hostId, options.time);
     this.#plan = options.storage.plan;
+    this.paths = new PathFinder(this.#plan);
   }
 
   get plan(): TunnelPlan | undefined {
