@@ -23,7 +23,8 @@ describe('a file of rules', () => {
   it.each<[string, string | Buffer]>([
     ['an export', yaml],
     ['a file from Windows', Buffer.from(`\ufeff${yaml.replaceAll('\n', '\r\n')}\x1a`, 'utf16le')],
-    ['text from a web page', yaml.replaceAll('  ', '\u00a0\u00a0')],
+    ['text from a web page', `\`\`\`yaml\n${yaml.replaceAll(' ', '\u00a0')}\`\`\`\n`],
+    ['JSON with a comment', `// Of the shop.\n${JSON.stringify([rule])}`],
     ['JSON with tabs', JSON.stringify([{ ...rule, ports: [5432] }], null, '\t')],
     [
       'the output of list',

@@ -49,17 +49,13 @@ class Reader {
 
   constructor(path: string, text: string) {
     this.#path = path;
-    // Text from a web page is indented with spaces that do not break, and DOS ends a file with Ctrl-Z.
-    const plain = text
-      .replace(/^[ \u00a0]+/gm, (run) => ' '.repeat(run.length))
-      .replace(/\cZ\s*$/, '');
     const options = {
       schema: 'failsafe',
       lineCounter: this.#lines,
       prettyErrors: false,
       uniqueKeys: false,
     } as const;
-    this.#documents = parseAllDocuments(plain, options);
+    this.#documents = parseAllDocuments(tidied(text), options);
   }
 
   rules(network: string): GivenRule[] {
@@ -221,4 +217,12 @@ function isEmpty(node: unknown): boolean {
     node === null ||
     (isScalar(node) && node.type === 'PLAIN' && /^(|~|null)$/.test(String(node.value)))
   );
+}
+
+/** Removes what copying and editors add: a Markdown fence, `//` comments, spaces that do not break, and Ctrl-Z. Lines keep their numbers. */
+function tidied(text: string): string {
+  return text
+    .replace(/(?<=^|[:-])[ \u00a0]+/gm, (run) => ' '.repeat(run.length))
+    .replace(/^[ \t]*(```\w*|\/\/.*)$/gm, '')
+    .replace(/\cZ\s*$/, '');
 }

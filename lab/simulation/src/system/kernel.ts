@@ -147,6 +147,8 @@ export class SimulatedKernel {
     );
     desired.setTunnel(plan);
     desired.setShare({ ...share, endpoints });
+    desired.policies.setRules(share.rules);
+    desired.policies.settle();
     for (const netns of this.namespaces.keys()) {
       desired.kernel.observe(netns, this.foundIn(netns), ownershipOf(settings.netnsPrefix));
     }

@@ -51,7 +51,13 @@ async function pass(ms: number): Promise<void> {
 const push = (pushed = share) => {
   revision += 1;
   const digest = digestOf(pushed);
-  return programmer.program({ kind: 'snapshot', revision, digest, share: pushed });
+  return programmer.program({
+    kind: 'snapshot',
+    knowsPolicies: true,
+    revision,
+    digest,
+    share: pushed,
+  });
 };
 
 function start(): void {
