@@ -52,6 +52,12 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein docker enable-swarm': 'test/docker/swarm.test.ts',
     'docker service create': 'test/docker/swarm.test.ts',
   },
+  'docs/encryption.md': {
+    'skein network': 'test/stack/encryption.test.ts',
+    'skein cluster defaults': 'test/stack/encryption.test.ts',
+    'skein host keys': 'test/stack/encryption.test.ts',
+    'skein host rotate-key': 'test/stack/encryption.test.ts',
+  },
   'docs/etcd-api.md': {
     './skein up --etcd-api': 'test/stack/operators.test.ts',
     'skein token create': 'test/docs/documents.test.ts',

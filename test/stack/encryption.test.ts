@@ -101,6 +101,7 @@ describeWherePossible(await lackingWireguard(), 'an encrypted network', () => {
   });
 
   it('carries the first packet when the attach returns, with a smaller MTU', async () => {
+    expect(await skein('network create spare --encrypted')).toContain('since its creation');
     expect(await skein('cluster defaults --encrypted')).toMatch(/encrypted +yes/);
     expect(await skein('network create db --subnet 10.92.0.0/24')).toContain('since its creation');
     await Promise.all(['h1', 'h2'].map((host) => attach('db', host)));

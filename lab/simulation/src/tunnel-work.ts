@@ -161,7 +161,9 @@ class CountingWorld {
 
   async settled(): Promise<void> {
     const { view, feeds } = this.domain;
-    const all = view.state.hosts().map(({ id }) => feeds.feed(id)?.waitFor(view.revision, 600_000));
+    const all = view.state
+      .hosts()
+      .flatMap(({ id }) => feeds.feed(id)?.waitFor(view.revision, 600_000) ?? []);
     await Promise.all(all);
   }
 

@@ -2,12 +2,13 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { counted, time } from '@skein/cli-output';
-import { hostNames, type HostKey } from '@skein/contracts';
+import type { HostKey } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import type { Session } from '../session';
 import { untilAnswered } from '../setup/until-answered';
 
 const pollMs = 200;
+const maxNamedHosts = 10;
 const defaultWaitSeconds = 60;
 const none = 'no host has a key: a host makes one when it first needs the tunnel';
 
@@ -51,6 +52,13 @@ async function follow({ api, out }: Session, hosts: ReadonlySet<string>, waitSec
   } finally {
     bar.end();
   }
+}
+
+function hostNames(keys: readonly HostKey[]): string {
+  const names = keys.slice(0, maxNamedHosts).map(({ name }) => name);
+  return (
+    names.join(', ') + (keys.length > names.length ? ` and ${keys.length - names.length} more` : '')
+  );
 }
 
 function stateText({ state, waitsFor = [] }: HostKey): string {

@@ -2,10 +2,10 @@
 // what runs WireGuard.
 
 import { needOf, type Feature, type HostView, type NetworkView } from '@skein/contracts';
-import { mtuIn, usesTunnel } from '@skein/share';
+import { mtuIn, usesTunnel, type Encryption } from '@skein/share';
 import type { Finding } from './finding';
 
-type Network = Pick<NetworkView, 'name' | 'mtu' | 'hosts'> & Parameters<typeof mtuIn>[0];
+type Network = Pick<NetworkView, 'name' | 'mtu' | 'hosts'> & Encryption;
 type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu'>;
 
 const maxNamedHosts = 5;

@@ -14,7 +14,7 @@ import type {
 } from './facts';
 import { withLabels } from './given-names';
 import { sharedOptionsOf } from './host-options';
-import { sharedEncryption, tunnelOverheadBytes, usesTunnel } from './tunnel';
+import { sharedEncryption, tunnelOverheadBytes, usesTunnel, type Encryption } from './tunnel';
 
 /** Bytes that VXLAN adds to an IP packet: inner Ethernet 14, VXLAN 8, UDP 8 and the outer IP header. */
 export const overheadBytes = { ipv4: 50, ipv6: 70 } as const;
@@ -36,7 +36,7 @@ export function tunnelMtuOf(host: Underlay): number {
 }
 
 /** Largest packet that a host can send in this network. Inside the tunnel, VXLAN always uses IPv4. */
-export function mtuIn(network: Parameters<typeof usesTunnel>[0], host: Underlay): number {
+export function mtuIn(network: Encryption, host: Underlay): number {
   const mayTunnel = usesTunnel(network) || host.publicAddress !== undefined;
   return mayTunnel ? tunnelMtuOf(host) - overheadBytes.ipv4 : overlayMtuOf(host);
 }

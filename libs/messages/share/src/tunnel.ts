@@ -1,7 +1,6 @@
 // The tunnel between hosts: their public keys, the addresses that follow from a key, and a host as its peers get it.
 
 import * as z from 'zod';
-import type { HostFact, NetworkFact } from './facts';
 
 /** Each key of a host has a slot, and with it a device and a UDP port of its own. */
 export type KeySlot = 0 | 1;
@@ -57,7 +56,18 @@ export const tunnelPeerSchema = z.object({
 });
 export type TunnelPeer = z.output<typeof tunnelPeerSchema>;
 
-type Encryption = Pick<NetworkFact, 'encrypted' | 'encryptionStage' | 'timesDecrypted'>;
+/** Of a network. */
+export interface Encryption {
+  readonly encrypted?: boolean | undefined;
+  readonly encryptionStage?: StoredStage | undefined;
+  readonly timesDecrypted?: number | undefined;
+}
+
+interface KeyedHost {
+  readonly id: string;
+  readonly vtep: string;
+  readonly tunnel?: TunnelFact | undefined;
+}
 
 /** Whether the hosts of the network are peers. */
 export function usesTunnel(network: Encryption): boolean {
@@ -79,7 +89,7 @@ export function tunnelEndpoint(address: string, port: number): string {
 }
 
 /** The host as its peers get it. */
-export function sharedPeer({ id, vtep, tunnel }: HostFact): TunnelPeer {
+export function sharedPeer({ id, vtep, tunnel }: KeyedHost): TunnelPeer {
   const keys = tunnel?.keys.map(({ publicKey, slot }) => ({
     ...{ publicKey, slot },
     endpoints: [tunnelEndpoint(vtep, tunnel.port + slot)],
@@ -88,7 +98,7 @@ export function sharedPeer({ id, vtep, tunnel }: HostFact): TunnelPeer {
 }
 
 /** The fields in which the item of `peer` differs for this viewer. Undefined: none. */
-export function pairFields(viewer: HostFact, peer: HostFact): Partial<TunnelPeer> | undefined {
+export function pairFields(viewer: KeyedHost, peer: KeyedHost): Partial<TunnelPeer> | undefined {
   if (viewer.id !== peer.id || peer.tunnel === undefined) return undefined;
   const { port, isRotationDue } = peer.tunnel;
   return { port, ...(isRotationDue && { isRotationDue }) };

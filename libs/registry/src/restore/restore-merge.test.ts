@@ -10,6 +10,7 @@ import {
   restoredMark,
   SkeinError,
   stateRoot,
+  tunnelStatusContract,
   type KeyValue,
   type Share,
 } from '@skein/contracts';
@@ -62,7 +63,8 @@ async function restore(): Promise<void> {
   }
   world.askAgent = (async (contract: unknown, body: never, { instance }: { instance: string }) => {
     const isUnknown = contract === reportEndpointsContract && older.has(instance);
-    if (absent.has(instance) || isUnknown) throw new SkeinError('unavailable', 'no receiver');
+    if (absent.has(instance) || isUnknown || contract === tunnelStatusContract)
+      throw new SkeinError('unavailable', 'no receiver');
     if (contract === agentStatusContract) return { bootId: world.agent(instance).bootId };
     return (contract === reportServicesContract ? services : ledgers).get(instance)?.report(body);
   }) as World['askAgent'];
