@@ -70,5 +70,5 @@ export const flowsContract = defineContract({
   }),
   reply: flowListSchema,
   idempotent: true,
-  timeoutMs: 6_000,
+  timeoutMs: 9_000,
 });

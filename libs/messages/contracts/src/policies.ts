@@ -105,5 +105,5 @@ export const suggestPolicyContract = defineContract({
     added: z.array(z.string()),
   }),
   idempotent: true,
-  timeoutMs: 6_000,
+  timeoutMs: 9_000,
 });

@@ -25,7 +25,7 @@ export interface FlowQueryOptions {
 }
 
 /** Hosts that do not answer in this time are listed as silent. */
-const agentTimeoutMs = 3_000;
+const agentTimeoutMs = 5_000;
 /** Its answer needs room for the rules too. */
 const maxInDryRun = 200;
 
