@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { hostNetns, keyOf, tunnelNetns, type KernelObject } from '@skein/kernel';
 import { NetlinkKernel } from '@skein/netlink';
+import { parseRule } from '@skein/share';
 import { seededRandom, shuffle } from '@skein/swim';
 import type { OverlayService, OverlayShare, TunnelPlan } from '@skein/vxlan';
 import { makeKey, privateKeys, wg } from '../support/wireguard';
@@ -67,12 +68,17 @@ const share: OverlayShare = {
       hostAccess: true,
       services: 'vip',
       entryHosts: ['h1'],
-      ...(tunnel !== undefined && { encryptionStage: 'moving' }),
+      ...(tunnel === undefined ? { policy: 'deny', flows: true } : { encryptionStage: 'moving' }),
     },
   ],
+  rules: ['app', 'outside=203.0.113.0/24'].map((from) => ({
+    ...parseRule({ from, to: 'app', ports: ['80-96', 'icmp'] }),
+    ...{ id: `web/${from}`, networkId: 'web', name: from },
+  })),
   endpoints: ['h1', 'h1', 'h2', 'h3'].map((host, at) => ({
     ...{ id: `web-${at}`, networkId: 'web', host, mac: `02:42:0a:01:00:0${at + 5}` },
     addresses: [`10.1.0.${at + 5}/24`, `fd00:1::${at + 5}/64`],
+    selectors: ['service=app'],
     ...(host === 'h1' ? { sandbox: { netns: `/run/netns/c${at + 5}`, interface: 'eth0' } } : {}),
   })),
 };
@@ -133,7 +139,8 @@ function rulesIn(prefix: string): string[] {
     const position = chain === undefined ? 0 : (positions.get(place) ?? 0) + 1;
     positions.set(place, position);
     const text = JSON.stringify(item, (key, value: unknown) => {
-      if (key === 'elem') return (value as unknown[]).map((each) => JSON.stringify(each)).sort();
+      if (key === 'elem' && Array.isArray(value))
+        return value.map((each) => JSON.stringify(each)).sort();
       return ['handle', 'packets', 'bytes'].includes(key) ? undefined : value;
     });
     return `${position} ${text}`;

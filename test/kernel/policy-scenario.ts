@@ -174,10 +174,20 @@ async function translated() {
   const allowed = await all();
   await program({ ...routed, backend: 'b' }, ...rules('80'));
   const client = await lan.run('ask', host(3).tcp4);
+  sh('ip -n lan addr add 10.1.0.2/32 dev eth0; ip -n h3 route add 10.1.0.2 via 192.0.2.4');
+  await lan.run('shout', host(3).udp4, 'impostor', '10.1.0.2');
+  await ask(lan, host(3));
+  const hasImpostor = (await b.run('received')).includes('impostor');
   await program(routed, ...rules('8080'), 'outside=192.0.2.128/25 any');
   const refused = await all();
   await program(routed, 'outside any', 'any outside');
-  return { allowed, client, refused, notOutside: [await ask(one, toB), await ask(h1, toA)] };
+  return {
+    allowed,
+    client,
+    hasImpostor,
+    refused,
+    notOutside: [await ask(one, toB), await ask(h1, toA)],
+  };
 }
 
 async function ending() {

@@ -55,6 +55,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
           ...{ host: ['a', 'b'], outbound: 'lan' },
         },
         client: { 'b 192.0.2.4 80': 1 },
+        hasImpostor: false,
         refused: {
           ...{ vip: both, hairpin: refused, published: both, loopback: refused },
           ...{ host: both, outbound: refused },

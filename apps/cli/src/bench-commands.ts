@@ -24,6 +24,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         'membership',
         'dataplane',
         'services',
+        'policy',
         'docker',
         'runtimes',
         'kills',

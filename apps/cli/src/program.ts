@@ -378,6 +378,10 @@ function machine(program: SkeinCommand): void {
   registerSimulateCommands(program);
   registerBenchCommands(program);
   registerProofCommands(program);
+  program.command('chaos-dialer', { hidden: true }).action(async () => {
+    const { runDialer } = await (await loadLab('verify policy')).prober();
+    await runDialer();
+  });
   program.command('chaos-prober', { hidden: true }).action(async () => {
     const { runProber } = await (await loadLab('verify system')).prober();
     runProber();

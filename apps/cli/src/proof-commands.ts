@@ -27,6 +27,7 @@ export function registerProofCommands(program: SkeinCommand): void {
         'system',
         'encryption',
         'gateway',
+        'policy',
         'etcd-api',
         'application',
       ]),
@@ -34,7 +35,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     .description('verify the promises on real processes, disks and kernels while faults occur')
     .option(
       '--seconds <n>',
-      'duration; default 120 for consensus and encryption, 600 for system, 60 for gateway',
+      'duration; default 120 for consensus and encryption, 600 for system, 60 for gateway and policy',
       count,
     )
     .option(
@@ -44,7 +45,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--seed <n>',
-      'system, encryption: the order of faults and attaches; gateway, etcd-api: the requests',
+      'system, encryption: the order of faults and attaches; gateway, etcd-api: the requests; policy: the rules and changes',
       count,
     )
     .option(

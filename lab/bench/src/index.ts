@@ -34,6 +34,7 @@ export {
   type RuntimesOptions,
   type RuntimesReport,
 } from './runtimes/bench-runtimes';
+export { benchPolicy, type PolicyReport } from './policy/bench-policy';
 export { benchServices, type ServicesReport } from './services/bench-services';
 export type { LimitRow } from './limit-rows';
 export { benchAll, type AllReport } from './all/bench-all';

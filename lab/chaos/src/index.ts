@@ -5,6 +5,8 @@ export { readCommitted, type Committed } from './committed';
 export { runEncryption, type EncryptionReport } from './encryption/run';
 export { runWitness } from './encryption/witness-main';
 export { kernelFaults } from './kernel-audit';
+export { runDialer } from './policy/dialer-main';
+export { runPolicy, type PolicyReport } from './policy/run';
 export { proberCommand } from './prober';
 export { runProber } from './prober-main';
 export type { ChaosReport, Proof } from './report';

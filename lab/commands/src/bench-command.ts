@@ -47,6 +47,8 @@ export async function bench(
       return (await import('./bench-dataplane')).benchDataplaneCommand(settings);
     case 'services':
       return (await import('./bench-services')).benchServicesCommand(settings);
+    case 'policy':
+      return (await import('./bench-policy')).benchPolicyCommand(settings);
     case 'scale':
       return (await import('./bench-scale')).benchScaleCommand(settings);
     case 'hosts':

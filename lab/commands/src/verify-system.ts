@@ -1,13 +1,7 @@
 // skein verify system and encryption: runs a whole cluster on the real kernel with faults, and checks that the promises hold. Prints
 // progress and the report. The implementation is in lab/chaos.
 
-import {
-  runChaos,
-  runEncryption,
-  type ChaosReport,
-  type EncryptionReport,
-  type Proof,
-} from '@skein/chaos';
+import { runChaos, runEncryption, type ChaosReport, type Proof } from '@skein/chaos';
 import { colors, type Output } from '@skein/cli-output';
 import { pathWithEtcd } from './provided';
 import { runProof, type ProofOptions, type ProofRun } from './verify-run';
@@ -50,7 +44,9 @@ function reportText(out: Output, report: ChaosReport): string {
   ].join('\n\n');
 }
 
-function verdictOf(report: ChaosReport | EncryptionReport): string[] {
+export function verdictOf(
+  report: Pick<ChaosReport, 'proofs' | 'passed' | 'seed' | 'seconds'>,
+): string[] {
   return [
     ...report.proofs.map(proofText),
     report.passed

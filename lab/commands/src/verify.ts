@@ -51,16 +51,18 @@ const consensusSeconds = 120;
 const systemSeconds = 600;
 const encryptionSeconds = 120;
 const gatewaySeconds = 60;
+const policySeconds = 60;
 
 /** The parts that can be verified. */
 export type Verifiable =
-  'consensus' | 'system' | 'encryption' | 'gateway' | 'etcd-api' | 'application';
+  'consensus' | 'system' | 'encryption' | 'gateway' | 'policy' | 'etcd-api' | 'application';
 
 const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> = {
   consensus: ['seconds', 'only'],
   system: ['seconds', 'seed', 'store'],
   encryption: ['seconds', 'seed'],
   gateway: ['seconds', 'seed'],
+  policy: ['seconds', 'seed'],
   'etcd-api': ['requests', 'seed'],
   application: ['only', 'package', 'swarm', 'adopt', 'sites', 'distribution'],
 };
@@ -102,6 +104,11 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
     const { verifyGatewayCommand } = await import('./verify-gateway');
     const { seconds = gatewaySeconds } = options;
     return verifyGatewayCommand({ home, path, seed, json, seconds });
+  }
+  if (what === 'policy') {
+    const { verifyPolicy } = await import('./verify-policy');
+    const { seconds = policySeconds } = options;
+    return verifyPolicy({ home, path, seed, json, seconds });
   }
   const { seconds = consensusSeconds } = options;
   return verifyConsensus({ home, json, seconds, only: proofsOf(options.only) });

@@ -23,6 +23,7 @@ export {
   memberProcess,
   ownEtcd,
   placesOf,
+  underlayAddress,
 } from './layout';
 export {
   fixedStore,

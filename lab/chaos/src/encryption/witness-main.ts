@@ -2,10 +2,10 @@
 // clear frames. One process has all sockets, so it knows where each datagram has arrived.
 
 import type { RemoteInfo, Socket } from 'node:dgram';
-import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import { loadLibc } from '@skein/netlink';
 import { nowMs } from '../clock';
+import { answerCalls } from '../helper';
 import { udpSocketIn } from '../sockets';
 import { UnderlayTap, type Forgery } from './underlay-tap';
 
@@ -167,13 +167,6 @@ export class Witness {
 
 const backwards = (text: string): string => [...text].reverse().join('');
 
-/** Each line of standard input calls a method, and gets its result as a line of standard output. */
 export async function runWitness(): Promise<void> {
-  const witness = new Witness(new UnderlayTap(await loadLibc()));
-  for await (const line of createInterface({ input: process.stdin })) {
-    const [method, ...values] = JSON.parse(line) as [keyof Witness, ...unknown[]];
-    const result = await (witness[method] as (...all: unknown[]) => unknown).apply(witness, values);
-    process.stdout.write(`${JSON.stringify(result ?? null)}\n`);
-  }
-  process.exit(0);
+  await answerCalls(new Witness(new UnderlayTap(await loadLibc())));
 }

@@ -6,8 +6,8 @@
 
 import { firstClientPort, markText, midwayMark, type KernelObject } from '@skein/kernel';
 import { hasPolicy } from '@skein/share';
-import type { Feature } from '../share';
-import { isWatched, nftNames } from '../uplink-plan';
+import type { Feature, OverlayNetwork } from '../share';
+import { familyOfAddress, hasEntries, isWatched, nftNames, uplinkName } from '../uplink-plan';
 import { trackingSettings } from './balancer';
 import { marks, priorities } from './marks';
 import { probePrefix } from './probes';
@@ -28,7 +28,11 @@ export const policy: Feature = (part) => {
   const isDeny = network.policy === 'deny';
   const countsAllowed = network.policy === 'audit' || network.flows === true;
   const own = { netns, purpose: policyPurpose, table: policyTable };
-  const check = isDeny ? denying : hasPolicy(network) ? auditing : [noteMidway];
+  const check = isDeny
+    ? [...impostors(network), ...denying]
+    : hasPolicy(network)
+      ? auditing
+      : [noteMidway];
   const passed = [
     ...(countsAllowed ? [`${isFirstPacket} meta mark != ${audited} jump count-allowed`] : []),
     ...(hasPolicy(network) ? tidying : []),
@@ -92,7 +96,7 @@ const upkeep = [
   'ip daddr 224.0.0.0/4 meta l4proto 2',
   'ip daddr 224.0.0.18 meta l4proto 112',
   'ip6 daddr ff02::12 meta l4proto 112',
-  `ip6 saddr ${probePrefix}`,
+  `ip6 saddr ${probePrefix} ip6 daddr ${probePrefix}`,
 ];
 
 const auditing = ['jump ask', `${isFirstPacket} jump count-audited`, `meta mark set ${audited}`];
@@ -117,6 +121,14 @@ const denying = [
   }),
   'meta l4proto tcp reject with tcp reset',
 ];
+
+/** The client of a published port may have the address of an endpoint. */
+function impostors(network: OverlayNetwork): string[] {
+  return (hasEntries(network) ? network.subnets : []).map(
+    ({ cidr }) =>
+      `iifname "${uplinkName}" ${nftNames[familyOfAddress(cidr)].header} saddr ${cidr} drop`,
+  );
+}
 
 /** The lookups have used the mark and the priority. */
 const tidying = [

@@ -1,0 +1,238 @@
+// `bench policy`: traffic between two hosts in a network with many rules and endpoints, compared with a network without a policy and with one
+// that has a single rule. Then the cost of collecting flows, and the time until all hosts enforce a change.
+
+import { join } from 'node:path';
+import { SkeinError } from '@skein/contracts';
+import { findProgram } from '@skein/local-cluster';
+import { seededRandom } from '@skein/swim';
+import { answered, listening, transfer, type Way } from '../dataplane/transfer';
+import { inAnyOrder } from '../dataplane/turns';
+import { Places } from '../docker/places';
+import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
+import { describeMachine, type Machine } from '../machine';
+import { ofPairs } from '../ratio';
+import { BenchStack, interruptible } from '../stack/bench-stack';
+
+export interface PolicyOptions {
+  readonly home: string;
+  readonly path: string;
+  readonly rounds: number;
+  /** Duration of one transfer. */
+  readonly seconds: number;
+  /** Of the large network. It has ten endpoints for each rule. */
+  readonly rules: number;
+  readonly progress: (text: string) => void;
+}
+
+export interface PolicyReport {
+  readonly what: 'policy';
+  readonly machine: Machine;
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly rows: readonly FigureRow[];
+  readonly missed: number;
+}
+
+const networks = {
+  plain: {},
+  small: { policy: 'deny' },
+  large: { policy: 'deny' },
+  watched: { policy: 'deny', flows: true },
+};
+type Name = keyof typeof networks;
+
+const hosts = ['h1', 'h2'];
+const endpointsOfRule = 10;
+const batchSize = 200;
+const [port, busyClients] = ['5202', '8'];
+const measured = {
+  name: 'measured',
+  from: 'service=client',
+  to: 'service=server',
+  ports: ['5201-5202', '5201/udp', 'icmp'],
+};
+const wait = 'wait=30000';
+
+export async function benchPolicy(options: PolicyOptions): Promise<PolicyReport> {
+  const { home, path, rounds, seconds, progress } = options;
+  if (process.getuid?.() !== 0) {
+    throw new SkeinError('unavailable', 'bench policy needs root to create its network devices');
+  }
+  return interruptible(async (signal) => {
+    const natsServer = findProgram('nats-server', home, path);
+    const machine = describeMachine({ folder: home, natsServer, etcd: null });
+    const stack = await BenchStack.start(
+      { home, path, progress, hosts: hosts.length, gossipPreset: 'lan' },
+      signal,
+    );
+    try {
+      const rows = await new PolicyBench(stack, options, signal).run();
+      const missed = rows.filter(({ met }) => met === false).length;
+      return { what: 'policy', machine, rounds, seconds, rows, missed };
+    } finally {
+      await stack.stop();
+    }
+  });
+}
+
+class PolicyBench {
+  readonly #places: Places;
+  readonly #ways = new Map<Name, Way>();
+  /** Fixed, so that each run measures in the same order. */
+  readonly #random = seededRandom(1);
+
+  constructor(
+    private readonly stack: BenchStack,
+    private readonly options: PolicyOptions,
+    private readonly signal: AbortSignal,
+  ) {
+    this.#places = new Places(stack.cluster, options);
+  }
+
+  async run(): Promise<FigureRow[]> {
+    const { rules, seconds } = this.options;
+    for (const [at, name] of (Object.keys(networks) as Name[]).entries())
+      await this.#open(name, at);
+    await this.#fill();
+    const large = `${rules} rules and ${rules * endpointsOfRule} endpoints`;
+    const load = (kind: 'tcp-1' | 'udp') => (name: Name) =>
+      transfer(this.#places, this.#way(name), kind, seconds);
+    const tcp = await this.#rounds('TCP', ['plain', 'small', 'large', 'watched'], load('tcp-1'));
+    const udp = await this.#rounds('small packets', ['plain', 'large'], load('udp'));
+    const connections = await this.#connections();
+    const changes = await this.#rounds('changes', ['small', 'large'], (name) => this.#change(name));
+    const throughput = (atLeast?: number): Measure[] => [
+      { name: 'throughput', unit: 'Gbit/s', ...(atLeast && { goal: { of: 'ratio', atLeast } }) },
+    ];
+    const rate: Measure[] = [{ name: 'rate', unit: 'per second' }];
+    const within = { unit: 'ms', goal: { of: 'value', atMost: 200 } } as const;
+    const times = ['a new rule', 'a deleted rule', 'a new endpoint'].map((name) => ({
+      name,
+      ...within,
+    }));
+    return [
+      ...tcp('tcp', `TCP with ${large}; peer: no policy`, throughput(0.85), ['large', 'plain']),
+      ...tcp('tcp-rules', `TCP with ${large}; peer: one rule`, throughput(0.95), [
+        'large',
+        'small',
+      ]),
+      ...udp(
+        'udp',
+        'small packets; peer: no policy',
+        [{ name: 'packets that arrived', unit: 'per second' }],
+        ['large', 'plain'],
+      ),
+      ...connections('connections', 'new connections; peer: no policy', rate, ['large', 'plain']),
+      ...tcp('flows-tcp', 'TCP with flows; peer: without', throughput(), ['watched', 'small']),
+      ...connections('flows-connections', 'new connections with flows; peer: without', rate, [
+        'watched',
+        'small',
+      ]),
+      ...changes('change', `until all hosts enforce it, among ${large}; peer: one rule`, times, [
+        'large',
+        'small',
+      ]),
+    ];
+  }
+
+  #way(name: Name): Way {
+    return this.#ways.get(name) as Way;
+  }
+
+  /** Throws if a host has not confirmed the change. */
+  async #confirmed(method: string, name: Name, path: string, body?: object): Promise<unknown> {
+    this.signal.throwIfAborted();
+    const answer = await this.stack.ask(method, `/v1/networks/${name}/${path}`, body);
+    const { behind, hostFaults = [] } = answer as { behind: string[]; hostFaults?: object[] };
+    if (behind.length > 0) {
+      const message = `${behind.join()} did not confirm ${method} ${path}: ${JSON.stringify(hostFaults)}`;
+      throw new SkeinError('unavailable', message);
+    }
+    return answer;
+  }
+
+  async #open(name: Name, number: number): Promise<void> {
+    const subnets = [{ cidr: `10.${240 + number}.0.0/16` }];
+    await this.stack.ask('POST', '/v1/networks', { name, subnets, ...networks[name] });
+    await this.#confirmed('POST', name, `policy?${wait}`, { rules: [measured] });
+    const attach = async (service: string, host: string) => {
+      const container = `${name}-${service}`;
+      const { netns } = await this.stack.cluster.control.call('addContainer', { name: container });
+      const spec = { host, name: container, service, sandbox: { netns } };
+      const answer = await this.#confirmed('POST', name, `endpoints?${wait}`, spec);
+      const address = (answer as { addresses: string[] }).addresses[0]?.split('/')[0] ?? '';
+      return { place: { at: 'container', container } as const, address };
+    };
+    const [client, server] = [await attach('client', 'h1'), await attach('server', 'h2')];
+    this.#ways.set(name, { client: client.place, server: server.place, address: server.address });
+    await answered(this.#places, this.#way(name));
+  }
+
+  /** Each further service may call the next one. Every tenth calls the measured server instead. */
+  async #fill(): Promise<void> {
+    const { rules: count, progress } = this.options;
+    progress(`attaching ${count * endpointsOfRule} endpoints`);
+    const all = Array.from({ length: count * endpointsOfRule }, (_, at) => ({
+      ...{ host: hosts[at % hosts.length], service: `s${Math.floor(at / endpointsOfRule)}` },
+    }));
+    for (let at = 0; at < all.length; at += batchSize) {
+      const endpoints = all.slice(at, at + batchSize);
+      await this.#confirmed('POST', 'large', `endpoints:batch?${wait}`, { endpoints });
+    }
+    const rules = Array.from({ length: count - 1 }, (_, at) => ({
+      ...{ name: `r${at}`, from: `service=s${at}`, ports: [String(1_000 + at)] },
+      to: at % 10 === 0 ? measured.to : `service=s${at + 1}`,
+    }));
+    const apply = () =>
+      this.#confirmed('POST', 'large', `policy?${wait}`, { rules: [measured, ...rules] });
+    const startMs = performance.now();
+    // This changes every endpoint, so a busy machine may need longer than one push may take.
+    await apply().catch(apply).catch(apply);
+    progress(`applied ${count} rules in ${Math.round(performance.now() - startMs)} ms`);
+  }
+
+  /** Measures the networks in each round, and returns a function that compares two of them. */
+  async #rounds(what: string, names: readonly Name[], run: (name: Name) => Promise<Sample>) {
+    const samples = new Map(names.map((name) => [name, [] as Sample[]]));
+    for (let round = 1; round <= this.options.rounds; round += 1) {
+      for (const name of inAnyOrder(this.#random, names)) {
+        this.signal.throwIfAborted();
+        samples.get(name)?.push(await run(name));
+      }
+      this.options.progress(`${what}, round ${round}`);
+    }
+    return (figure: string, title: string, measures: Measure[], compared: [Name, Name]) => {
+      const [skein = [], peer = []] = compared.map((name) => samples.get(name));
+      return rowsOf({ figure, title }, measures, { skein, peer }, ofPairs);
+    };
+  }
+
+  async #connections() {
+    const { home, seconds } = this.options;
+    const file = join(home, 'lab/bench/src/services/connection-program.mjs');
+    const program = [process.execPath, file, port, busyClients];
+    for (const { server } of this.#ways.values())
+      await listening(this.#places.start(server, program).stdout);
+    return this.#rounds('new connections', [...this.#ways.keys()], async (name) => {
+      const { client, address } = this.#way(name);
+      return {
+        rate: Number(await this.#places.run(client, [...program, address, String(seconds)])),
+      };
+    });
+  }
+
+  /** The rule has a selector that no other has. */
+  async #change(name: Name): Promise<Sample> {
+    const timed = async (method: string, path: string, body?: object): Promise<number> => {
+      const startMs = performance.now();
+      await this.#confirmed(method, name, path, body);
+      return performance.now() - startMs;
+    };
+    const rule = { name: 'new', from: `name=${name}-server`, to: measured.from, ports: ['80'] };
+    return {
+      'a new rule': await timed('POST', `policy/rules?${wait}`, rule),
+      'a deleted rule': await timed('DELETE', `policy/rules?${wait}&names=${rule.name}`),
+      'a new endpoint': await timed('POST', `endpoints?${wait}`, { host: 'h1', service: 'client' }),
+    };
+  }
+}
