@@ -52,6 +52,8 @@ export interface LocalLayout {
   readonly gossipKey?: string | undefined;
   /** Timing of the gossip between hosts. Absent: `local`. */
   readonly gossipPreset?: 'lan' | 'wan' | 'local' | undefined;
+  /** Agents ask NATS for their public address. */
+  readonly mayHaveNat?: boolean | undefined;
   /** Log level of all services. Absent: their default. */
   readonly logLevel?: 'debug' | undefined;
   /**
@@ -88,6 +90,7 @@ export interface LayoutSize {
   readonly engines?: boolean | undefined;
   readonly single?: boolean | undefined;
   readonly gossipPreset?: 'lan' | 'wan' | 'local' | undefined;
+  readonly mayHaveNat?: boolean | undefined;
   readonly logLevel?: 'debug' | undefined;
 }
 
@@ -116,6 +119,7 @@ export function createLayout(size: LayoutSize): LocalLayout {
     adminToken: secret(),
     gossipKey: createGossipKey(),
     ...(size.gossipPreset === undefined ? {} : { gossipPreset: size.gossipPreset }),
+    ...(size.mayHaveNat === undefined ? {} : { mayHaveNat: size.mayHaveNat }),
     ...(size.logLevel === undefined ? {} : { logLevel: size.logLevel }),
   };
 }

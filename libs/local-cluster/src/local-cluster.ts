@@ -51,6 +51,8 @@ export interface StartOptions {
   readonly single?: boolean;
   /** Timing of the gossip between hosts. Default `local`. */
   readonly gossipPreset?: 'lan' | 'wan' | 'local';
+  /** Agents ask NATS for their public address. */
+  readonly mayHaveNat?: boolean;
   /** Log level of the services. Default `info`. */
   readonly logLevel?: 'debug';
   /** Folder for CPU profiles of the processes. */

@@ -305,6 +305,7 @@ function agentEnv({ layout, dataDir }: ProcessListOptions, host: LocalHost) {
     SKEIN_HOST_ID: host.id,
     SKEIN_HOST_NAME: host.id,
     SKEIN_VTEP: host.address,
+    ...(layout.mayHaveNat === true && { SKEIN_PUBLIC_ADDRESS: 'auto' }),
     SKEIN_NETNS_PREFIX: agentNetnsPrefix(host.id),
     SKEIN_GOSSIP_PRESET: layout.gossipPreset ?? 'local',
     ...(layout.gossipKey === undefined ? {} : { SKEIN_GOSSIP_KEYS: layout.gossipKey }),

@@ -1,0 +1,69 @@
+// Hosts behind NAT on a whole cluster. Each of h2 and h3 translates its own packets, and takes no connection from outside.
+
+import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { eventually } from '../support/eventually';
+import { Stack } from '../support/stack';
+import { describeWherePossible } from '../support/where-possible';
+import { lackingWireguard } from '../support/wireguard';
+
+jest.setTimeout(120_000);
+
+let stack: Stack;
+
+/** A new address or other ports end all connections of the host. */
+async function putBehindNat(host: string, address: string, flags = ''): Promise<void> {
+  const rules = `table ip nat-lab; delete table ip nat-lab; table ip nat-lab {
+    chain private { type filter hook prerouting priority -300; iifname eth0 ip daddr != ${address} drop; }
+    chain inbound { type filter hook input priority 0; iifname eth0 ct state != established drop; }
+    chain outbound { type nat hook postrouting priority 100; oifname eth0 snat to ${address} ${flags}; }
+  }`;
+  const argv = ['sh', '-ec', `ip address add ${address}/32 dev eth0; nft '${rules}'`];
+  const { code, stderr } = await stack.cluster.control.call('run', { netns: `host-${host}`, argv });
+  expect(`${code} ${stderr}`).toBe('0 ');
+  const known = async () => (await stack.call('GET', `/v1/hosts/${host}`)).body.publicAddress;
+  await eventually(async () => (await known()) === address, 60_000);
+}
+
+/** Until full-size frames pass between h2 and h3 by this path, and gossip finds both alive. */
+function untilPath(wanted: string): Promise<void> {
+  return eventually(async () => {
+    const { pairs } = (await stack.call('GET', '/v1/reachability')).body as {
+      pairs: { state: string; path?: string; handshakeAgoMs?: number }[];
+    };
+    const { hosts } = (await stack.call('GET', '/v1/hosts')).body as {
+      hosts: { opinions?: { alive: number }; udpBlockedFrom?: string[] }[];
+    };
+    const good = pairs.filter(
+      ({ state, path, handshakeAgoMs }) =>
+        state === 'ok' && path === wanted && handshakeAgoMs !== undefined,
+    );
+    return (
+      good.length === 2 && hosts.every((each) => each.opinions?.alive === 2 && !each.udpBlockedFrom)
+    );
+  }, 60_000);
+}
+
+describeWherePossible(await lackingWireguard(), 'two hosts behind NAT', () => {
+  beforeAll(async () => {
+    stack = await Stack.start({ managers: 1, mayHaveNat: true });
+    await Promise.all([putBehindNat('h2', '192.0.2.102'), putBehindNat('h3', '192.0.2.103')]);
+    await stack.call('POST', '/v1/networks', { name: 'web' });
+    for (const host of ['h2', 'h3']) {
+      await stack.call('POST', '/v1/networks/web/endpoints', { host, name: host });
+    }
+  }, 180_000);
+
+  afterAll(() => stack?.stop(), 30_000);
+
+  it('open a direct path for a clear network and for gossip', async () => {
+    await untilPath('encrypted');
+    expect((await stack.call('GET', '/v1/networks/web')).body.effectiveMtu).toBe(1_390);
+  });
+
+  it('use the relay when one gets a new address with random ports', async () => {
+    const { body } = await stack.call('POST', '/v1/hosts/h1:start-relay', {});
+    expect(body.isRelay).toBe(true);
+    await putBehindNat('h3', '192.0.2.113', 'fully-random');
+    await untilPath('relayed');
+  });
+});
