@@ -22,5 +22,6 @@ function forward() {
   });
 }
 forward();
+console.log('ready');
 // An exit would wait for the read.
-process.stdin.on('end', () => process.kill(process.pid, 'SIGKILL')).resume();
+process.stdin.on('end', () => process.kill(process.pid, 'SIGINT')).resume();

@@ -60,23 +60,23 @@ forward() {
 # delay SITE MILLISECONDS PERCENT COMMAND…: delays the packets that leave the site, and loses some in both directions. COMMAND is
 # `node delay.mjs`, since not all kernels have netem. It lasts until the input is closed.
 delay() {
-  at_router "$1" ip -batch - <<END
-tuntap add delay mode tun
+  at_router "$1" "${@:4}" delay "$2" | {
+    # Only when it is ready, or the site would be cut off meanwhile.
+    read -r
+    at_router "$1" ip -batch - <<END
 link set delay txqueuelen 10000 up
 route add default dev delay table 100
-rule add iif lan table 100
 END
-  # A packet passes the router twice. Only the second pass counts for NAT and loss.
-  at_router "$1" nft -f - <<END
-add rule ip router untracked iifname lan notrack
+    # A packet passes the router twice. Only the second pass counts for NAT and loss.
+    at_router "$1" ip rule add fwmark 1 table 100
+    at_router "$1" nft -f - <<END
+add rule ip router untracked iifname lan meta mark set 1 notrack
 add rule ip router loss iifname != lan numgen random mod 100 < $3 drop
 END
-  at_router "$1" "${@:4}" delay "$2" || true
+    cat
+  } || true
   at_router "$1" nft 'flush chain ip router untracked; flush chain ip router loss'
-  at_router "$1" ip -batch - <<END
-rule delete iif lan table 100
-link delete delay
-END
+  at_router "$1" ip rule delete fwmark 1 table 100
 }
 
 if [ "${BASH_SOURCE[0]}" = "$0" ]; then

@@ -10,10 +10,12 @@ jest.setTimeout(120_000);
 
 let stack: Stack;
 
-/** A new address or other ports end all connections of the host. */
+/** Each address has its own zone of connection tracking, so a new one ends all connections. */
 async function putBehindNat(host: string, address: string, flags = ''): Promise<void> {
+  const zone = `ct zone set ${address.split('.')[3]}`;
   const rules = `table ip nat-lab; delete table ip nat-lab; table ip nat-lab {
-    chain private { type filter hook prerouting priority -300; iifname eth0 ip daddr != ${address} drop; }
+    chain private { type filter hook prerouting priority -300; iifname eth0 ip daddr != ${address} drop; ${zone}; }
+    chain own { type filter hook output priority -300; ${zone}; }
     chain inbound { type filter hook input priority 0; iifname eth0 ct state != established drop; }
     chain outbound { type nat hook postrouting priority 100; oifname eth0 snat to ${address} ${flags}; }
   }`;
