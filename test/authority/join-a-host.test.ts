@@ -221,6 +221,7 @@ describe('a machine with the token of `skein join`', () => {
       peers: expect.any(Array),
       overlaps: [],
       unprobedPorts: [],
+      seenAddress: host.vtep,
     });
     await demandDatagrams(contact, [await freePort()], (probePorts) => enrol({ probePorts }));
     await expect(enrol({ manager: true })).rejects.toMatchObject({ code: 'forbidden' });

@@ -213,6 +213,7 @@ export class Tunnel {
     try {
       this.#found = await kernel.peers(tunnelNetns(netnsPrefix));
     } catch (thrown) {
+      if (this.#isStopped) return;
       logger.warn({ fault: String(thrown) }, 'failed to read the handshakes of the tunnel');
     }
   }
