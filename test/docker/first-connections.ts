@@ -10,7 +10,7 @@ import { output } from './runtimes';
 import { networkForServices } from './swarm-stack';
 
 const server = '10.84.9.200';
-const client = ['wget', '-q', '-T', '5', '-O', '-', `http://${server}/hostname`];
+const client = ['wget', '-q', '-O', '-', `http://${server}/hostname`];
 const many = Array.from({ length: 200 }, (_, at) => `--label=a.${at}=${'x'.repeat(400)}`);
 
 /** Podman runs on h2, where its API is served. */

@@ -79,7 +79,8 @@ export function policySteps({ network, rules, from, to, port }: PolicyQuestion):
   );
   if (pairs.length === 0) return [];
   const ports = port && [formatRulePort({ protocol: port.protocol as 'tcp', from: port.port })];
-  const onPort = ports === undefined ? '' : ` on port ${ports.join()}`;
+  const onPort =
+    ports === undefined ? '' : port?.port === undefined ? ' by ICMP' : ` on port ${ports.join()}`;
   const refused = pairs.filter(({ allowing }) => allowing.length === 0);
   if (refused.length === 0) {
     const used = [...new Set(pairs.flatMap(({ allowing }) => allowing))].map(ruleText);
