@@ -86,6 +86,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'docs/nats.md': { 'nats context': 'not tried: the NATS CLI keeps it for its user' },
   'docs/networks.md': { skein: 'test/stack/routing.test.ts' },
+  'docs/policies.md': { skein: 'test/stack/flows.test.ts' },
   'docs/run-an-application.md': {
     'docker build': 'not tried: it needs a registry',
     docker: 'lab/application/src/service-steps.ts',

@@ -1,14 +1,7 @@
 // Commands for the rules of a network.
 
-import { InvalidArgumentError } from 'commander';
 import { milliseconds, repeat } from './command-options';
 import type { SkeinCommand } from './skein-command';
-
-/** A second value would silently replace the first. */
-function once(text: string, earlier: string | undefined): string {
-  if (earlier === undefined) return text;
-  throw new InvalidArgumentError('A rule has one selector for each side: add a rule for each.');
-}
 
 function changing(command: SkeinCommand): SkeinCommand {
   return command
@@ -34,9 +27,9 @@ export function registerPolicyCommands(program: SkeinCommand): void {
       .requiredOption(
         '--from <selector>',
         'service=NAME, name=NAME, label:KEY=VALUE, any, host, outside or a prefix',
-        once,
+        repeat,
       )
-      .requiredOption('--to <selector>', 'as --from', once)
+      .requiredOption('--to <selector>', 'as --from', repeat)
       .option(
         '--port <ports>',
         'such as 5432, 53/udp, 8000-8009 or icmp; can be repeated (default: all)',
@@ -58,7 +51,7 @@ export function registerPolicyCommands(program: SkeinCommand): void {
     policy
       .command('apply <network>')
       .description('replace all rules by those of a file, at one revision')
-      .requiredOption('-f, --file <path>', 'YAML or JSON; - is standard input', onlyFile),
+      .requiredOption('-f, --file <path>', 'YAML or JSON; - is standard input', repeat),
   )
     .examples('skein policy apply shop -f rules.yaml --dry-run')
     .runs(load, 'apply');
@@ -73,9 +66,4 @@ export function registerPolicyCommands(program: SkeinCommand): void {
     .description('print the rules as a file for apply')
     .examples('skein policy export shop')
     .runs(load, 'exportRules');
-}
-
-function onlyFile(path: string, earlier: string | undefined): string {
-  if (earlier === undefined) return path;
-  throw new InvalidArgumentError('Expected one file with all rules of the network.');
 }

@@ -29,7 +29,7 @@ import { Roster } from './hosts/roster';
 import type { SendCommand } from './network-commands';
 import { DeclaredNetworks, type DeclaredNetworksOptions } from './networks/declared-networks';
 import { NetworkUpdates } from './networks/network-updates';
-import { Policies } from './policies/policies';
+import { PolicyService } from './policies/policies';
 import type { Fence, IdGenerator } from './ports';
 import { PortLabels } from './publishing/port-labels';
 import { PortRecords } from './publishing/port-records';
@@ -210,7 +210,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     services,
     ports,
     portLabels,
-    policies: new Policies({ store, view, feeds, flows, time, fence, restore }),
+    policies: new PolicyService({ store, view, feeds, flows, time, fence, restore }),
     serviceUpkeep: new ServiceUpkeep({ view, send, keepMs, time, logger }),
     explainer: new Explainer({ store, view, feeds, services, messenger }),
     liveness: new LivenessLoop({

@@ -22,7 +22,7 @@ const maxMerges = 16;
 export function readPolicyFile(path: string, network: string): PolicyFile {
   const text = readText(path, 'file');
   if (text.length > maxLength) throw fileError(path, 'file', 'is larger than the limit of 2 MiB');
-  const reader = new Reader(path, text);
+  const reader = new RulesReader(path, text);
   const rules = reader.rules(network);
   const located = (thrown: unknown): never => {
     const { code, message, field = '' } = SkeinError.from(thrown);
@@ -38,7 +38,7 @@ export function readPolicyFile(path: string, network: string): PolicyFile {
   return { rules, located };
 }
 
-class Reader {
+class RulesReader {
   /** By the field's name in the request, such as `rules.3.from`. */
   readonly places = new Map<string, Node>();
   readonly #path: string;

@@ -2,6 +2,7 @@
 
 import type { changePolicyContract, ReplyOf } from '@skein/contracts';
 import { colors, counted } from '@skein/cli-output';
+import { SkeinError } from '@skein/errors';
 import { policyFileText, ruleLine } from '@skein/share';
 import type { Session } from '../session';
 import { coverageNotes, flowTable } from './flows';
@@ -15,8 +16,8 @@ interface ChangeOptions {
 
 interface AllowOptions extends ChangeOptions {
   readonly name?: string;
-  readonly from: string;
-  readonly to: string;
+  readonly from: string[];
+  readonly to: string[];
   readonly port?: string[];
 }
 
@@ -41,7 +42,7 @@ export async function exportRules({ api, out }: Session, network: string) {
 
 export async function allow(session: Session, network: string, options: AllowOptions) {
   const { name, from, to, port: ports, ...query } = options;
-  const body = { name, from, to, ports };
+  const body = { name, from: only('from', from), to: only('to', to), ports };
   await show(session, options, session.api.post(`${route}/rules`, body, { network, ...query }));
 }
 
@@ -58,15 +59,22 @@ export async function remove(
 export async function apply(
   session: Session,
   network: string,
-  { file, ...query }: ChangeOptions & { file: string },
+  { file, ...query }: ChangeOptions & { file: string[] },
 ) {
   const { readPolicyFile } = await import('./policy-file');
-  const { rules, located } = readPolicyFile(file, network);
+  const { rules, located } = readPolicyFile(only('file', file), network);
   await show(
     session,
     query,
     session.api.post(route, { rules }, { network, ...query }).catch(located),
   );
+}
+
+/** A second value would silently replace the first. */
+function only(field: 'from' | 'to' | 'file', [first = '', ...others]: readonly string[]): string {
+  if (others.length === 0) return first;
+  const remedy = field === 'file' ? 'put all rules into one file' : 'add a rule for each selector';
+  throw new SkeinError('invalid_request', `--${field} is given twice: ${remedy}`, { field });
 }
 
 async function show({ out }: Session, { dryRun }: ChangeOptions, changing: Promise<Changed>) {

@@ -26,7 +26,7 @@ import { Mutex } from '../state/mutex';
 import type { FlowQuery } from '../views/flow-query';
 import { planRules } from './rule-changes';
 
-export interface PoliciesOptions {
+export interface PolicyServiceOptions {
   readonly store: Store;
   readonly view: FreshView;
   readonly feeds: Feeds;
@@ -41,10 +41,10 @@ type Request = ParsedRequestOf<typeof changePolicyContract>;
 const maxAttempts = 3;
 const maxUnmatched = 10;
 
-export class Policies {
+export class PolicyService {
   readonly #mutex = new Mutex();
 
-  constructor(private readonly options: PoliciesOptions) {}
+  constructor(private readonly options: PolicyServiceOptions) {}
 
   async get(reference: string, context: RequestContext): Promise<ReplyOf<typeof policyContract>> {
     const network = await this.options.view.findNetwork(reference, context.deadline);
