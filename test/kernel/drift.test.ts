@@ -5,7 +5,7 @@ import { expect, it } from '@jest/globals';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
 import type { Round } from './drift-scenario';
-import { lackingNamespaces, runScenario } from './run-scenario';
+import { lackingNamespaces, runScenario, testTimeoutMs } from './run-scenario';
 import { toolReleases } from './tool-releases';
 
 const kinds =
@@ -32,7 +32,7 @@ for (const [at, { title, environment, lacking }] of (await toolReleases()).entri
         // A kernel without `br_netfilter` has none of Skein's sysctls.
         expect(rounds.map(({ kind }) => kind)).toEqual(expect.arrayContaining(kinds));
       },
-      330_000,
+      testTimeoutMs,
     );
   });
 }
@@ -52,6 +52,6 @@ describeWherePossible(lacking, 'drift in the tunnel', () => {
         'address fdb flood link namespace peer port route rule sysctl table',
       );
     },
-    330_000,
+    testTimeoutMs,
   );
 });

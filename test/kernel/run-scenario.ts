@@ -8,9 +8,11 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 const root = new URL('../..', import.meta.url).pathname;
-const scenarioTimeoutMs = 300_000;
 /** Set by test/qemu/run: a program that runs its arguments on another kernel. */
 const guest = process.env['SKEIN_GUEST'];
+const scenarioTimeoutMs = guest === undefined ? 300_000 : 1_800_000;
+/** For a test or hook that runs a scenario, if it is to pass on an emulated processor too. */
+export const testTimeoutMs = scenarioTimeoutMs + 30_000;
 
 /** Without root, a user namespace gives the rights that a network namespace needs. */
 const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user'];
