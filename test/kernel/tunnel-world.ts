@@ -102,7 +102,7 @@ export async function handshakes(devices = /^wg/): Promise<void> {
 }
 
 sh(`nft 'add table bridge link; add counter bridge link clear; add set bridge link cut { type ipv4_addr . ipv4_addr; }
-  add chain bridge link passing { type filter hook forward priority 0; }
+  add chain bridge link passing { type filter hook forward priority -200; }
   add rule bridge link passing ip saddr . ip daddr @cut drop
   add rule bridge link passing udp dport 4789 counter name clear'`);
 
