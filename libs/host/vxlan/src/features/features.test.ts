@@ -41,6 +41,15 @@ describe('names', () => {
 });
 
 describe('the overlay', () => {
+  it('has no forward chain of the bridge at priority 0, which br_netfilter skips on Linux 6.1', () => {
+    const options = { onHostLoss: 'fence', services: 'vip', policy: 'deny' } as const;
+    const chains = wanted('chain', { networks: [{ ...web, ...options }] }).filter(
+      ({ table, hook }) => table.startsWith('bridge ') && hook?.name === 'forward',
+    );
+    expect(chains.map(({ table }) => table)).toContain('bridge skein-guard');
+    expect(chains.filter(({ hook }) => hook?.priority === 0)).toEqual([]);
+  });
+
   it('sends frames for a remote endpoint to its host, and those for a local one to its port', () => {
     const rows = wanted('fdb');
     expect(rows.find(({ mac }) => mac === a.mac)).toMatchObject({ port: veth });

@@ -6,6 +6,7 @@ import { tunnelVxlanName, vethName, vxlanName } from '../names';
 import { vxlanMatch } from '../paths';
 import type { Feature, HostedNetwork, NetworkPart } from '../share';
 import { hasUplink } from '../uplink-plan';
+import { priorities } from './marks';
 import { probePort } from './probes';
 
 const own = { purpose: 'guard', table: 'bridge skein-guard' };
@@ -85,7 +86,8 @@ function chainsIn(guard: Guard): Chain[] {
     ...(isLinkedToHost && { input: ['iifname != @heard drop'] }),
   };
   return Object.entries(chains).map(([name, rules]) => {
-    const hook = { type: 'filter', name, priority: 0, policy: 'accept' };
+    const priority = name === 'forward' ? priorities.bridge : priorities.filter;
+    const hook = { type: 'filter', name, priority, policy: 'accept' };
     return { kind: 'chain', netns, ...own, name, hook, rules, renewedRule };
   });
 }

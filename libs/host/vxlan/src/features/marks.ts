@@ -19,7 +19,7 @@ export const marks = {
 export const priorities = {
   /** In the host's namespace, before the member filter. */
   raw: -301,
-  /** Before `br_netfilter` sees a frame. */
+  /** Before `br_netfilter` sees a frame. Trap: on Linux 6.1 its frames skip a bridge's forward chains of priority 0. */
   bridge: -300,
   /** The guard of the uplink. */
   guard: -160,
