@@ -59,7 +59,10 @@ function buildSide(side: number, mtu: number, kind: EncryptedWays['wireguard']):
   const peer = `peer $(echo $key${other} | wg pubkey) endpoint 192.0.2.${other}:51820 allowed-ips 10.249.0.${other}`;
   const inside = `nsenter --net=/run/netns/${netnsOf(side)}`;
   return [
-    kind === 'module' ? `ip link add ${device} type wireguard` : `wireguard-go ${device}`,
+    // In a session of its own, as Skein's is: the scheduler divides a busy machine among sessions.
+    kind === 'module'
+      ? `ip link add ${device} type wireguard`
+      : `setsid --wait wireguard-go ${device}`,
     `sh -c "echo $key${side} | wg set ${device} private-key /dev/stdin listen-port 51820 ${peer}"`,
     `ip addr add 10.249.0.${side}/24 dev ${device}`,
     `ip link set ${device} mtu ${mtu + vxlanBytes} up`,
