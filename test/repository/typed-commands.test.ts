@@ -57,6 +57,9 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein cluster defaults': 'test/stack/encryption.test.ts',
     'skein host keys': 'test/stack/encryption.test.ts',
     'skein host rotate-key': 'test/stack/encryption.test.ts',
+    'skein init': 'lab/application/src/install.ts',
+    'skein host relay': 'lab/application/src/install.ts',
+    'skein host matrix': 'lab/application/src/site-steps.ts',
   },
   'docs/etcd-api.md': {
     './skein up --etcd-api': 'test/stack/operators.test.ts',
