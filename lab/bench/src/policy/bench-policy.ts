@@ -103,6 +103,7 @@ class PolicyBench {
     const changes = await this.#rounds('changes', ['small', 'large'], (name) => this.#change(name));
     const throughput = (atLeast?: number): Measure[] => [
       { name: 'throughput', unit: 'Gbit/s', ...(atLeast && { goal: { of: 'ratio', atLeast } }) },
+      { name: 'processor time', unit: 'ms per Gbit' },
     ];
     const rate: Measure[] = [{ name: 'rate', unit: 'per second' }];
     const within = { unit: 'ms', goal: { of: 'value', atMost: 200 } } as const;
