@@ -1,7 +1,7 @@
 // The checks of `skein doctor` about the underlay of hosts: whether it limits the MTU of a network, whether it could use BIG TCP, and
 // what runs WireGuard.
 
-import { needOf, type Feature, type HostView, type NetworkView } from '@skein/contracts';
+import type { Feature, HostView, NetworkView } from '@skein/contracts';
 import { mtuIn, usesTunnel, type Encryption } from '@skein/share';
 import type { Finding } from './finding';
 
@@ -73,7 +73,7 @@ export function wireguardFindings(
     ),
     ...warning(
       unable,
-      `is missing on ${listed(unable)}, which can't join encrypted networks: ${needOf('encryption').remedy}`,
+      `is missing on ${listed(unable)}, which can't join encrypted networks: upgrade the agent, and install the kernel module wireguard or the package wireguard-go`,
     ),
   ];
 }
