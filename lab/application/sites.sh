@@ -74,7 +74,7 @@ add rule ip router untracked iifname lan meta mark set 1 notrack
 add rule ip router loss iifname != lan numgen random mod 100 < $3 drop
 END
     cat
-  } || true
+  }
   at_router "$1" nft 'flush chain ip router untracked; flush chain ip router loss'
   at_router "$1" ip rule delete fwmark 1 table 100
 }

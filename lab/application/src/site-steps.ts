@@ -161,11 +161,13 @@ export const slowLinks: Step = {
     const delays = natHosts.map((host) => hosts.delay(host, slowPath));
     try {
       const pings = await ping(operator, `-i 0.2 -w ${slowPath.seconds}`);
-      demandEqual('the leader', await leader(), before.leader);
-      demandEqual('the state of the hosts', await operator.hostStates(), before.hosts);
+      const summary = pings.split('\n').slice(-2);
+      const when = `after ${summary.join(', ')}`;
+      demandEqual(`${when}, the leader`, await leader(), before.leader);
+      demandEqual(`${when}, the hosts`, await operator.hostStates(), before.hosts);
       return [
         `for ${slowPath.seconds} s no host went down, and the leader stayed ${before.leader}`,
-        ...pings.split('\n').slice(-2),
+        ...summary,
       ];
     } finally {
       for (const { stdin } of delays) stdin.end();
