@@ -171,7 +171,8 @@ export const slowLinks: Step = {
       ];
     } finally {
       for (const { stdin } of delays) stdin.end();
-      await Promise.all(delays.map((each) => each.exitCode ?? once(each, 'exit')));
+      const running = delays.filter(({ exitCode }) => exitCode === null);
+      await Promise.all(running.map((each) => once(each, 'exit')));
     }
   },
 };
