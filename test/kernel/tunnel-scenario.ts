@@ -31,6 +31,7 @@ const usual = {
   outbound: true,
   services: 'vip',
   multicast: true,
+  hasFloatingAddresses: true,
 } as const;
 /** As the registry lowers it. */
 const smaller = { ...usual, mtu: 1_370 };

@@ -74,7 +74,14 @@ export function relayRoutes(netns: string, keys: readonly OwnKey[]): KernelObjec
     const routeTable = 100 + slot;
     const table = { netns, purpose, routeTable };
     return [
-      { kind: 'rule', ...table, family: 'ipv4', priority: routeTable, mark: markOf(slot) },
+      {
+        kind: 'rule',
+        ...table,
+        family: 'ipv4',
+        priority: routeTable,
+        mark: markOf(slot),
+        isExact: true,
+      },
       { kind: 'route', ...table, device: outerDevice(slot), prefix: '0.0.0.0/0' },
     ];
   });
