@@ -33,7 +33,7 @@ import {
   SandboxNotFound,
   within,
 } from './write-links';
-import { rowRequests } from './write-rows';
+import { isPortChange, rowRequests, staleRowRequests } from './write-rows';
 
 export interface Machine {
   readonly libc: Libc;
@@ -224,16 +224,19 @@ export class ChangeRun {
     };
     const requests: Request[] = [];
     const owners: Change[] = [];
-    for (const change of changes) {
+    const add = (change: Change, requestsOf: typeof rowRequests): void => {
       try {
-        for (const request of rowRequests(change, indexOf)) {
+        for (const request of requestsOf(change, indexOf)) {
           requests.push(request);
           owners.push(change);
         }
       } catch (thrown) {
         this.#fail(change, thrown);
       }
-    }
+    };
+    for (const change of changes) if (!isPortChange(change)) add(change, rowRequests);
+    for (const change of changes) if (isPortChange(change)) add(change, rowRequests);
+    for (const change of changes) if (!this.#faults.has(change)) add(change, staleRowRequests);
     namespace.socket.tryAll(requests).forEach((error, at) => this.#fail(owners[at], error));
   }
 

@@ -49,15 +49,23 @@ export function rowRequests(change: Change, indexOf: IndexOf): Request[] {
       const old = change.replaces ? ((change.found ?? row) as ForwardingRow) : undefined;
       const removals = old === undefined ? [] : removalsOf({ ...old, port: null }, indexOf);
       const stale = staleDevices(row, change.found as ForwardingRow | undefined);
-      return [
-        ...removals,
-        ...forwardingPuts(row, existing, stale.length > 0),
-        ...stale
-          .flatMap((device) => indexOf(device) ?? [])
-          .map((at) => deleteRow(at, NTF.SELF, row.mac)),
-      ];
+      return [...removals, ...forwardingPuts(row, existing, stale.length > 0)];
     }
   }
+}
+
+/** A row of the bridge alone that changes its port. The frames of the return path follow it, and need their rows on the new device first. */
+export function isPortChange({ object, found }: Change): boolean {
+  if (object.kind !== 'fdb' || found?.kind !== 'fdb') return false;
+  return object.tunnel === undefined && found.tunnel === undefined;
+}
+
+/** For a MAC that has moved to another device: its rows on the earlier ones. They are sent when nothing leads there any more. */
+export function staleRowRequests({ action, object, found }: Change, indexOf: IndexOf): Request[] {
+  if (action !== 'put' || object.kind !== 'fdb' || found?.kind !== 'fdb') return [];
+  return staleDevices(object, found)
+    .flatMap((device) => indexOf(device) ?? [])
+    .map((at) => deleteRow(at, NTF.SELF, object.mac));
 }
 
 /** One request writes the bridge's row first. So a MAC that `isMoving` from another VXLAN device takes two, and loses no frame. */
