@@ -174,9 +174,9 @@ async function translated() {
   const allowed = await all();
   await program({ ...routed, backend: 'b' }, ...rules('80'));
   const client = await lan.run('ask', host(3).tcp4);
-  sh('ip -n lan addr add 10.1.0.2/32 dev eth0; ip -n h3 route add 10.1.0.2 via 192.0.2.4');
-  await lan.run('shout', host(3).udp4, 'impostor', '10.1.0.2');
-  await ask(lan, host(3));
+  sh('ip -n lan addr add 10.1.0.2/32 dev eth0; ip -n h1 route add 10.1.0.2 via 192.0.2.4');
+  await lan.run('shout', host(1).udp4, 'impostor', '10.1.0.2');
+  await ask(lan, host(1));
   const hasImpostor = (await b.run('received')).includes('impostor');
   await program(routed, ...rules('8080'), 'outside=192.0.2.128/25 any');
   const refused = await all();
