@@ -210,7 +210,12 @@ async function ending() {
   await program(setup, 'name=one name=c');
   const clients = await forEach(connections, ([peer], id) => peer.run('next', id));
   const [flow, kept] = [await one.run('say', 'flow'), await one.run('say', 'kept')];
-  return { clients, flow, kept, servers: [await a.run('takeResets'), await b.run('takeResets')] };
+  return {
+    clients,
+    flow,
+    kept,
+    servers: [await a.run('takeResets', 1), await b.run('takeResets', 5)],
+  };
 }
 
 async function staleHost() {

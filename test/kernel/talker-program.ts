@@ -1,7 +1,7 @@
 // The program of a `Talker`: a server on the ports in its arguments, and a client on request.
 
 import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 
 export interface Target {
@@ -13,7 +13,8 @@ export interface Target {
 const [, , name = '', ...ports] = process.argv;
 const received = new Set<string>();
 const accepted = new Map<Socket, string>();
-let resets = 0;
+const resets = new EventEmitter();
+let resetCount = 0;
 const timeoutMs = 5_000;
 const plain = (address = ''): string => address.replace('::ffff:', '');
 
@@ -21,7 +22,8 @@ const plain = (address = ''): string => address.replace('::ffff:', '');
 async function serve(port: number): Promise<() => void> {
   const tcp = createServer({ allowHalfOpen: true }, (socket) => {
     accepted.set(socket, plain(socket.remoteAddress));
-    socket.on('error', () => (resets += 1)).on('close', () => accepted.delete(socket));
+    socket.on('error', () => socket.readableEnded || resets.emit('reset', (resetCount += 1)));
+    socket.on('close', () => accepted.delete(socket));
     socket.on('data', (data) => {
       if (String(data) !== 'wait') socket.write(`${name} ${plain(socket.remoteAddress)} ${port}`);
     });
@@ -104,8 +106,13 @@ const commands = {
   async push(clients: readonly string[]) {
     for (const [socket, client] of accepted) if (clients.includes(client)) socket.write('pushed');
   },
-  /** How many connections of its servers were reset since the last call. */
-  takeResets: async () => [resets, (resets = 0)][0],
+  /** How many open connections of its servers were reset since the last call. Waits for the expected ones. */
+  async takeResets(expected = 0) {
+    const signal = AbortSignal.timeout(timeoutMs);
+    while (resetCount < expected && !signal.aborted)
+      await once(resets, 'reset', { signal }).catch(() => undefined);
+    return [resetCount, (resetCount = 0)][0];
+  },
   /** One datagram, which may be a broadcast. */
   async shout({ address, port }: Target, text: string, from: string) {
     const socket = createSocket(address.includes(':') ? 'udp6' : 'udp4');

@@ -109,7 +109,7 @@ export class Dialer {
   listen(ids: readonly string[]): Promise<string[]> {
     const sockets = ids.map((id) => this.#kept.get(id) as Socket);
     return Promise.all(
-      sockets.map((each) => (each.destroyed ? 'refused' : outcomeOf(each, patienceMs))),
+      sockets.map(async (each) => (each.destroyed ? 'refused' : outcomeOf(each, patienceMs))),
     );
   }
 
