@@ -6,15 +6,23 @@ const { default: Sequencer } = createRequire(import.meta.url)('@jest/test-sequen
 
 /** Files in test/, the longest first. All others follow in Jest's own order. */
 const longest = [
-  'docker/docker',
   'docker/runtimes',
-  'docs/journeys',
-  'stack/operators',
-  'docker/docker-28',
-  'bench/docker-bench',
-  'docs/documents',
   'docker/swarm',
+  'docker/docker',
   'docker/names',
+  'docker/docker-28',
+  'bench/stack-bench',
+  'bench/docker-bench',
+  'kernel/drift',
+  'consensus/growth',
+  'docs/journeys',
+  'kernel/agent',
+  'dashboard/dashboard',
+  'docker/survival',
+  'stack/recovery',
+  'stack/operators',
+  'kernel/closed',
+  'docs/documents',
   'gateway/operator-commands',
 ].map((name) => `/test/${name}.test.ts`);
 
