@@ -17,8 +17,8 @@ import { reserveDescriptors } from './libnftables';
 import { NamespaceFiles, type KernelSettings } from './namespace-files';
 import type { Answer, Call } from './netlink-kernel';
 import { endConnections, listOpenings } from './open-connections';
-import { OpenNamespace } from './open-namespace';
-import { readDevices, type Open } from './read-devices';
+import { OpenNamespace, type Open } from './open-namespace';
+import { readDevices } from './read-devices';
 import { readFlows } from './read-flows';
 import { Translations } from './translations';
 

@@ -17,6 +17,9 @@ const SIOCGIFINDEX = 0x8933;
 const IFNAMSIZ = 16;
 const ifreq = Buffer.alloc(40);
 
+/** Undefined: the namespace does not exist. */
+export type Open = (netns: string) => OpenNamespace | undefined;
+
 export class OpenNamespace {
   readonly #libc: Libc;
   readonly file: number;

@@ -11,13 +11,11 @@ import {
 } from '@skein/kernel';
 import { getAddresses, parseAddress } from './address-messages';
 import { loopbackIndex, type FoundLink } from './link-messages';
-import type { OpenNamespace } from './open-namespace';
+import type { Open, OpenNamespace } from './open-namespace';
 import { getRoutes, getRules, parseRoute, parseRule, type FoundRoute } from './route-messages';
 import { floodMac, getNeighbors, getRows, parseNeighbor, parseRow } from './row-messages';
 import { atPlaceOf, readSysctl } from './sysctls';
 import type { WireguardDevices } from './wireguard/devices';
-
-export type Open = (netns: string) => OpenNamespace | undefined;
 
 export async function readDevices(
   namespace: OpenNamespace,

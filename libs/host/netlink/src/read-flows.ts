@@ -5,8 +5,7 @@ import { ipText } from './codec';
 import { getConnections, parseConnection, type SocketAddress } from './connection-messages';
 import { NETLINK } from './netlink-socket';
 import { readCountedElements, readCounters, type CountedElement } from './nft-objects';
-import type { OpenNamespace } from './open-namespace';
-import type { Open } from './read-devices';
+import type { Open, OpenNamespace } from './open-namespace';
 import { socketsOf, TCP } from './socket-messages';
 
 const prefix = 'flows-';

@@ -25,8 +25,7 @@ import {
   withoutLinkLocal,
   type FoundLink,
 } from './link-messages';
-import type { OpenNamespace } from './open-namespace';
-import type { Open } from './read-devices';
+import type { Open, OpenNamespace } from './open-namespace';
 import { addRoute, deleteRoute, getRoutes, parseRoute } from './route-messages';
 
 /** The group of links that are about to be deleted together. */

@@ -21,8 +21,7 @@ import {
   withoutLinkLocal,
   type FoundLink,
 } from '../link-messages';
-import type { OpenNamespace } from '../open-namespace';
-import type { Open } from '../read-devices';
+import type { Open, OpenNamespace } from '../open-namespace';
 import { existingLink } from '../write-links';
 import type { Control, PeerState } from './control';
 import { ModuleControl } from './module-control';
