@@ -63,10 +63,15 @@ export const restore: Step = {
       await hosts.on('h2', `docker exec latest ping -c 1 -W 2 ${name}`);
     const addresses = (await running(operator, back)).map((line) => line.split(' ')[0]);
     demandEqual('different addresses', String(new Set(addresses).size), String(before.length + 1));
-    await hosts.onAll('docker rm -f late latest heir unlucky 2>/dev/null || true');
+    // The services have seen the revisions that followed the first restore.
+    await operator.skein('cluster restore /root/backup --yes');
+    await soon(() => operator.run('h1', 'last', `--rm --network ${back}`));
+    await soon(() => hosts.on('h1', 'docker exec last ping -c 1 -W 2 latest'));
+    await hosts.onAll('docker rm -f last late latest heir unlucky 2>/dev/null || true');
     return [
       `all ${before.length} running containers of a network kept their addresses and names`,
       said,
+      'a second restore of the same file succeeded',
     ];
   },
 };

@@ -23,19 +23,20 @@ import {
 /** Does not use the gateway, which is not running. */
 export async function restore(json: boolean, home: string, file: string, options: RestoreOptions) {
   const out = new Output(json);
-  const bar = out.bar('reading the backup');
-  const total = sizeOf(file);
-  const loaded = await loadBackup(file, options.bump, (bytes) => bar.at(bytes, total)).finally(() =>
-    bar.end(),
-  );
+  const load = (reached?: number): Promise<LoadedBackup> => {
+    const [bar, total] = [out.bar('reading the backup'), sizeOf(file)];
+    const loading = loadBackup(file, options.bump, (bytes) => bar.at(bytes, total), reached);
+    return loading.finally(() => bar.end());
+  };
   const isInstalled =
     options.dataDir === undefined && existsSync(join(configFolder, descriptionName));
   // A clone on such a machine may still have a local cluster.
   if (isInstalled && !existsSync(join(runsDir(home), localName))) {
     demandRootAndSystemd();
-    const { restoreCluster } = await import('../setup/restore-cluster');
-    return restoreCluster(out, readSetup()!, loaded, options);
+    const { reachedRevision, restoreCluster } = await import('../setup/restore-cluster');
+    return restoreCluster(out, readSetup()!, await load(await reachedRevision()), options);
   }
+  const loaded = await load();
   const target =
     options.dataDir === undefined
       ? localTarget(home)

@@ -27,13 +27,14 @@ export interface LoadedBackup extends Backup {
 }
 
 /**
- * Reads and verifies the whole file. Increases the store's next revision by `bumpRevisionBy`, so that clients which have seen later
- * revisions do not confuse old and new ones. Throws `backup_damaged`.
+ * Reads and verifies the whole file. The store continues `bump` revisions above the backup, or above `reached` if that is higher, so
+ * that clients which have seen later revisions do not confuse old and new ones. Throws `backup_damaged`.
  */
 export async function loadBackup(
   file: string,
-  bumpRevisionBy: number,
+  bump: number,
   onProgress: (bytes: number) => void,
+  reached = 0,
 ): Promise<LoadedBackup> {
   const loader = Store.loader();
   const reader = new BackupReader((bytes) => loader.push(bytes));
@@ -43,6 +44,7 @@ export async function loadBackup(
       onProgress(reader.size);
     }
     const { header, trailer } = reader.finish();
+    const bumpRevisionBy = bump + Math.max(0, reached - header.revision);
     const store = loader.finish({ bumpRevisionBy, markCompacted: true });
     if (store.status.appliedIndex !== header.index) {
       throw new SkeinError(

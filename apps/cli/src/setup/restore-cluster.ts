@@ -33,6 +33,15 @@ const pollMs = 250;
 /** A machine without data does not know of recoveries since the backup. This is more than 16 of them add to the epoch. */
 const unknownEpochs = 17 * 2 ** 20;
 
+/** After an earlier restore, the running store is further ahead of the backup than `--bump`. 0 if it does not answer. */
+export async function reachedRevision(): Promise<number> {
+  try {
+    return (await new Api(managerGateway(), 1).get('/v1/cluster')).revision;
+  } catch {
+    return 0;
+  }
+}
+
 export async function restoreCluster(
   out: Output,
   setup: HostSetup,
