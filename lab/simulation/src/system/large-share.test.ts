@@ -27,7 +27,13 @@ const share: Share = {
     })),
   })),
 };
-const push = { kind: 'snapshot', revision: 5, digest: digestOf(share), share } as const;
+const push = {
+  kind: 'snapshot',
+  revision: 5,
+  digest: digestOf(share),
+  knowsPolicies: true,
+  share,
+} as const;
 
 function agent(): Programmer {
   const reconciler = { isComplete: true, faults: [], program: () => Promise.resolve([]) };

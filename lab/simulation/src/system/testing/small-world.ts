@@ -52,7 +52,7 @@ export class SmallWorld {
     const clock = { monotonicMs: () => this.queue.nowMs, wallMs: () => place.time.wallMs() };
     const kernel = new SimulatedKernel(new Random(index), conditions, clock, () => undefined);
     const settings = { self: id, vtep, vxlanPort: 4_789, netnsPrefix: 'skein-' };
-    this.hosts.set(id, { id, vtep, place, kernel, settings } as unknown as Host);
+    this.hosts.set(id, { id, vtep, place, kernel, settings, disk: {} } as unknown as Host);
     this.putHost(id, 'up');
   }
 
