@@ -9,14 +9,14 @@ import { soon } from './runtime-steps';
 import { output } from './runtimes';
 import { networkForServices } from './swarm-stack';
 
-const server = '10.84.9.200';
+const server = '10.84.7.200';
 const client = ['wget', '-q', '-O', '-', `http://${server}/hostname`];
 const many = Array.from({ length: 200 }, (_, at) => `--label=a.${at}=${'x'.repeat(400)}`);
 
 /** Podman runs on h2, where its API is served. */
 export async function connectAtStart(docker: DockerStack, podman: Podman): Promise<void> {
   const { stack, engines } = docker;
-  await networkForServices(docker, 'ruled', '10.84.9.0/24');
+  await networkForServices(docker, 'ruled', '10.84.7.0/24');
   const rules = ['label:tier=front', 'service=shop'].map((from) => ({ from, to: 'name=ruled-db' }));
   await stack.call('POST', '/v1/networks/ruled/policy', { rules });
   await stack.call('PATCH', '/v1/networks/ruled', { policy: 'deny' });
