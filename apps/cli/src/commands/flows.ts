@@ -1,7 +1,8 @@
 // skein flows and skein policy suggest: who has talked to whom, and the rules that would allow it.
 
-import { SkeinError, type FlowCoverage, type FlowList } from '@skein/contracts';
+import type { FlowCoverage, FlowList } from '@skein/contracts';
 import { colors, counted, time, type Output } from '@skein/cli-output';
+import { SkeinError } from '@skein/errors';
 import { coverageWarnings, verdictText } from '@skein/gateway-client';
 import { printableLine, stderr } from '@skein/machine';
 import { flowKey, flowPortText, peerText, policyFileText, type Flow } from '@skein/share';
