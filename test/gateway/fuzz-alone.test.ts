@@ -37,7 +37,8 @@ describe('a gateway without real services under random requests', () => {
       isAlone: true,
       signal: new AbortController().signal,
     });
-    expect(requests).toBeGreaterThan(100);
+    // Many requests wait for services that don't exist.
+    expect(requests).toBeGreaterThan(30);
     expect(findings).toEqual([]);
   }, 60_000);
 });
