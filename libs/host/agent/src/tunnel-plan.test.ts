@@ -36,6 +36,19 @@ it.each([
   expect(sent).toEqual([wanted]);
 });
 
+it('remembers the keys that it has left, while both exist', () => {
+  const facts: TunnelFacts = {
+    ...{ self: 'a', port: 51_830, mtu: 1_440, keys: keysOf('a0', 'a1') },
+    ...{ found: sessions('a0b0', 'a1b1'), peers: [{ id: 'b', keys: keysOf('b0', 'b1') }] },
+    previous: { keys: [], peers: [{ host: 'b', keys: [], send: { ownKey: 'a0', peerKey: 'b0' } }] },
+  };
+  const previous = planTunnel(facts);
+  const formerOf = (change: Partial<TunnelFacts>) =>
+    planTunnel({ ...facts, previous, ...change })?.peers[0]?.former;
+  expect(formerOf({})).toEqual({ ownKey: 'a0', peerKey: 'b0' });
+  expect(formerOf({ keys: keysOf('a1') })).toBeUndefined();
+});
+
 it('does not take the sessions of a withdrawn key for those of the next key in its slot', () => {
   const found = sessions('a0b0', 'a1b0');
   expect(onSameDevices(found, keysOf('a0', 'a1'), keysOf('a1', 'a2'))).toEqual(sessions('a1b0'));

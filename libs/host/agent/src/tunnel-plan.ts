@@ -33,15 +33,17 @@ export function planTunnel(facts: TunnelFacts): TunnelPlan | undefined {
   const others = facts.peers.filter(({ id, keys: theirs }) => id !== self && theirs.length > 0);
   if (keys.length === 0 || others.length === 0) return undefined;
   const hasSession = sessionsIn({ keys }, facts.found);
-  const sent = new Map(previous?.peers.map(({ host, send }) => [host, send]));
+  const earlier = new Map(previous?.peers.map((peer) => [peer.host, peer]));
   const planned = new Set(others.map(({ id }) => id));
   const peers = others.map(({ id, keys: theirs, isIndirect, relay }): PlannedPeer => {
     const pairs = pairsOf(keys, theirs);
-    const [newest, before] = [pairs.at(-1) as Pair, sent.get(id)];
+    const [newest, before] = [pairs.at(-1) as Pair, earlier.get(id)?.send];
     // Invariant: a sender that has a session never goes back to an older key, which is withdrawn once it has left it.
     const kept = pairs.find((pair) => before !== undefined && isSamePair(pair, before));
     const send =
       [newest, ...(kept ? [kept] : []), ...pairs.toReversed()].find(hasSession) ?? newest;
+    const former = before?.peerKey === send.peerKey ? earlier.get(id)?.former : before;
+    const left = pairs.find((pair) => former !== undefined && isSamePair(pair, former));
     const hasRelay = relay !== undefined && planned.has(relay);
     return {
       host: id,
@@ -52,6 +54,7 @@ export function planTunnel(facts: TunnelFacts): TunnelPlan | undefined {
       keepaliveSeconds,
       ...(isIndirect && { isIndirect }),
       ...(hasRelay && { relay }),
+      ...(left && left.ownKey !== send.ownKey && { former: left }),
       send: hasRelay && paths?.isDirect(send) !== true ? { ...send, isRelayed: true } : send,
     };
   });

@@ -41,6 +41,11 @@ export interface PlannedPeer {
     readonly peerKey: string;
     readonly isRelayed?: true | undefined;
   };
+  /**
+   * The keys that it sent with before, if both have changed. Rows move a moment after routes, so frames still go to the former key of
+   * the peer, with which the new own key may have had no handshake.
+   */
+  readonly former?: { readonly ownKey: string; readonly peerKey: string } | undefined;
 }
 
 /** For an underlay of 1,500 bytes, in either address family. */

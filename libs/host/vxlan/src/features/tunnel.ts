@@ -114,7 +114,8 @@ function peersOn(netns: string, slot: Slot, own: OwnTunnel, peer: PeerPart, key:
 
 /** A route is replaced in one step when the key or the path changes. Its source is the one that the peer allows for that key. */
 function routesTo(netns: string, own: OwnTunnel, peer: PeerPart, key: PeerKey): KernelObject[] {
-  const sender = own.keys.find(({ publicKey }) => publicKey === peer.send.ownKey);
+  const { ownKey } = peer.former?.peerKey === key.publicKey ? peer.former : peer.send;
+  const sender = own.keys.find(({ publicKey }) => publicKey === ownKey);
   if (sender === undefined) return [];
   const hasRelay = peer.relaySlot !== undefined;
   const route = (device: string, addressOf: (publicKey: string) => string): KernelObject => ({
