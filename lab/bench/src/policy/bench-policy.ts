@@ -99,8 +99,9 @@ class PolicyBench {
       transfer(this.#places, this.#way(name), kind, seconds);
     const tcp = await this.#rounds('TCP', ['plain', 'small', 'large', 'watched'], load('tcp-1'));
     const udp = await this.#rounds('small packets', ['plain', 'large'], load('udp'));
-    const connections = await this.#connections();
     const changes = await this.#rounds('changes', ['small', 'large'], (name) => this.#change(name));
+    // Last, since a deleted rule takes longer while the kernel tracks these connections.
+    const connections = await this.#connections();
     const throughput = (atLeast?: number): Measure[] => [
       { name: 'throughput', unit: 'Gbit/s', ...(atLeast && { goal: { of: 'ratio', atLeast } }) },
       { name: 'processor time', unit: 'ms per Gbit' },
