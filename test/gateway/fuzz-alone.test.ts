@@ -31,14 +31,14 @@ describe('a gateway without real services under random requests', () => {
     const help = parseErrorHelp(readFileSync(join(home, 'docs', 'errors.md'), 'utf8'));
     const { findings, requests } = await fuzzGateway({
       target: await prepare({ url: gateway.url, token: tokens.admin }),
-      seconds: 6,
+      // Many requests wait for services that don't exist.
+      seconds: 18,
       seed: 11,
       explained: new Set(help.map(({ code }) => code)),
       isAlone: true,
       signal: new AbortController().signal,
     });
-    // Many requests wait for services that don't exist.
-    expect(requests).toBeGreaterThan(30);
+    expect(requests).toBeGreaterThan(100);
     expect(findings).toEqual([]);
   }, 60_000);
 });
