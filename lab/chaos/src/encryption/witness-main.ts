@@ -5,7 +5,7 @@ import type { RemoteInfo, Socket } from 'node:dgram';
 import { setTimeout as delay } from 'node:timers/promises';
 import { loadLibc } from '@skein/netlink';
 import { nowMs } from '../clock';
-import { answerCalls } from '../helper';
+import { answerCalls } from '../process-calls';
 import { udpSocketIn } from '../sockets';
 import { UnderlayTap, type Forgery } from './underlay-tap';
 

@@ -1,12 +1,12 @@
 // Calls the witness in the test cluster.
 
-import { Helper } from '../helper';
+import { ProcessCalls } from '../process-calls';
 import type { Count, Witness } from './witness-main';
 
 /** The hidden command of the CLI that runs it. */
 export const witnessCommand = 'chaos-witness';
 
-export class WitnessClient extends Helper<Witness> {
+export class WitnessClient extends ProcessCalls<Witness> {
   /** The datagrams during the work, by path. */
   async count(patienceMs: number, work?: () => Promise<unknown>): Promise<[string, Count][]> {
     await this.call('begin');

@@ -4,7 +4,7 @@ import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, Socket, type Server } from 'node:net';
 import { inNamespace, loadLibc, openSocket, type Libc } from '@skein/netlink';
-import { answerCalls } from '../helper';
+import { answerCalls } from '../process-calls';
 import { ports, type Port } from './model';
 
 export interface Dial extends Port {

@@ -1,7 +1,7 @@
 // Makes calls, keeps some connections open, and notes where the outcomes differ from the model.
 
 import type { Random } from '@skein/simulation';
-import type { Helper } from '../helper';
+import type { ProcessCalls } from '../process-calls';
 import { proof, type Proof } from '../report';
 import type { Dialer } from './dialer-main';
 import { isAllowedBy, passes, type Party, type Policy } from './model';
@@ -35,7 +35,7 @@ export class Judge {
 
   constructor(
     private readonly scene: Scene,
-    private readonly dialer: Helper<Dialer>,
+    private readonly dialer: ProcessCalls<Dialer>,
     private readonly random: Random,
   ) {}
 

@@ -6,7 +6,7 @@ import { underlayAddress } from '@skein/local-cluster';
 import { Random } from '@skein/simulation';
 import { clusterProblems, until } from '../audit';
 import { nowMs } from '../clock';
-import { Helper } from '../helper';
+import { ProcessCalls } from '../process-calls';
 import { proof, sortedCounts, type Proof } from '../report';
 import { inWorld, type ChaosOptions } from '../run';
 import type { World } from '../world';
@@ -61,7 +61,7 @@ class Run {
     private readonly options: ChaosOptions,
     private readonly world: World,
   ) {
-    const dialer = new Helper<Dialer>(world.inside(dialerCommand));
+    const dialer = new ProcessCalls<Dialer>(world.inside(dialerCommand));
     this.#random = new Random(options.seed);
     this.#scene = new Scene(world, dialer);
     this.#judge = new Judge(this.#scene, dialer, this.#random.fork());

@@ -1,7 +1,7 @@
 // The network of a run with its containers, and all the ways in which its parties can call each other.
 
 import { netnsOfHost, underlayAddress } from '@skein/local-cluster';
-import type { Helper } from '../helper';
+import type { ProcessCalls } from '../process-calls';
 import type { Asked } from '../rest';
 import type { World } from '../world';
 import type { Dial, Dialer } from './dialer-main';
@@ -33,7 +33,7 @@ export class Scene {
 
   constructor(
     private readonly world: World,
-    private readonly dialer: Helper<Dialer>,
+    private readonly dialer: ProcessCalls<Dialer>,
   ) {}
 
   /** Returns the body of a successful answer, and throws otherwise. */

@@ -61,13 +61,6 @@ export class RuleIndex<Rule extends PolicyRule = PolicyRule> {
   }
 }
 
-export function allowingRule<Rule extends PolicyRule>(
-  rules: Iterable<Rule>,
-  connection: Connection,
-): Rule | undefined {
-  return new RuleIndex(rules).allowing(connection);
-}
-
 function sideKey(selector: Selector): string {
   return 'outside' in selector ? 'outside' : selectorKey(selector);
 }

@@ -104,8 +104,7 @@ export function pairFields(viewer: KeyedHost, peer: KeyedHost): Partial<TunnelPe
   return { port, ...(isRotationDue && { isRotationDue }) };
 }
 
-/** The ranges of `tunnelAddress` and `carrierAddress`. They exist only in tunnel namespaces. */
-export const tunnelRange = '240.0.0.0/6';
+/** The range of `carrierAddress`. It exists only in tunnel namespaces. */
 export const carrierRange = '244.0.0.0/6';
 
 /** The VTEP address of a key inside the tunnel. The registry refuses a key whose address another key has. */

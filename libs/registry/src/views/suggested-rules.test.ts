@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { allowingRule, parseRules, RuleIndex, ruleText } from '@skein/share';
+import { parseRules, RuleIndex, ruleText } from '@skein/share';
 import type { Flow, FlowPeer, Peer, PolicyRule, SelectedFacts } from '@skein/share';
 import { suggestedRules } from './suggested-rules';
 
@@ -135,7 +135,10 @@ describe('suggested rules', () => {
         if (facts !== undefined) return new RuleIndex(rules).peerOf(facts);
         return kind === 'host' ? { host: true } : { outside: name };
       };
-      return allowingRule(rules, { from: side(from), to: side(to), protocol, port }) !== undefined;
+      return (
+        new RuleIndex(rules).allowing({ from: side(from), to: side(to), protocol, port }) !==
+        undefined
+      );
     };
     fc.assert(
       fc.property(flows, existing, (seen, texts) => {

@@ -6,7 +6,7 @@ import type { Readable } from 'node:stream';
 
 type Method = (...values: never[]) => unknown;
 
-export class Helper<Served extends Record<keyof Served, Method>> {
+export class ProcessCalls<Served extends Record<keyof Served, Method>> {
   readonly #lines: AsyncIterator<string>;
 
   constructor(private readonly child: ChildProcess) {
