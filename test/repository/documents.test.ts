@@ -21,7 +21,7 @@ const pages = [
 const path = /`((?:apps|deploy|docs|lab|libs|prisma|test|tools)\/[\w./-]+)`/g;
 const link = /\]\((?!https?:|#)([^)#]+)(?:#[^)]*)?\)/g;
 const linkToHeading = /\]\((?!https?:)([^)#]*)#([^)]+)\)/g;
-const maxWords = 31_000;
+const maxWords = 28_000;
 
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
