@@ -2,12 +2,13 @@
 // not on the total size. Each step returns which hosts' shares it affected. Apply changes in revision order.
 
 import { serviceNamesOf } from './backends';
-import { addHash, canonicalJson, early, hashNetwork, hashToHex, subtractHash } from './digest';
+import { addHash, canonicalJson, subtractHash } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
-import type { PolicyFact, Share, ShareDelta, SharedNetwork, SharedService } from './facts';
-import { emptyDelta, emptyShare, splitServiceId } from './facts';
+import type { PolicyFact, Share, ShareDelta, SharedNetwork, StateChange } from './facts';
+import { splitServiceId } from './facts';
+import { HostShares } from './host-shares';
 import { HostState } from './host-state';
-import { entryNetwork, sharedEndpoint, sharedHost } from './items';
+import { sharedHost } from './items';
 import { NetworkState, ownHashes } from './network-state';
 import { PeerShares } from './peer-shares';
 import { hasPolicy } from './policy';
@@ -16,21 +17,6 @@ import type { ServiceState } from './service-state';
 import { SitePeers } from './site-peers';
 import { TouchedByHost, type Touched } from './touched';
 import { usesTunnel } from './tunnel';
-
-/** The new state of a record. Null: it was deleted. A service and its ports have the id that `serviceId` gives, a policy that of its network. */
-export type StateChange<
-  Network extends NetworkFact = NetworkFact,
-  Host extends HostFact = HostFact,
-  Endpoint extends EndpointFact = EndpointFact,
-  Service extends ServiceFact = ServiceFact,
-  Ports extends PortsFact = PortsFact,
-> =
-  | { readonly kind: 'network'; readonly id: string; readonly record: Network | null }
-  | { readonly kind: 'host'; readonly id: string; readonly record: Host | null }
-  | { readonly kind: 'endpoint'; readonly id: string; readonly record: Endpoint | null }
-  | { readonly kind: 'service'; readonly id: string; readonly record: Service | null }
-  | { readonly kind: 'ports'; readonly id: string; readonly record: Ports | null }
-  | { readonly kind: 'policy'; readonly id: string; readonly record: PolicyFact | null };
 
 export class CommittedState<
   Network extends NetworkFact = NetworkFact,
@@ -48,6 +34,14 @@ export class CommittedState<
     peers: this.peers,
     hostIds: () => this.#hosts.keys(),
     host: (id) => this.#hostState(id),
+    network: (id) => this.#networkState(id),
+  });
+  readonly #shares = new HostShares({
+    hosts: this.#hosts,
+    networks: this.#networks,
+    endpoints: this.#endpoints,
+    peers: this.peers,
+    published: this.#services.published,
     network: (id) => this.#networkState(id),
   });
   /** States that may be empty at the end of this step, or have other peers. */
@@ -147,6 +141,23 @@ export class CommittedState<
     return this.#networks.get(networkId)?.policy.selectorsOf(id);
   }
 
+  shareOf(hostId: string): Share {
+    return this.#shares.shareOf(hostId);
+  }
+
+  /**
+   * The affected items as the host sees them now, or their removal. The delta can be applied to any earlier state of
+   * the host if nothing but `touched` has changed since.
+   */
+  deltaOf(hostId: string, touched: Touched): ShareDelta {
+    return this.#shares.deltaOf(hostId, touched);
+  }
+
+  /** Same result as `digestOf(shareOf(hostId))`, without reading its endpoints, services and hosts. */
+  digestOf(hostId: string): string {
+    return this.#shares.digestOf(hostId);
+  }
+
   /** Applies the changes in order and returns the affected items by host. Other hosts need no update. */
   apply(
     changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>,
@@ -205,101 +216,6 @@ export class CommittedState<
     hosts.clear();
   }
 
-  shareOf(hostId: string): Share {
-    const own = this.#hosts.get(hostId);
-    if (own === undefined) return emptyShare();
-    const all = new TouchedByHost();
-    all.touchAll(hostId, 'hosts', [hostId, ...own.met.keys()]);
-    all.touchAll(hostId, 'peers', this.peers.peersOf(hostId));
-    for (const id of own.networks) this.#touchNetwork(hostId, id, all);
-    for (const id of own.entries.keys()) {
-      all.touch(hostId, 'networks', id);
-      all.touchAll(hostId, 'rules', this.#networkState(id).policy.ruleIds(true));
-    }
-    for (const { id, accepted } of own.entries.size === 0 ? [] : this.#services.published) {
-      if (accepted.has(hostId)) all.touch(hostId, 'services', id);
-    }
-    return this.deltaOf(hostId, all.byHost.get(hostId) as Touched).put;
-  }
-
-  /**
-   * The affected items as the host sees them now, or their removal. The delta can be applied to any earlier state of
-   * the host if nothing but `touched` has changed since.
-   */
-  deltaOf(hostId: string, touched: Touched): ShareDelta {
-    const delta = emptyDelta();
-    const { put, removed } = delta;
-    const own = this.#hosts.get(hostId) ?? new HostState<Host>(hostId);
-    for (const id of touched.hosts) {
-      const record = id === hostId || own.met.has(id) ? this.host(id) : undefined;
-      if (record === undefined) removed.hosts.push(id);
-      else put.hosts.push(sharedHost(record));
-    }
-    for (const id of touched.peers) {
-      const item = this.peers.itemFor(hostId, id);
-      if (item === undefined) (removed.peers ??= []).push(id);
-      else (put.peers ??= []).push(item);
-    }
-    for (const id of touched.networks) {
-      const item = this.#networkFor(own, id);
-      if (item === undefined) removed.networks.push(id);
-      else put.networks.push(item);
-    }
-    for (const id of touched.endpoints) {
-      const record = this.#endpoints.get(id);
-      const item = record && own.networks.has(record.networkId) && sharedEndpoint(record, hostId);
-      const selectors = record && this.selectorsOf(record);
-      if (!item) removed.endpoints.push(id);
-      else if (own.isEarly) put.endpoints.push(early('endpoint', item));
-      else put.endpoints.push(selectors ? { ...item, selectors } : item);
-    }
-    for (const id of touched.services) {
-      const item = this.#serviceFor(own, id);
-      if (item === undefined) (removed.services ??= []).push(id);
-      else (put.services ??= []).push(item);
-    }
-    for (const id of touched.rules) {
-      const [networkId] = splitServiceId(id);
-      const isEntry = !own.networks.has(networkId);
-      const isNeeded = !own.isEarly && (!isEntry || own.entries.has(networkId));
-      const item = isNeeded && this.#networks.get(networkId)?.policy.rule(id, isEntry);
-      if (!item) (removed.rules ??= []).push(id);
-      else (put.rules ??= []).push(item);
-    }
-    return delta;
-  }
-
-  /** Same result as `digestOf(shareOf(hostId))`, without reading its endpoints, services and hosts. */
-  digestOf(hostId: string): string {
-    const own = this.#hosts.get(hostId) ?? new HostState<Host>(hostId);
-    const hashes = [own.hash, own.metHash, own.sandboxesHash, this.peers.hashOf(hostId)];
-    if (!own.isEarly) hashes.push(own.laterHash);
-    for (const networkId of own.networks) {
-      const { hash, laterHash, policy } = this.#networkState(networkId);
-      hashes.push(...(own.isEarly ? [hash] : [hash, laterHash, policy.hash]));
-    }
-    for (const [networkId, { hash }] of own.entries) {
-      const item = own.networks.has(networkId) ? undefined : this.#networkFor(own, networkId);
-      if (item !== undefined)
-        hashes.push(hash, hashNetwork(item), this.#networkState(networkId).policy.entryHash);
-    }
-    return hashToHex(hashes.reduce(addHash));
-  }
-
-  #networkFor(host: HostState<Host>, id: string): SharedNetwork | undefined {
-    const item = this.#networks.get(id)?.shared;
-    if (item === undefined) return undefined;
-    if (host.networks.has(id)) return host.isEarly ? early('network', item) : item;
-    return host.entries.has(id) ? entryNetwork(item, host.id) : undefined;
-  }
-
-  #serviceFor(host: HostState<Host>, id: string): SharedService | undefined {
-    const [networkId, name] = splitServiceId(id);
-    const service = this.#networks.get(networkId)?.services.get(name);
-    const isNeeded = host.networks.has(networkId) || service?.accepted.has(host.id) === true;
-    return isNeeded && !host.isEarly ? service?.sharedWith(host.id) : undefined;
-  }
-
   #putNetwork(id: string, record: Network | undefined, touched?: TouchedByHost): void {
     this.#networkState(id).record = record;
     this.#refreshNetwork(id, touched);
@@ -337,7 +253,7 @@ export class CommittedState<
       this.#refreshNetwork(networkId, touched);
     }
     if (host.isEarly !== isEarly)
-      for (const each of host.networks) this.#touchNetwork(id, each, touched);
+      for (const each of host.networks) this.#networkState(each).touchAll(id, each, touched);
     this.#services.hostChanged(id);
     this.peers.hostChanged(id, touched);
     this.#sites.hostChanged(id, record, touched);
@@ -424,7 +340,7 @@ export class CommittedState<
     const host = this.#hostState(hostId);
     const network = this.#networkState(networkId);
     host.networks[verb === 'meet' ? 'add' : 'delete'](networkId);
-    this.#touchNetwork(hostId, networkId, touched);
+    network.touchAll(hostId, networkId, touched);
     for (const other of network.participants.keys()) {
       host[verb](this.#hostState(other), touched);
       this.#hostState(other)[verb](host, touched);
@@ -432,17 +348,6 @@ export class CommittedState<
     this.#left.networks.add(networkId);
     for (const other of network.entryHosts) host[verb](this.#hostState(other), touched);
     this.#refreshNetwork(networkId, touched);
-  }
-
-  /** With all of its items. */
-  #touchNetwork(hostId: string, networkId: string, touched?: TouchedByHost): void {
-    if (touched === undefined) return;
-    const { endpoints, services, policy } = this.#networkState(networkId);
-    touched.touch(hostId, 'networks', networkId);
-    touched.touchAll(hostId, 'endpoints', endpoints.keys());
-    touched.touchAll(hostId, 'rules', policy.ruleIds(false));
-    for (const { id, shared } of services.values())
-      if (shared) touched.touch(hostId, 'services', id);
   }
 
   #refreshNetwork(networkId: string, touched?: TouchedByHost): void {

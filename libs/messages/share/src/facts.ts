@@ -1,4 +1,4 @@
-// The records from which shares are derived, and the items in a share. Only the fields that matter here, so that this
+// The records from which shares are derived, their changes, and the items in a share. Only the fields that matter here, so that this
 // core needs neither contracts nor store.
 
 import type { HostOptions } from './host-options';
@@ -235,3 +235,18 @@ export function emptyShare(): Share {
 export function emptyDelta(): ShareDelta {
   return { put: emptyShare(), removed: { hosts: [], networks: [], endpoints: [] } };
 }
+
+/** The new state of a record. Null: it was deleted. A service and its ports have the id that `serviceId` gives, a policy that of its network. */
+export type StateChange<
+  Network extends NetworkFact = NetworkFact,
+  Host extends HostFact = HostFact,
+  Endpoint extends EndpointFact = EndpointFact,
+  Service extends ServiceFact = ServiceFact,
+  Ports extends PortsFact = PortsFact,
+> =
+  | { readonly kind: 'network'; readonly id: string; readonly record: Network | null }
+  | { readonly kind: 'host'; readonly id: string; readonly record: Host | null }
+  | { readonly kind: 'endpoint'; readonly id: string; readonly record: Endpoint | null }
+  | { readonly kind: 'service'; readonly id: string; readonly record: Service | null }
+  | { readonly kind: 'ports'; readonly id: string; readonly record: Ports | null }
+  | { readonly kind: 'policy'; readonly id: string; readonly record: PolicyFact | null };

@@ -41,4 +41,4 @@ export { isIndirect } from './sites';
 export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
 export { KeptShare } from './kept-share';
 export { isUntouched, mergeTouched, nothingTouched, type Touched } from './touched';
-export { CommittedState, type StateChange } from './committed-state';
+export { CommittedState } from './committed-state';

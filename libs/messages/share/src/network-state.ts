@@ -18,6 +18,7 @@ import type { PortsFact, ServiceFact, SharedRoute } from './facts';
 import { networkMtu, sharedEndpoint, sharedNetwork, usedAddressesOf } from './items';
 import { PolicyState } from './policy-state';
 import { ServiceState, type Surroundings } from './service-state';
+import type { TouchedByHost } from './touched';
 
 /** No host has this id, so endpoints are converted without their sandbox. */
 const elsewhere = '';
@@ -100,6 +101,16 @@ export class NetworkState<
       this.laterHash = operation(this.laterHash, hashLaterFields('network', item));
     }
     return true;
+  }
+
+  /** Notes the network and all of its items as changed for the host. */
+  touchAll(hostId: string, networkId: string, touched?: TouchedByHost): void {
+    if (touched === undefined) return;
+    touched.touch(hostId, 'networks', networkId);
+    touched.touchAll(hostId, 'endpoints', this.endpoints.keys());
+    touched.touchAll(hostId, 'rules', this.policy.ruleIds(false));
+    for (const { id, shared } of this.services.values())
+      if (shared) touched.touch(hostId, 'services', id);
   }
 
   /** Whether the shared item may change with this endpoint. */
