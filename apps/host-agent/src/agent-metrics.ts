@@ -5,17 +5,17 @@ import type { HostAgent } from './host-agent';
 
 export function measureAgent(
   meter: Meter,
-  agent: Pick<HostAgent, 'status' | 'dropped' | 'flows' | 'tunnel' | 'programmer'>,
+  agent: Pick<HostAgent, 'report' | 'flows' | 'tunnel' | 'programmer'>,
 ): void {
-  const status = () => agent.status({ rows: false });
+  const status = () => agent.report.status({ rows: false });
   meter.gauge('programmedRevision', async () => (await status()).programmed);
   meter.gauge('repairs', async () =>
     Object.entries((await status()).repairs).map(([kind, count]) => [{ kind }, count] as const),
   );
   meter.gauge('spoofed', () =>
-    [...agent.dropped.spoofed].map(([network, count]) => [{ network }, count] as const),
+    [...agent.report.dropped.spoofed].map(([network, count]) => [{ network }, count] as const),
   );
-  meter.gauge('strangers', () => agent.dropped.strangers);
+  meter.gauge('strangers', () => agent.report.dropped.strangers);
   meter.gauge('policyRefusals', () =>
     agent.flows.tables.flatMap(([network, { refused }]) =>
       Object.entries(refused).map(([verdict, count]) => [{ network, verdict }, count] as const),

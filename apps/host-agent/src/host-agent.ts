@@ -16,31 +16,20 @@ import {
   Prober,
   Programmer,
   Reconciler,
-  statusRows,
   tryKernel,
   Tunnel,
   type Names,
   type Repair,
 } from '@skein/agent';
-import {
-  kernelRepairedEvent,
-  maxStatusRows,
-  type agentStatusContract,
-  type agentTrafficContract,
-  type ParsedRequestOf,
-  type ReplyOf,
-  type ShareNetwork,
-  type SkeinError,
-  type AgentFault,
-} from '@skein/contracts';
+import { kernelRepairedEvent, type SkeinError } from '@skein/contracts';
 import { Messenger, type Logger } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
 import { tunnelNetns } from '@skein/kernel';
 import { systemTime } from '@skein/machine';
-import { receivedIn, spoofedIn, strangersIn } from '@skein/vxlan';
 import { CONFIG, LOGGER } from '@skein/service-boot';
 import { tunnelMtuOf } from '@skein/share';
 import { isNamespace } from '@skein/netlink';
+import { AgentReport } from './agent-report';
 import { AnnouncingKernel } from './announcements/announcing-kernel';
 import type { HostAgentConfig } from './host-agent.config';
 import { endpointEntries, LedgerFile, serviceEntries } from './ledger-file';
@@ -59,8 +48,6 @@ import { tunnelCheck, Underlay } from './underlay';
 import { UnsavedFiles } from './unsaved-files';
 import { HostServices } from './uplink/host-services';
 
-export type AgentStatus = ReplyOf<typeof agentStatusContract>;
-
 @Injectable()
 export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #config: HostAgentConfig;
@@ -75,6 +62,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly serviceLedger: ServiceLedger;
   readonly flows: FlowCollector;
   readonly tunnel: Tunnel;
+  readonly report: AgentReport;
   readonly #sites: Sites;
   readonly #gossip: Gossip;
   readonly #heartbeats: HeartbeatLoop;
@@ -218,6 +206,13 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       time: systemTime,
       logger,
     });
+    this.report = new AgentReport({
+      config,
+      programmer: this.#programmer,
+      reconciler: this.#reconciler,
+      gossip: this.#gossip,
+      prober: this.#prober,
+    });
     const folder = identityDir === undefined ? undefined : new ManagerFolder(identityDir);
     this.#managers =
       folder &&
@@ -270,97 +265,6 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
 
   get ledger(): EndpointLedger {
     return this.#ledger;
-  }
-
-  async status(asked: ParsedRequestOf<typeof agentStatusContract>): Promise<AgentStatus> {
-    const { share, programmed, repairs } = this.#programmer;
-    const { hostId, bootId, netnsPrefix } = this.#config;
-    const networks = share.networks
-      .filter(({ id, name }) => [undefined, id, name].includes(asked.network))
-      .map((network) => ({ network, netns: `${netnsPrefix}${network.vni}` }));
-    const counts = new Map<string, number>();
-    for (const { networkId, host } of share.endpoints) {
-      if (host === hostId) counts.set(networkId, (counts.get(networkId) ?? 0) + 1);
-    }
-    return {
-      host: hostId,
-      bootId,
-      programmed: programmed.revision,
-      digest: programmed.digest,
-      networks: networks.map(({ network: { id, name }, netns }) => ({
-        id,
-        name,
-        netns,
-        endpoints: counts.get(id) ?? 0,
-      })),
-      repairs,
-      members: this.#gossip.status(),
-      localHealth: this.#gossip.localHealth,
-      faults: this.#faultsIn(networks.map(({ network }) => network)),
-      ...(asked.rows ? await this.#kernelStatus(networks, asked.keys) : {}),
-    };
-  }
-
-  /** Frames that the kernel has dropped: with spoofed source, by network, and from hosts that are not members of any network. */
-  get dropped(): { readonly spoofed: ReadonlyMap<string, number>; readonly strangers: number } {
-    const { share, dropped } = this.#programmer;
-    const spoofed = share.networks.map(({ name, vni }): [string, number] => [
-      name,
-      dropped.spoofed.get(`${this.#config.netnsPrefix}${vni}`) ?? 0,
-    ]);
-    return { spoofed: new Map(spoofed), strangers: dropped.strangers };
-  }
-
-  /** Faults of these networks, and of the whole host. */
-  #faultsIn(networks: readonly ShareNetwork[]): AgentFault[] {
-    const vnis = new Set(networks.map(({ vni }) => vni));
-    const ids = new Set(networks.map(({ id }) => id));
-    return this.#programmer.faults.filter(({ endpointId, vni }) => {
-      if (endpointId === undefined) return vni === undefined || vnis.has(vni);
-      return ids.has(this.#programmer.endpoint(endpointId)?.networkId ?? '');
-    });
-  }
-
-  /** Dropped frames for the heartbeat, if there were any. */
-  #droppedTotals(): { dropped?: { spoofed: number; strangers: number } } {
-    const { spoofed: each, strangers } = this.dropped;
-    const spoofed = [...each.values()].reduce((sum, count) => sum + count, 0);
-    return spoofed + strangers === 0 ? {} : { dropped: { spoofed, strangers } };
-  }
-
-  /** Received traffic by host and network, from the kernel's counters by VTEP and VNI. */
-  async traffic(): Promise<ReplyOf<typeof agentTrafficContract>> {
-    const { share } = this.#programmer;
-    const hosts = new Map(share.hosts.map(({ id, vtep }) => [vtep, id]));
-    const networks = new Map(share.networks.map(({ id, vni }) => [vni, id]));
-    const found = (await this.#reconciler.readUnderlays()).flat();
-    const from = receivedIn(found).flatMap(({ vni, vtep, ...received }) => {
-      const [host, networkId] = [hosts.get(vtep), networks.get(vni)];
-      if (host === undefined || networkId === undefined) return [];
-      return [{ host, networkId, ...received }];
-    });
-    return { host: this.#config.hostId, from };
-  }
-
-  async #kernelStatus(
-    networks: readonly { network: ShareNetwork; netns: string }[],
-    keys?: readonly string[],
-  ) {
-    const underlays = await this.#reconciler.readUnderlays();
-    const strangers = underlays.reduce((sum, found) => sum + strangersIn(found), 0);
-    const rows = [];
-    const dropped: [string, number][] = [];
-    for (const { network, netns } of networks) {
-      const found = await this.#reconciler.read(netns);
-      rows.push(statusRows(network.id, found, keys));
-      dropped.push([network.name, spoofedIn(found)]);
-    }
-    const asked = new Set(networks.map(({ network: { id } }) => id));
-    return {
-      rows: rows.flat().slice(0, maxStatusRows),
-      ways: this.#prober.ways().filter(({ networkId }) => asked.has(networkId)),
-      dropped: { networks: Object.fromEntries(dropped), strangers },
-    };
   }
 
   /** Resolvers and probes. Both have sockets in the namespaces of networks, which must be closed before the namespaces are deleted. */
@@ -417,7 +321,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
           opinions: this.#sites.withPorts(this.#gossip.opinions()),
           reachability: this.#prober.report(),
         }),
-        ...this.#droppedTotals(),
+        ...this.report.droppedTotals,
         ...this.#programmer.listedFaults,
         ...this.#runtimes.heartbeatFields,
       }),

@@ -18,12 +18,12 @@ export class AgentStatusController {
 
   @Serve(agentStatusContract)
   status(request: ParsedRequestOf<typeof agentStatusContract>) {
-    return this.agent.status(request);
+    return this.agent.report.status(request);
   }
 
   @Serve(agentTrafficContract)
   traffic() {
-    return this.agent.traffic();
+    return this.agent.report.traffic();
   }
 
   @Serve(agentFlowsContract)
