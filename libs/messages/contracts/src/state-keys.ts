@@ -1,0 +1,145 @@
+// The keys and leases that Skein uses in the store. Keys are built and parsed only here; state.ts has the schemas of their values.
+
+export const stateRoot = '/skein/';
+
+export const keys = {
+  network: (networkId: string) => `${stateRoot}network/${networkId}`,
+  networks: `${stateRoot}network/`,
+  networkName: (name: string) => `${stateRoot}network-name/${name}`,
+  vni: (vni: number) => `${stateRoot}vni/${vni}`,
+  vnis: `${stateRoot}vni/`,
+  /**
+   * One record for all subnets in use. Creating a network compares its modRevision, so two networks can't get the same
+   * subnet.
+   */
+  subnetTable: `${stateRoot}subnet-table`,
+  /** The options that new networks get. */
+  networkDefaults: `${stateRoot}network-defaults`,
+  host: (hostId: string) => `${stateRoot}host/${hostId}`,
+  hosts: `${stateRoot}host/`,
+  endpoint: (networkId: string, endpointId: string) =>
+    `${stateRoot}endpoint/${networkId}/${endpointId}`,
+  endpoints: (networkId: string) => `${stateRoot}endpoint/${networkId}/`,
+  allEndpoints: `${stateRoot}endpoint/`,
+  /** Names and aliases of a network share one namespace. */
+  endpointName: (networkId: string, name: string) =>
+    `${stateRoot}endpoint-name/${networkId}/${name}`,
+  endpointNames: (networkId: string) => `${stateRoot}endpoint-name/${networkId}/`,
+  /** A service that is declared or has addresses. Its backends are the endpoints that name it. */
+  service: (networkId: string, name: string) => `${stateRoot}service/${networkId}/${name}`,
+  services: (networkId: string) => `${stateRoot}service/${networkId}/`,
+  allServices: `${stateRoot}service/`,
+  /** The published ports of a service. */
+  ports: (networkId: string, name: string) => `${stateRoot}ports/${networkId}/${name}`,
+  allPorts: `${stateRoot}ports/`,
+  /** All rules of a network. */
+  policy: (networkId: string) => `${stateRoot}policy/${networkId}`,
+  policies: `${stateRoot}policy/`,
+  /** Ids without an endpoint that may still hold addresses. */
+  detachment: (networkId: string, endpointId: string) =>
+    `${stateRoot}detachment/${networkId}/${endpointId}`,
+  detachments: (networkId: string) => `${stateRoot}detachment/${networkId}/`,
+  allDetachments: `${stateRoot}detachment/`,
+  /** `sortable` is the fixed-width hexadecimal form of libs/platform/ip, so a range of keys is a range of addresses. */
+  address: (networkId: string, sortable: string) => `${stateRoot}address/${networkId}/${sortable}`,
+  addresses: (networkId: string) => `${stateRoot}address/${networkId}/`,
+  allAddresses: `${stateRoot}address/`,
+  mac: (networkId: string, mac: string) => `${stateRoot}mac/${networkId}/${mac}`,
+  macs: (networkId: string) => `${stateRoot}mac/${networkId}/`,
+  actor: (kind: string, id: string) => `${stateRoot}actor/${kind}/${id}`,
+  actors: `${stateRoot}actor/`,
+  idempotency: (key: string) => `${stateRoot}idempotency/${key}`,
+  joinToken: (id: string) => `${stateRoot}join-token/${id}`,
+  joinTokens: `${stateRoot}join-token/`,
+  /** Access tokens of people and programs. Join tokens of hosts are separate. */
+  accessToken: (id: string) => `${stateRoot}token/${id}`,
+  accessTokens: `${stateRoot}token/`,
+  accessUse: (id: string) => `${stateRoot}token-use/${id}`,
+  accessUses: `${stateRoot}token-use/`,
+  /** Exists from a restore or a recovery until the store has the endpoints of all hosts. Its value is not read. */
+  restored: `${stateRoot}restored`,
+  managers: `${stateRoot}managers`,
+  backupSchedule: `${stateRoot}backup-schedule`,
+  /** The ids of the networks of Compose that a host's engine has. */
+  usedNetworks: (hostId: string) => `${stateRoot}used-networks/${hostId}`,
+  allUsedNetworks: `${stateRoot}used-networks/`,
+  hostIdentity: (hostId: string) => `${stateRoot}host-identity/${hostId}`,
+  removedHost: (hostId: string) => `${stateRoot}removed-host/${hostId}`,
+} as const;
+
+/**
+ * The first write to a store that has gone back to an earlier state. It ends all activations, whose replicas know a later state, and
+ * makes the next registry ask the hosts for their endpoints.
+ */
+export const restoredMark = {
+  type: 'txn',
+  compare: [{ key: keys.hosts, prefix: true, target: 'version', operator: '=', value: 0 }],
+  // Without hosts, no container can run.
+  success: [],
+  failure: [
+    { type: 'delete', key: keys.actors, prefix: true },
+    { type: 'put', key: keys.restored, value: '' },
+  ],
+} as const;
+
+/** Names of the leases that Skein itself uses. */
+export const ownLeases = {
+  /** Created by a service for itself. `client` is the UUID of its store client. */
+  client: (client: string, sequence: number) => `skein-${client}-${sequence}`,
+  joinToken: (id: string) => `join-token-${id}`,
+  /** For all idempotency keys of one hour, counted from the epoch. */
+  idempotency: (hour: number) => `idempotency-${hour}`,
+} as const;
+
+/** Whether only Skein itself uses leases of this name. */
+export function isOwnLeaseName(lease: string): boolean {
+  return /^(skein-[0-9a-f-]{36}-\d+|join-token-[a-z0-9]+|idempotency-\d+)$/.test(lease);
+}
+
+/** What a key contains. `other`: indices and locks, whose contents are also in the records. */
+export type StateKey =
+  | { readonly kind: 'network'; readonly networkId: string }
+  | { readonly kind: 'host'; readonly hostId: string }
+  | { readonly kind: 'endpoint'; readonly networkId: string; readonly endpointId: string }
+  | { readonly kind: 'address'; readonly networkId: string; readonly sortable: string }
+  | { readonly kind: 'other' };
+
+/** Parses a key of the state. */
+export function parseStateKey(key: string): StateKey {
+  const parts = key.startsWith(stateRoot) ? key.slice(stateRoot.length).split('/') : [];
+  const [noun, first, second] = parts;
+  if (first === undefined) return { kind: 'other' };
+  if (parts.length === 2 && noun === 'network') return { kind: 'network', networkId: first };
+  if (parts.length === 2 && noun === 'host') return { kind: 'host', hostId: first };
+  if (parts.length !== 3 || second === undefined) return { kind: 'other' };
+  if (noun === 'endpoint') return { kind: 'endpoint', networkId: first, endpointId: second };
+  if (noun === 'address') return { kind: 'address', networkId: first, sortable: second };
+  return { kind: 'other' };
+}
+
+/** Like `StateKey`, but with indices. `other`: locks, and keys of later releases. */
+export type RecordKey =
+  | Exclude<StateKey, { kind: 'other' }>
+  | { readonly kind: 'networkName'; readonly name: string }
+  | { readonly kind: 'vni'; readonly vni: number }
+  | { readonly kind: 'subnetTable' }
+  | { readonly kind: 'endpointName' | 'service'; readonly networkId: string; readonly name: string }
+  | { readonly kind: 'mac'; readonly networkId: string; readonly mac: string }
+  | { readonly kind: 'other' };
+
+/** Like `parseStateKey`, but distinguishes indices. */
+export function parseRecordKey(key: string): RecordKey {
+  const state = parseStateKey(key);
+  if (state.kind !== 'other') return state;
+  if (key === keys.subnetTable) return { kind: 'subnetTable' };
+  const parts = key.startsWith(stateRoot) ? key.slice(stateRoot.length).split('/') : [];
+  const [noun, first, second] = parts;
+  if (first === undefined) return { kind: 'other' };
+  if (parts.length === 2 && noun === 'network-name') return { kind: 'networkName', name: first };
+  if (parts.length === 2 && noun === 'vni') return { kind: 'vni', vni: Number(first) };
+  if (parts.length !== 3 || second === undefined) return { kind: 'other' };
+  if (noun === 'endpoint-name') return { kind: 'endpointName', networkId: first, name: second };
+  if (noun === 'service') return { kind: 'service', networkId: first, name: second };
+  if (noun === 'mac') return { kind: 'mac', networkId: first, mac: second };
+  return { kind: 'other' };
+}
