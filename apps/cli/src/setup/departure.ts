@@ -3,17 +3,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostInboxPrefix, inboxPrefixOf, publicKeyOf } from '@skein/authority';
-import {
-  leaveHostContract,
-  renewCredentialContract,
-  SkeinError,
-  type Contract,
-  type ReplyOf,
-  type RequestOf,
-} from '@skein/contracts';
+import { leaveHostContract, renewCredentialContract, SkeinError } from '@skein/contracts';
 import { authorityPath, natsUrlsOf, stateDir, type HostSetup } from '@skein/install';
 import { readValue } from '@skein/machine';
-import { Messenger, parseCredentials, type NatsSettings } from '@skein/messaging';
+import { Messenger, parseCredentials } from '@skein/messaging';
 
 const timeoutMs = 5_000;
 
@@ -26,16 +19,16 @@ export async function tellCluster({ host, access }: HostSetup, dryRun: boolean):
     servers: natsUrlsOf(host).split(','),
     caFile: authorityPath,
     name: `leave-${host.hostId}`,
-    connectTimeoutMs: timeoutMs,
+    timeoutMs,
   };
   const credentials = parseCredentials(access.joinCredentials);
   try {
-    const { jwt } = await ask(
+    const { jwt } = await Messenger.requestOnce(
       { ...server, credentials, inboxPrefix: inboxPrefixOf('join') },
       renewCredentialContract,
       { host: host.hostId, publicKey: publicKeyOf(seed) },
     );
-    await ask(
+    await Messenger.requestOnce(
       {
         ...server,
         credentials: { jwt: () => jwt, seed },
@@ -46,18 +39,5 @@ export async function tellCluster({ host, access }: HostSetup, dryRun: boolean):
     );
   } catch (thrown) {
     if (SkeinError.from(thrown).code !== 'host_not_joined') throw thrown;
-  }
-}
-
-async function ask<C extends Contract>(
-  settings: NatsSettings,
-  contract: C,
-  body: RequestOf<C>,
-): Promise<ReplyOf<C>> {
-  const messenger = await Messenger.connect(settings);
-  try {
-    return await messenger.request(contract, body, { timeoutMs, retryUnavailable: true });
-  } finally {
-    await messenger.drain().catch(() => undefined);
   }
 }

@@ -48,6 +48,21 @@ export class Messenger extends Conversations {
     return messenger;
   }
 
+  /** Sends one request on a connection of its own. The timeout applies to connecting, and again to the request. */
+  static async requestOnce<C extends Contract>(
+    { timeoutMs, ...settings }: NatsSettings & { readonly timeoutMs: number },
+    contract: C,
+    body: RequestOf<C>,
+  ): Promise<ReplyOf<C>> {
+    const messenger = await Messenger.connect({ ...settings, connectTimeoutMs: timeoutMs });
+    try {
+      return await messenger.request(contract, body, { timeoutMs, retryUnavailable: true });
+    } finally {
+      // An error while closing does not change the answer.
+      await messenger.drain().catch(() => undefined);
+    }
+  }
+
   get connected(): boolean {
     return this.#status === 'connected';
   }
