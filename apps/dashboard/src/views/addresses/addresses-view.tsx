@@ -4,8 +4,9 @@ import { useEffect, useState } from 'react';
 import type { AddressRecord } from '@skein/contracts';
 import { useLive, useSource } from '../../gateway/live-context';
 import { readHolders } from '../../gateway/lists';
-import { Card, Nothing } from '../../parts/card';
+import { Card } from '../../parts/card';
 import { useNetworkChoice } from '../../parts/network-legend';
+import { NoNetworks } from '../../parts/no-networks';
 import { AddressGrid, AddressLegend } from './address-grid';
 import { AddressStory } from './address-story';
 import '../../style/topology.css';
@@ -22,9 +23,7 @@ export default function AddressesView() {
   if (network === undefined)
     return (
       <Card title="Addresses">
-        <Nothing title="No networks">
-          <code>skein network create web</code> creates one
-        </Nothing>
+        <NoNetworks />
       </Card>
     );
   return (

@@ -11,6 +11,7 @@ import { Permitted, useActions } from '../../parts/actions';
 import { Card, Nothing } from '../../parts/card';
 import { FoundRows } from '../../parts/found-rows';
 import { useNetworkChoice } from '../../parts/network-legend';
+import { NoNetworks } from '../../parts/no-networks';
 import { StateMark } from '../../parts/state-mark';
 import { Headings, numeric, Table } from '../../parts/table';
 import { agoText, dateText, useNow } from '../../parts/time';
@@ -31,9 +32,7 @@ export default function FlowsView() {
   if (network === undefined)
     return (
       <Card title="Flows">
-        <Nothing title="No networks">
-          <code>skein network create web --policy audit</code> creates one
-        </Nothing>
+        <NoNetworks flags="--policy audit" />
       </Card>
     );
   const allowing = (flow: Flow) => {

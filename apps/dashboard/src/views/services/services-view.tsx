@@ -8,6 +8,7 @@ import { usePolled, type Poll } from '../../gateway/use-polled';
 import { Card, Nothing } from '../../parts/card';
 import { FoundRows } from '../../parts/found-rows';
 import { useNetworkChoice } from '../../parts/network-legend';
+import { NoNetworks } from '../../parts/no-networks';
 import { StateMark } from '../../parts/state-mark';
 import { Headings, Table } from '../../parts/table';
 import { ServiceDetails } from './service-details';
@@ -28,9 +29,7 @@ export default function ServicesView() {
   if (network === undefined)
     return (
       <Card title="Services">
-        <Nothing title="No networks">
-          <code>skein network create web --services vip</code> creates one
-        </Nothing>
+        <NoNetworks flags="--services vip" />
       </Card>
     );
   const shown = services?.find(({ name }) => name === selected) ?? services?.[0];

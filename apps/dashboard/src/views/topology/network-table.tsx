@@ -4,7 +4,8 @@ import { useSource } from '../../gateway/live-context';
 import { createNetwork, deleteNetwork } from '../../actions/network-actions';
 import { byName, type World } from '../../model/world';
 import { Permitted, useActions } from '../../parts/actions';
-import { Card, Nothing } from '../../parts/card';
+import { Card } from '../../parts/card';
+import { NoNetworks } from '../../parts/no-networks';
 import { Headings, Table } from '../../parts/table';
 
 export function NetworkCard({ world }: { readonly world: World }) {
@@ -28,9 +29,7 @@ export function NetworkCard({ world }: { readonly world: World }) {
     >
       {dialog}
       {networks.length === 0 ? (
-        <Nothing title="No networks">
-          <code>skein network create web</code> creates one
-        </Nothing>
+        <NoNetworks />
       ) : (
         <Table label="Networks" isTall>
           <Headings
