@@ -1,7 +1,6 @@
 // Simulates the whole system: managers, address service, registry, agents, gossip, kernels and containers, with a checker for each promise.
 
 import type { RevisionEvents } from '@skein/contracts';
-import { isTunnelNetns } from '@skein/kernel';
 import type { Conversations } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { GossipPacket } from '../gossip-member';
@@ -9,22 +8,12 @@ import { SimulatedNetwork } from '../network';
 import { Place } from '../place';
 import type { Random } from '../random';
 import { simulate, Simulation, type SimulationResult, type World } from '../simulation';
-import { Activations } from './checkers/activations';
-import { Admission } from './checkers/admission';
-import { Authority } from './checkers/authority';
-import { DataPlane } from './checkers/data-plane';
-import { HeldAddresses } from './checkers/held-addresses';
-import { KeptWrites } from './checkers/kept-writes';
-import { Reachability } from './checkers/reachability';
-import { ServiceAddresses } from './checkers/service-addresses';
-import { NeedToKnow } from './checkers/need-to-know';
-import { NoClearFrames } from './checkers/no-clear-frames';
-import { OneHolder } from './checkers/one-holder';
-import { Policies } from './checkers/policies';
+import type { NoClearFrames } from './checkers/no-clear-frames';
+import { SystemCheckers } from './checkers/system-checkers';
 import { CommittedHistory } from './committed';
 import { Convergence } from './convergence';
 import { SystemFaults } from './faults';
-import { Host, netnsPrefix } from './host';
+import { Host } from './host';
 import { SimulatedNats } from './simulated-nats';
 import { simulatedConversations } from './simulated-transport';
 import { ExternalEtcd } from './external-etcd';
@@ -74,8 +63,6 @@ export function simulateSystem(
 const lookEveryMs = 500;
 /** Time limit for creating the first networks. */
 const startMs = 30_000;
-/** Time in which a running agent finds and repairs manual changes of its kernel. */
-const repairMs = 10_000;
 
 class SystemWorld implements World<SystemFaultKind, SystemDetails> {
   private readonly planted: PlantedSystemFault | null;
@@ -91,23 +78,9 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
   readonly workloads: Workloads;
   private readonly networkOwner: NetworkOwner;
   private readonly policyOwner: PolicyOwner;
-  private readonly policies: Policies;
   readonly faults: SystemFaults;
-  readonly authority: Authority;
-  readonly dataPlane: DataPlane;
-  private readonly oneHolder: OneHolder;
-  private readonly admission: Admission;
-  private readonly activations: Activations;
-  private readonly heldAddresses: HeldAddresses;
-  private readonly serviceAddresses: ServiceAddresses;
-  private readonly keptWrites: KeptWrites;
-  private readonly needToKnow: NeedToKnow;
-  private readonly noClearFrames: NoClearFrames;
-  private readonly reachability: Reachability;
+  private readonly checkers: SystemCheckers;
   private readonly kernelConditions = { readMs: 10, changeMs: 1.5, refusal: 0 };
-  private readonly harmedAt = new Map<string, number>();
-  /** When an agent must have repaired manual changes of its kernel, measured in the time that the agent was running. */
-  private readonly repairedBy = new Map<string, number>();
   private readonly gateway: Place;
   private readonly gatewayMessenger: Conversations;
   private readonly gatewayStore: Store;
@@ -149,33 +122,14 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
             onRun,
             trace: (line) => simulation.trace(line),
           });
-    this.admission = new Admission(violations, committed);
-    this.activations = new Activations(violations);
-    this.oneHolder = new OneHolder(violations, committed, () => this.hosts.values());
-    this.heldAddresses = new HeldAddresses(violations, committed, {
-      nowMs: () => queue.nowMs,
+    this.checkers = new SystemCheckers({
+      simulation,
+      committed,
+      hosts: this.hosts,
       restMs: conditions.restMs,
-      requestOf: (name) => this.workloads.byName(name)?.attachOptions,
+      workloads: () => this.workloads,
     });
-    this.serviceAddresses = new ServiceAddresses(violations, committed);
-    this.authority = new Authority(violations, committed);
-    this.keptWrites = new KeptWrites(violations, committed, (id) => {
-      this.simulation.record(`${id} is reclaimed`);
-      this.workloads.reclaimed(id);
-    });
-    this.needToKnow = new NeedToKnow(violations, committed);
-    this.noClearFrames = new NoClearFrames(violations, committed, this.hosts);
-    this.reachability = new Reachability(violations, committed, this.hosts, (host, atMs) =>
-      this.isHarmedSince(host, atMs),
-    );
     for (let index = 1; index <= conditions.hosts; index += 1) this.addHost(index);
-    this.dataPlane = new DataPlane(
-      violations,
-      this.hosts,
-      (sandbox) => this.workloads.bySandbox(sandbox)?.state === 'live',
-      (netns) => this.isFenced(netns),
-    );
-    this.policies = new Policies(violations, committed, this.hosts, (id) => this.mayBeHarmed(id));
     this.programs = new Programs({
       store: this.store,
       nats: this.nats,
@@ -184,8 +138,8 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       planted: this.planted,
       committed,
       onRun,
-      onAttached: (answer) => this.reachability.attached(answer),
-      onCommitted: (commit) => this.activations.committed(commit),
+      onAttached: (answer) => this.checkers.reachability.attached(answer),
+      onCommitted: (commit) => this.checkers.activations.committed(commit),
       onFailure,
     });
     this.registries = ['r1', 'r2'].map((name) => this.programs.registry(name));
@@ -209,7 +163,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     this.policyOwner = new PolicyOwner({
       ...owner,
       random: fork(),
-      checker: this.policies,
+      checker: this.checkers.policies,
       answersEarly,
     });
     this.faults = this.makeFaults();
@@ -217,20 +171,15 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
 
   private committedRevision(revision: RevisionEvents): void {
     this.committed.take(revision);
-    const { oneHolder, heldAddresses, serviceAddresses, admission, activations } = this;
-    for (const checker of [oneHolder, heldAddresses, serviceAddresses, admission, activations]) {
-      checker.took(revision);
-    }
-    this.keptWrites.took();
-    this.noClearFrames.took();
-    this.policies.took(revision);
+    this.checkers.took(revision);
     this.simulation.record(
       `commit ${revision.revision} ${revision.events.map(({ kv }) => kv.key).join(' ')}`,
     );
   }
 
   private makeWorkloads(): Workloads {
-    const { conditions, keptWrites } = this;
+    const { conditions } = this;
+    const { keptWrites } = this.checkers;
     return new Workloads({
       place: this.gateway,
       messenger: this.gatewayMessenger,
@@ -273,7 +222,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       hosts: [...this.hosts.values()],
       kernelConditions: this.kernelConditions,
       trace: (line) => this.simulation.record(line),
-      harmed: (host) => this.harmed(host),
+      harmed: (host) => this.checkers.harmed(host),
       allEnded: (host) => this.workloads.allEnded(host),
       addSubnet: () => void this.networkOwner.addSubnet(),
       operator: new Operator({
@@ -299,51 +248,28 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
           if (change !== null) {
             this.simulation.hash.addText(`${changed.id} ${change.object.kind} ${change.action}`);
           }
-          this.oneHolder.kernelChanged(changed, change);
-          this.authority.kernelChanged(changed, change);
-          this.noClearFrames.look(changed);
-          if (change !== null && isTunnelNetns(change.object.netns)) this.dataPlane.look();
+          this.checkers.kernelChanged(changed, change);
         },
         pushed: (to, push) => {
           this.simulation.record(
             `${to.id} is pushed a ${push.kind} at ${push.revision} by ${push.fencing}`,
           );
-          this.needToKnow.pushed(to, push);
-          this.noClearFrames.pushed(to, push);
+          this.checkers.needToKnow.pushed(to, push);
+          this.checkers.noClearFrames.pushed(to, push);
         },
         programmed: (by, push, reply) => {
           this.simulation.record(`${by.id} has programmed ${reply.programmed}`);
           // A reply with another revision confirms nothing: it reports what the agent had before.
           if (reply.programmed !== push.revision || reply.digest !== push.digest) return;
-          this.authority.acknowledged(by, reply, this.mayBeHarmed(by.id));
+          this.checkers.authority.acknowledged(by, reply, this.checkers.mayBeHarmed(by.id));
         },
         repaired: (by, kind, count) => {
           this.simulation.record(`${by.id} repairs ${count} ${kind}`);
-          this.authority.repaired(kind, count);
+          this.checkers.authority.repaired(kind, count);
         },
       },
     });
     this.hosts.set(host.id, host);
-  }
-
-  private harmed(host: Host): void {
-    this.harmedAt.set(host.id, this.simulation.queue.nowMs);
-    this.repairedBy.set(host.id, host.place.awakeMs + repairMs);
-    this.dataPlane.harmed(host.id);
-    this.policies.harmed(host.id);
-  }
-
-  private mayBeHarmed(hostId: string): boolean {
-    return (this.hosts.get(hostId)?.place.awakeMs ?? 0) < (this.repairedBy.get(hostId) ?? 0);
-  }
-
-  private isHarmedSince(hostId: string, atMs: number): boolean {
-    return (this.harmedAt.get(hostId) ?? -Infinity) >= atMs;
-  }
-
-  private isFenced(netns: string): boolean {
-    const id = this.committed.networkIdOf(netns, netnsPrefix);
-    return this.committed.state.network(id ?? '')?.onHostLoss === 'fence';
   }
 
   get faultMs(): number {
@@ -377,10 +303,10 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
 
   private lookForever(): void {
     this.simulation.queue.after(lookEveryMs, () => {
-      this.dataPlane.look();
-      this.policies.look();
+      this.checkers.dataPlane.look();
+      this.checkers.policies.look();
       for (const host of this.hosts.values()) {
-        this.needToKnow.look(host, this.isCalmFor(host), lookEveryMs);
+        this.checkers.needToKnow.look(host, this.isCalmFor(host), lookEveryMs);
       }
       this.lookForever();
     });
@@ -394,7 +320,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
   }
 
   async converge(): Promise<void> {
-    const { simulation, committed, store, hosts, workloads, authority, faults } = this;
+    const { simulation, committed, store, hosts, workloads, faults } = this;
     const startMs = simulation.queue.nowMs;
     simulation.record('faults stop');
     workloads.stop();
@@ -407,8 +333,8 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       store,
       hosts: [...hosts.values()],
       workloads,
-      authority,
-      policies: this.policies,
+      authority: this.checkers.authority,
+      policies: this.checkers.policies,
       networks: networks.map(({ id }) => id),
       wallMs: () => this.gateway.time.wallMs(),
       random: simulation.random.fork(),
@@ -418,14 +344,15 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
   }
 
   details(): SystemDetails {
-    const { workloads, reachability, committed, authority, dataPlane, convergedMs } = this;
+    const { workloads, committed, convergedMs } = this;
+    const { reachability, authority, dataPlane, policies, noClearFrames } = this.checkers;
     return {
       containers: workloads.counts,
       answers: { all: reachability.answered, behind: reachability.behind },
       pairs: dataPlane.pairsSeen,
-      refused: this.policies.refused,
+      refused: policies.refused,
       revisions: committed.revision,
-      tunnel: this.noClearFrames.counts,
+      tunnel: noClearFrames.counts,
       repairs: authority.repairs,
       convergedMs: Math.round(convergedMs),
     };
