@@ -291,3 +291,40 @@ describe('P6, reachability', () => {
     expect(world.rules).toEqual(['P6']);
   });
 });
+
+describe('P6, in a network with the tunnel', () => {
+  function publishKeys(world: SmallWorld): void {
+    for (const [id, letter] of Object.entries({ h1: 'A', h2: 'E' })) {
+      const keys = [{ publicKey: `${letter.repeat(43)}=`, slot: 0 as const, since: 0 }];
+      world.putHost(id, 'up', { features: [], tunnel: { port: 51_830, keys } });
+    }
+  }
+
+  function rulesAfter(world: SmallWorld, revision: number, behind: string[]): string[] {
+    const checker = new Reachability(world.violations, world.committed, world.hosts, () => false);
+    checker.attached({ endpoints: [{ id: 'c' }], revision, behind });
+    return world.rules;
+  }
+
+  it('accepts a clear row only while hosts accept clear frames', async () => {
+    const { world } = await attachedPair();
+    publishKeys(world);
+    const revision = world.attach('c', 'h2', '10.1.0.4');
+    for (const host of ['h1', 'h2']) await world.program(host);
+    world.putNetwork({ encrypted: true, encryptionStage: 'moving' });
+    expect(rulesAfter(world, revision, [])).toEqual([]);
+    world.putNetwork({ encrypted: true });
+    expect(rulesAfter(world, revision, [])).toEqual(['P6']);
+  });
+
+  it('reports a missing row although the keys came after the attach, unless its target is listed as behind', () => {
+    const world = new SmallWorld();
+    for (const host of ['h1', 'h2']) world.putHost(host, 'up', { features: [] });
+    world.putNetwork({ encrypted: true });
+    world.attach('a', 'h1', '10.1.0.2');
+    const revision = world.attach('c', 'h2', '10.1.0.4');
+    publishKeys(world);
+    expect(rulesAfter(world, revision, ['h2'])).toEqual([]);
+    expect(rulesAfter(world, revision, [])).toEqual(['P6']);
+  });
+});

@@ -1,6 +1,7 @@
 // P6: when attach returns, every host that has been up and on the network since then has the new endpoint's rows, and the endpoint's own
 // host has the rows of all others, except for hosts that the answer lists as behind. Only hosts of the network may be listed.
 
+import type { Share } from '@skein/contracts';
 import type { CommittedHistory } from '../committed';
 import type { Host } from '../host';
 import { missingRow } from '../reach';
@@ -29,13 +30,14 @@ export class Reachability {
     private readonly isHarmedSince: (hostId: string, atMs: number) => boolean,
   ) {}
 
-  attached({ endpoints, revision, behind }: AttachAnswer): void {
+  attached(answer: AttachAnswer): void {
     this.answered += 1;
-    if (behind.length > 0) this.behind += 1;
-    for (const { id } of endpoints) this.check(id, revision, behind);
+    if (answer.behind.length > 0) this.behind += 1;
+    for (const { id } of answer.endpoints) this.check(id, answer);
   }
 
-  private check(id: string, revision: number, behind: readonly string[]): void {
+  private check(id: string, answer: AttachAnswer): void {
+    const { revision, behind } = answer;
     const endpoint = this.committed.state.endpoint(id);
     // Already detached again.
     if (endpoint === undefined) return;
@@ -43,7 +45,7 @@ export class Reachability {
       const host = this.hosts.get(hostId);
       if (host === undefined || behind.includes(hostId)) continue;
       if (!this.mustKnow(hostId, endpoint, revision)) continue;
-      const fault = this.firstFault(host, endpoint, revision);
+      const fault = this.firstFault(host, endpoint, answer);
       if (fault !== null) {
         this.violations.report('P6', `attach of ${id} at ${revision} is answered; ${fault}`);
       }
@@ -78,27 +80,51 @@ export class Reachability {
     );
   }
 
-  private firstFault(host: Host, endpoint: Endpoint, revision: number): string | null {
-    if (host.id !== endpoint.host) return this.rowFault(host, [endpoint], revision);
+  private firstFault(host: Host, endpoint: Endpoint, answer: AttachAnswer): string | null {
+    if (host.id !== endpoint.host) return this.rowFault(host, [endpoint], answer);
     const { state } = this.committed;
     const others = [...state.endpointsOf(endpoint.networkId).values()].filter(
       ({ id, host: place }) =>
-        place !== host.id && (this.committed.endpoint(id)?.attachedAt ?? Infinity) <= revision,
+        place !== host.id &&
+        (this.committed.endpoint(id)?.attachedAt ?? Infinity) <= answer.revision,
     );
-    return this.rowFault(host, others, revision);
+    return this.rowFault(host, others, answer);
   }
 
-  /** In a network with the tunnel, a row may still follow the stage and the keys of an earlier share. */
-  private rowFault(host: Host, endpoints: readonly Endpoint[], revision: number): string | null {
+  private rowFault(
+    host: Host,
+    endpoints: readonly Endpoint[],
+    answer: AttachAnswer,
+  ): string | null {
     const current = this.committed.state.shareOf(host.id);
-    const earlier = current.peers ? this.committed.sharesSince(host.id, revision) : [];
     for (const endpoint of endpoints) {
       const missing = missingRow(host, current, [endpoint]);
       if (missing === null) continue;
-      if (earlier.some((each) => each && missingRow(host, each.share, [endpoint]) === null))
-        continue;
+      const allowed = this.allowedShares(host, current, endpoint, answer);
+      if (allowed.some((share) => missingRow(host, share, [endpoint]) === null)) continue;
       return `${host.id} lacks ${missing}`;
     }
     return null;
+  }
+
+  /**
+   * What a row may still follow, of the shares since the attach. An earlier stage of encryption: only while hosts accept frames on both
+   * devices. Earlier keys, or none: only if the answer promises nothing about the host that the row leads to.
+   */
+  private allowedShares(
+    host: Host,
+    current: Share,
+    { networkId, host: target }: Endpoint,
+    { revision, behind }: AttachAnswer,
+  ): Share[] {
+    const { committed } = this;
+    const isBetweenStages = committed.state.sharedNetwork(networkId)?.encryptionStage !== undefined;
+    const isPromised = !behind.includes(target) && committed.wasUpSince(target, revision);
+    const shares = committed.sharesSince(host.id, revision).flatMap((each) => each?.share ?? []);
+    return shares.map((share) => ({
+      ...current,
+      ...(isBetweenStages && { networks: share.networks }),
+      ...(!isPromised && { peers: share.peers ?? [] }),
+    }));
   }
 }

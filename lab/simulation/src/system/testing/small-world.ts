@@ -1,6 +1,13 @@
 // A small committed history with kernels, for tests of the checkers: three hosts and one network. Tests add the endpoints.
 
-import { keys, type KeyValue, type RevisionEvents } from '@skein/contracts';
+import {
+  keys,
+  storedNetwork,
+  type HostRecord,
+  type KeyValue,
+  type NetworkRecord,
+  type RevisionEvents,
+} from '@skein/contracts';
 import { address as parse, sortableAddress } from '@skein/ip';
 import { Place } from '../../place';
 import { EventQueue } from '../../event-queue';
@@ -21,8 +28,13 @@ export class SmallWorld {
   readonly hosts = new Map<string, Host>();
   private revision = 0;
 
-  constructor(onHostLoss: 'keep' | 'fence' = 'keep') {
-    const network = {
+  constructor(private readonly onHostLoss: 'keep' | 'fence' = 'keep') {
+    this.putNetwork();
+    for (const index of [1, 2, 3]) this.addHost(index);
+  }
+
+  putNetwork(more: Partial<NetworkRecord> = {}): void {
+    const network = storedNetwork({
       id: 'n1',
       name: 'web',
       vni: 100,
@@ -31,12 +43,12 @@ export class SmallWorld {
       internal: false,
       multicast: false,
       encrypted: false,
-      onHostLoss,
+      onHostLoss: this.onHostLoss,
       labels: {},
       created: cause,
-    };
+      ...more,
+    });
     this.put(keys.network('n1'), network);
-    for (const index of [1, 2, 3]) this.addHost(index);
   }
 
   get rules(): string[] {
@@ -59,7 +71,7 @@ export class SmallWorld {
   putHost(
     id: string,
     state: 'up' | 'down',
-    more: { readonly isDraining?: true; readonly features?: string[] } = {},
+    more: Pick<HostRecord, 'isDraining' | 'features' | 'tunnel'> = {},
   ): void {
     this.put(keys.host(id), {
       ...more,
