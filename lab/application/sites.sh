@@ -27,6 +27,7 @@ table ip router {
   chain input { type filter hook input priority 0; iifname wan drop; }
   chain inbound { type nat hook prerouting priority -100; }
   chain outbound { type nat hook postrouting priority 100; oifname wan masquerade; }
+  chain others { type filter hook prerouting priority -400; }
   chain untracked { type filter hook prerouting priority -300; }
   chain loss { type filter hook forward priority 0; }
 }
@@ -42,6 +43,8 @@ link set wan down
 link set wan up
 address add $2/24 dev wan
 END
+  # Neighbors remember the former address for a minute. A forwarded packet for it would make the router answer from there for good.
+  at_router "$1" nft "flush chain ip router others; add rule ip router others iifname wan ip daddr != $2 drop"
 }
 
 # set_ports SITE kept|random: with random ports, each connection has another one, so that nobody can punch a hole.

@@ -6,7 +6,8 @@ import { addressOf, hostIds, natHosts, privateAddressOf, type HostId } from './h
 import { networks, type Operator, type Step } from './step';
 
 const followSeconds = 30;
-const slowPath = { delayMs: 80, lossPercent: 1, seconds: 60 };
+/** It lasts longer than a session of WireGuard. */
+const slowPath = { delayMs: 80, lossPercent: 1, seconds: 130 };
 const marker = 'a marker that the relay must not see';
 
 interface Pair {
@@ -134,7 +135,6 @@ async function capture(operator: Operator, host: HostId) {
 export const slowLinks: Step = {
   name: 'delay',
   title: `run managers in all sites, with ${slowPath.delayMs} ms of delay and ${slowPath.lossPercent} % loss`,
-  interrupts: true,
   prepare: async (operator) => {
     await operator.hosts.site('set_address', 'h2', addressOf('h2'));
     for (const host of natHosts) await operator.hosts.site('forward', host, privateAddressOf(host));
@@ -147,6 +147,7 @@ export const slowLinks: Step = {
     for (const host of natHosts) await operator.skein(`host promote ${host}`);
     await untilPath(operator, 'encrypted');
     await operator.untilHealthy();
+    await operator.client.untilServed();
   },
   run: async (operator) => {
     const { hosts } = operator;
