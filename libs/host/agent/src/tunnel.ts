@@ -15,6 +15,7 @@ import { tunnelNetns, type Kernel, type Peer } from '@skein/kernel';
 import type { TunnelPeer } from '@skein/share';
 import type { PlannedPeer, TunnelPlan } from '@skein/vxlan';
 import { FirstHandshakes } from './first-handshakes';
+import { HandshakeTurns } from './handshake-turns';
 import { keepEncrypted } from './kept-encryption';
 import { OwnKeys, type KeyStorage, type OwnKeysOptions } from './own-keys';
 import { PathFinder } from './path-finder';
@@ -52,6 +53,7 @@ export class Tunnel {
   readonly #options: TunnelOptions;
   readonly #keys: OwnKeys;
   readonly #first: FirstHandshakes;
+  readonly #turns: HandshakeTurns;
   /** Undefined before the first share. */
   #peers: readonly TunnelPeer[] | undefined;
   #overruled: readonly ShareNetwork[] = [];
@@ -70,6 +72,7 @@ export class Tunnel {
     this.#options = options;
     this.#keys = new OwnKeys(options, () => this.#replan() && options.onPlan());
     this.#first = new FirstHandshakes(options.hostId, options.time);
+    this.#turns = new HandshakeTurns(options.hostId, options.time);
     this.#plan = options.storage.plan;
     this.paths = new PathFinder(this.#plan);
   }
@@ -192,9 +195,8 @@ export class Tunnel {
     const found = onSameDevices(this.#found, this.#kernelKeys, keys);
     const facts = { self, port, mtu: mtu(), keys, peers, found };
     this.paths.observe(facts.keys, peers, facts.found, time.monotonicMs());
-    const plan = this.#first.withoutRestarting(
-      planTunnel({ ...facts, paths: this.paths, previous }),
-    );
+    const planned = planTunnel({ ...facts, paths: this.paths, previous });
+    const plan = this.#turns.apply(this.#first.withoutRestarting(planned), previous, this.#reached);
     if (JSON.stringify(plan) === JSON.stringify(previous)) return false;
     this.#plan = plan;
     return true;
