@@ -10,6 +10,7 @@ import type { HostView } from '@skein/contracts';
 import { ControlClient, createLayout } from '@skein/local-cluster';
 import { RunningBuild } from '../compatibility/running-build';
 import { describeWherePossible } from '../support/where-possible';
+import { eventually } from '../support/eventually';
 import { Runbook } from './runbook';
 import { Traffic, type Report } from './traffic';
 
@@ -129,8 +130,28 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     await become('assumed');
   }, 300_000);
 
-  it('never gives an encrypted network a clear device, under an older registry or agent', async () => {
+  it('attaches nothing to an encrypted network by an older registry that knows it as clear', async () => {
     await runbook.agents(root);
+    await cluster.rest('POST', '/v1/networks', { name: 'later' });
+    const attach = async (host: string): Promise<number> =>
+      (await cluster.rest('POST', '/v1/networks/later/endpoints', { host })).status;
+    await control.call('stop', { process: 'registry-2' });
+    await eventually(async () => (await attach('h1')) === 201);
+    cluster.installation.use('registry', old);
+    await control.call('start', { process: 'registry-2' });
+    expect((await cluster.skein('network', 'update', 'later', '--encrypted')).code).toBe(0);
+    await control.call('stop', { process: 'registry' });
+    await eventually(
+      async () => (await cluster.rest('GET', '/v1/networks/later/endpoints')).status === 200,
+    );
+    expect(await attach('h2')).toBe(503);
+    cluster.installation.use('registry', root);
+    await control.call('start', { process: 'registry' });
+    await runbook.restart('registry-2');
+    await eventually(async () => (await attach('h2')) === 201);
+  }, 300_000);
+
+  it('never gives an encrypted network a clear device, under an older registry or agent', async () => {
     const spec = { name: 'secret', encrypted: true, subnets: [{ cidr: '10.73.0.0/24' }] };
     const { vni } = (await cluster.rest('POST', '/v1/networks', spec)).body;
     for (const host of ['h1', 'h2']) {

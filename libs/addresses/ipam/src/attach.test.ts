@@ -47,6 +47,18 @@ beforeEach(() => {
 });
 
 describe('an attach', () => {
+  it.each([{ encrypted: true }, { encryptionStage: 'preparing' }, { policy: 'deny' }])(
+    'to a network with %j needs a registry that has read that',
+    (option) => {
+      const key = keys.network('web');
+      store.put(key, { ...view().network, ...option });
+      const command = attach(requestFor('e1'));
+      expect(refusalOf(run(command))).toMatchObject({ code: 'precondition_failed' });
+      const conditions = [{ key, revision: view().networkRevision }];
+      expect(run({ ...command, conditions })?.ok).toBe(true);
+    },
+  );
+
   it('writes address, endpoint and names at one revision', () => {
     const outcome = run(attach(requestFor('a', 'db', { aliases: ['sql'] })));
     expect(outcome).toMatchObject({ reply: { allocations: [{ addresses: ['10.0.0.2/24'] }] } });

@@ -141,6 +141,8 @@ export interface NetworkRecord {
   /** Default: the largest MTU that the hosts support. */
   readonly mtu?: number | undefined;
   readonly services?: 'dns' | 'vip' | undefined;
+  readonly encrypted?: boolean | undefined;
+  readonly policy?: 'allow' | 'audit' | 'deny' | undefined;
 }
 
 export interface SubnetTable {

@@ -1,7 +1,7 @@
 // One turn of a network's actor: runs waiting commands on the view in order, and builds one transaction that commits all of them or none.
 // Each key is written at most once in a turn. A command that conflicts with this waits for the next turn.
 
-import { withLabels } from '@skein/share';
+import { isProtected, withLabels } from '@skein/share';
 import { allAbsent } from './absence';
 import {
   allocateAll,
@@ -249,7 +249,7 @@ export class Turn {
     const room = (): number => Math.min(turnLimit, this.limit) - this.size(dependencies.size + 1);
     switch (command.kind) {
       case 'attach':
-        return attach(view, command, context);
+        return this.refuseUnaware(dependencies) ?? attach(view, command, context);
       case 'detach':
         return detach(view, command, context);
       case 'update':
@@ -273,6 +273,17 @@ export class Turn {
       case 'repair':
         return repair(view, command, context);
     }
+  }
+
+  /**
+   * Invariant (P9): no host joins a protected network through a registry that would send it the network as clear or open. A registry of
+   * release 0.1 keeps the last record that it could read. Later ones make the record a condition, if need be at their second attempt.
+   */
+  private refuseUnaware({ conditions }: TurnDependencies): Outcome<never> | null {
+    const { network } = this.view;
+    if (!isProtected(network) || conditions.has(this.context.keys.network(network.id))) return null;
+    const message = `Network ${network.name} is encrypted or denies connections, and the registry does not know that yet`;
+    return refuse('precondition_failed', message, { field: 'network' });
   }
 
   /** Two commands that need the same key at different revisions can't both be valid. */

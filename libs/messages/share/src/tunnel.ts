@@ -74,6 +74,13 @@ export function usesTunnel(network: Encryption): boolean {
   return network.encrypted === true || network.encryptionStage !== undefined;
 }
 
+/** Whether release 0.1 would serve the network with less protection than it must have. */
+export function isProtected(
+  network: Encryption & { readonly policy?: string | undefined },
+): boolean {
+  return usesTunnel(network) || network.policy === 'deny';
+}
+
 /** Hosts get either `encrypted` or a stage. A stage means the same in both directions. */
 export function sharedEncryption({ encrypted, encryptionStage, timesDecrypted }: Encryption) {
   const isBetween = encryptionStage === 'preparing' || encryptionStage === 'moving';

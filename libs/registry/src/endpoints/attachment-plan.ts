@@ -15,7 +15,7 @@ import {
   type RequestKey,
 } from '@skein/contracts';
 import { cidr, overlaps } from '@skein/ip';
-import { allowedIn } from '@skein/share';
+import { allowedIn, isProtected } from '@skein/share';
 import { demandEnrolled } from '../hosts/enrolments';
 import type { FreshView } from '../state/fresh-view';
 import type { HostEntry, NetworkEntry } from '../state/entries';
@@ -157,7 +157,7 @@ function possibleOverlaps(
 
 /**
  * Conditions against changes of networks before the commit. A new subnet may overlap another network of the sandbox, a new option may
- * need a feature that a host lacks, and a new label may exclude a host.
+ * need a feature that a host lacks, and a new label may exclude a host. The actor demands the condition for a protected network.
  */
 function networkConditions(
   view: FreshView,
@@ -168,7 +168,9 @@ function networkConditions(
     .filter(({ spec }) => spec.sandbox !== undefined)
     .flatMap((plan) => possibleOverlaps(view, network, plan));
   const isAtRisk =
-    others.length > 0 || plans.some(({ host, isOwn }) => isOwn ?? lackedBy(host).length > 0);
+    others.length > 0 ||
+    isProtected(network) ||
+    plans.some(({ host, isOwn }) => isOwn ?? lackedBy(host).length > 0);
   const networks = isAtRisk ? [...new Set([network, ...others])] : [];
   return networks.map(({ id, revision }) => ({ key: keys.network(id), revision }));
 }

@@ -260,6 +260,8 @@ export class RestoreMerge {
     });
     if (endpoints.length === 0) return;
     const conditions = [...hosts].map(([id, { revision }]) => ({ key: keys.host(id), revision }));
+    const network = view.state.network(networkId);
+    if (network) conditions.push({ key: keys.network(networkId), revision: network.revision });
     await this.#send(networkId, { kind: 'attach', endpoints, conditions });
   }
 
