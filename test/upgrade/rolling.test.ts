@@ -139,7 +139,10 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     await eventually(async () => (await attach('h1')) === 201);
     cluster.installation.use('registry', old);
     await control.call('start', { process: 'registry-2' });
-    expect((await cluster.skein('network', 'update', 'later', '--encrypted')).code).toBe(0);
+    const changed = await cluster.rest('PATCH', '/v1/networks/later?wait=9000', {
+      encrypted: true,
+    });
+    expect([changed.status, changed.body.encryptionStage]).toEqual([200, undefined]);
     await control.call('stop', { process: 'registry' });
     await eventually(
       async () => (await cluster.rest('GET', '/v1/networks/later/endpoints')).status === 200,

@@ -1,7 +1,7 @@
 // The actor of one network: drives the allocator of libs/addresses/ipam and executes its effects one at a time (activation, reads, commits). The
 // allocator makes all decisions, and only the committed state in the store is authoritative.
 
-import { asksForRetry, keys, leavesOpen, SkeinError } from '@skein/contracts';
+import { asksForRetry, fromStoredNetwork, keys, leavesOpen, SkeinError } from '@skein/contracts';
 import type { ActorContext, Behavior, Reply } from '@skein/actor';
 import {
   NetworkAllocator,
@@ -228,7 +228,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
       if (network === undefined) return { type: 'loaded', content: null, isCurrent };
       const records = await readNetworkContent(store, { networkId, revision }, options);
       const content: NetworkContent = {
-        network: parseValue(network),
+        network: fromStoredNetwork(parseValue(network)),
         networkRevision: network.modRevision,
         ...records,
       };
