@@ -50,7 +50,7 @@ export class Reachability {
         this.violations.report('P6', `attach of ${id} at ${revision} is answered; ${fault}`);
       }
     }
-    const strangers = behind.filter((hostId) => !this.hasTakenPart(hostId, endpoint.networkId));
+    const strangers = behind.filter((hostId) => !this.hasTakenPart(hostId, endpoint, revision));
     if (strangers.length > 0) {
       this.violations.report(
         'P6',
@@ -59,9 +59,15 @@ export class Reachability {
     }
   }
 
-  private hasTakenPart(hostId: string, networkId: string): boolean {
-    return [...this.committed.endpoints()].some(
+  /** With an endpoint, or with a published port: an attach waits for the handshakes of both kinds of hosts. */
+  private hasTakenPart(hostId: string, { networkId }: Endpoint, revision: number): boolean {
+    const { committed } = this;
+    const hasEndpoint = [...committed.endpoints()].some(
       ({ entry }) => entry.host === hostId && entry.networkId === networkId,
+    );
+    const shares = committed.sharesSince(hostId, revision);
+    return (
+      hasEndpoint || shares.some((each) => each?.share.networks.some(({ id }) => id === networkId))
     );
   }
 
@@ -121,7 +127,8 @@ export class Reachability {
     const isBetweenStages = committed.state.sharedNetwork(networkId)?.encryptionStage !== undefined;
     const isPromised = !behind.includes(target) && committed.wasUpSince(target, revision);
     const shares = committed.sharesSince(host.id, revision).flatMap((each) => each?.share ?? []);
-    return shares.map((share) => ({
+    // A peer without a handshake is removed for a moment, with its rows, and added again.
+    return [...shares, { ...current, peers: [] }].map((share) => ({
       ...current,
       ...(isBetweenStages && { networks: share.networks }),
       ...(!isPromised && { peers: share.peers ?? [] }),
