@@ -143,6 +143,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       mtu: () => tunnelMtuOf({ vtep, underlayMtu: this.#underlay.mtu }),
       storage: tunnelStart.folder,
       onFirstShare: () => tunnelStart.end(),
+      hasOutdatedRows: () => this.#reconciler.hasOutdatedRows,
       onPlan: () => this.#programmer.replan(),
       onHandshakes: () => void this.#sites.follow(),
     });

@@ -141,6 +141,7 @@ export class Host implements KernelPlace {
     const tunnel = new Tunnel({
       ...{ ...common, hostId, netnsPrefix, messenger, storage: this.disk },
       ...{ port: 51_830, mtu: () => 1_440, onPlan: () => programmer.replan() },
+      hasOutdatedRows: () => reconciler.hasOutdatedRows,
     });
     const programmer: Programmer = new Programmer({
       hostId,

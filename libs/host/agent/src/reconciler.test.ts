@@ -302,6 +302,17 @@ describe('a change that the kernel refuses', () => {
     expect({ left: left(two), faults: reconciler.faults }).toEqual({ left: [], faults: [] });
   });
 
+  it('to a row is known until it is made, since the row may name an old key', async () => {
+    await program(share);
+    refuses = ({ object }) => object.kind === 'fdb';
+    const moved = hosts.map((host) => ({ ...host, vtep: host.vtep.replace(/\d+$/, '1$&') }));
+    await program({ ...share, hosts: moved });
+    expect(reconciler.hasOutdatedRows).toBe(true);
+    refuses = () => false;
+    await check();
+    expect(reconciler.hasOutdatedRows).toBe(false);
+  });
+
   it('is made at once after reading the kernel, if another program was in the way', async () => {
     await program({ ...share, endpoints: [] });
     machine.store({

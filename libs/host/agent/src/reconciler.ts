@@ -103,6 +103,14 @@ export class Reconciler {
     return [...this.#faults, ...this.#portFaults.values()];
   }
 
+  /** Whether the kernel has refused to replace a forwarding row, or a route of the tunnel. */
+  get hasOutdatedRows(): boolean {
+    const isRow = ({ kind, netns }: KernelObject): boolean =>
+      kind === 'fdb' || (kind === 'route' && isTunnelNetns(netns));
+    const failed = [...this.#failed.values()].flat();
+    return failed.some(({ change }) => change.found !== undefined && isRow(change.object));
+  }
+
   /** From the last time that each namespace was read. */
   get dropped(): Dropped {
     const { spoofed, strangers } = this.#dropped;

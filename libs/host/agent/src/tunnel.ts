@@ -38,6 +38,8 @@ export interface TunnelOptions extends OwnKeysOptions {
   readonly kernel: Pick<Kernel, 'peers'>;
   /** Awaited before the kernel is first read or changed. */
   readonly onFirstShare?: (() => Promise<void>) | undefined;
+  /** Then the kernel may send with other keys than the plan says. */
+  readonly hasOutdatedRows: () => boolean;
   /** The plan has changed without a new share. */
   readonly onPlan: () => void;
   /** After each reading of the handshakes, and when the kernel has got a plan. */
@@ -145,10 +147,11 @@ export class Tunnel {
   }
 
   async status(asked: ParsedRequestOf<typeof tunnelStatusContract>): Promise<TunnelStatus> {
-    const { port, storage } = this.#options;
+    const { port, storage, hasOutdatedRows } = this.#options;
     await this.#awaitHandshakes(asked.peers, asked.waitMs);
     const plan = this.#programmed ?? storage.plan;
-    const old = plan?.peers.filter((peer) => !this.#hasSettled(plan, peer)) ?? [];
+    const isInDoubt = hasOutdatedRows();
+    const old = plan?.peers.filter((peer) => isInDoubt || !this.#hasSettled(plan, peer)) ?? [];
     // A peer that is gone must not hold up a rotation.
     return {
       port,
