@@ -133,7 +133,7 @@ export async function runProcess(configure: Service['configure']): Promise<void>
     process.exit(1);
   }
   announceReady(logger, common);
-  collectStartGarbage();
+  void collectStartGarbage();
 }
 
 function configureOrExit(configure: Service['configure']): ProcessParts {
