@@ -25,6 +25,8 @@ export interface ResolverLinkOptions {
 const retryMs = 20;
 /** A process that does not start or answer in this time is replaced. */
 const answerLimitMs = 10_000;
+/** After a change that nobody waits for. An answer to each would wake the agent once more for each attach. */
+const confirmAfterMs = 1_000;
 /** A small heap, since the process runs on every host. */
 const nodeFlags = ['--no-warnings', '--v8-pool-size=1', '--max-semi-space-size=1'];
 
@@ -36,7 +38,9 @@ export class ResolverLink {
   /** To the process of another version, which serves until this is closed. */
   #outdated: Socket | null = null;
   #unsent: ResolverChange[] = [];
-  /** One for each list of changes that is not applied yet. */
+  /** While changes were sent since the last question. */
+  #unconfirmed: NodeJS.Timeout | undefined;
+  /** One for each question whether the changes so far are applied. */
   #unanswered: (() => void)[] = [];
   #applied: Promise<void> = Promise.resolve();
   #connecting: Promise<void> | null = null;
@@ -66,6 +70,7 @@ export class ResolverLink {
   async applied(): Promise<void> {
     await this.#connecting;
     this.#flush();
+    this.#confirm();
     await this.#applied;
   }
 
@@ -122,6 +127,7 @@ export class ResolverLink {
       setTimeout(() => void this.connect(), retryMs);
     });
     this.#write(socket, this.#options.state());
+    this.#confirm();
     void this.#applied.then(() => {
       if (this.#connection !== socket) return;
       this.#startedAt = -Infinity;
@@ -142,11 +148,21 @@ export class ResolverLink {
   }
 
   #write(socket: Socket, changes: readonly ResolverChange[]): void {
+    this.#unconfirmed ??= setTimeout(() => this.#confirm(), confirmAfterMs).unref();
+    if (changes.length > 0) socket.write(`${JSON.stringify(changes)}\n`);
+  }
+
+  /** Asks whether the changes so far are applied. */
+  #confirm(): void {
+    const [socket, unconfirmed] = [this.#connection, this.#unconfirmed];
+    clearTimeout(unconfirmed);
+    this.#unconfirmed = undefined;
+    if (socket === null || unconfirmed === undefined || this.#isStopped) return;
     const limit = setTimeout(() => socket.destroy(), answerLimitMs).unref();
     this.#applied = new Promise<void>((resolve) => this.#unanswered.push(resolve)).then(() =>
       clearTimeout(limit),
     );
-    socket.write(`${JSON.stringify(changes)}\n`);
+    socket.write('[]\n');
   }
 
   #start(): void {

@@ -70,7 +70,9 @@ class ResolverProcess {
     lines.on('line', (line) => {
       if (isEnded || this.#isEnding) return;
       this.#wasUsed = true;
-      for (const change of JSON.parse(line) as ResolverChange[]) this.names.apply(change);
+      const changes = JSON.parse(line) as ResolverChange[];
+      for (const change of changes) this.names.apply(change);
+      if (changes.length > 0) return;
       client.write(`${JSON.stringify({ kind: 'applied' } satisfies ResolverMessage)}\n`);
     });
   }

@@ -52,7 +52,7 @@ export type ResolverChange =
   /** Removes all others. Networks are named by their namespace, sandboxes by their key. */
   | { readonly kind: 'keepNetworks' | 'keepSandboxes'; readonly kept: readonly string[] };
 
-/** The agent sends lists of changes. Each is applied between two queries, and answered with `applied`. */
+/** The agent sends lists of changes. Each is applied between two queries. An empty list is answered with `applied`. */
 export type ResolverMessage =
   | { readonly kind: 'applied' }
   | { readonly kind: 'warning'; readonly facts: object; readonly message: string };
