@@ -170,7 +170,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       reconciler: this.#reconciler,
       tunnel: this.tunnel,
       onRepair: (repair) => this.#reportRepair(repair),
-      onTaken: () => this.#runtimes.shareChanged(),
+      onTaken: (changes) => this.#runtimes.shareChanged(changes),
       onProgrammed: () => this.#guard.refresh().then(() => this.#hostServices.programmed()),
       onShare: (changes) => {
         this.#ledger.follow(changes?.endpoints ?? null);

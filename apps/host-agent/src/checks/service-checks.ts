@@ -1,5 +1,6 @@
 // Runs the health checks of services against their backends on this host, and reports the results to the registry when they change.
 
+import type { ShareChanges } from '@skein/agent';
 import { describeOwnContract, SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { canonicalJson, type ServiceCheck } from '@skein/share';
@@ -74,9 +75,9 @@ export class ServiceChecks implements RuntimePlugin {
     for (const { watches } of this.#backends.values()) watches.forEach((watch) => this.#end(watch));
   }
 
-  shareChanged(): void {
+  shareChanged(changes?: ShareChanges | null): void {
     const cluster = this.#cluster;
-    if (cluster === undefined) return;
+    if (cluster === undefined || changes?.services.length === 0) return;
     this.#cancelReading ??= this.options.time.after(settleMs, () => {
       this.#cancelReading = undefined;
       this.#readShare(cluster);

@@ -1,6 +1,7 @@
 // Reports in which families the default route of a sandbox uses its endpoint. Only then can the endpoint answer clients outside its
 // network at their own addresses. Any program may change the route, so it is read again and again, but only in networks with such clients.
 
+import type { ShareChanges } from '@skein/agent';
 import { describeOwnContract, type ShareEndpoint, type ShareNetwork } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { defaultRoutesOf } from '@skein/netlink';
@@ -57,8 +58,13 @@ export class DefaultRoutes implements RuntimePlugin {
     this.#cancel?.();
   }
 
-  shareChanged(): void {
+  shareChanged(changes?: ShareChanges | null): void {
     const cluster = this.#cluster;
+    // Only the endpoints of this host have a sandbox.
+    const sandboxes = changes?.endpoints.filter(
+      ({ before, after }) => before?.sandbox ?? after?.sandbox,
+    );
+    if (sandboxes?.length === 0) return;
     this.#isShareNew = true;
     if (cluster !== undefined)
       this.#cancel ??= every(this.options.time, tickMs, () => this.#tick(cluster));

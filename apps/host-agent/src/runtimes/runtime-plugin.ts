@@ -1,6 +1,7 @@
 // The interface between the agent and the plugin for a container runtime. A plugin translates the runtime's calls, and uses
 // `HostEndpoints` to attach and detach.
 
+import type { ShareChanges } from '@skein/agent';
 import type { AgentFault, Share, ShareEndpoint } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 
@@ -8,8 +9,8 @@ export interface RuntimePlugin {
   /** Called once, when the registry has registered or refused this boot of the host. */
   connect(side: ClusterSide): Promise<void> | void;
   stop(): Promise<void> | void;
-  /** Called when the share has changed, before the change is programmed. */
-  shareChanged?(): void;
+  /** Called when the share has changed, before the change is programmed. Without `changes`, anything may have changed. */
+  shareChanged?(changes?: ShareChanges | null): void;
   /** Called when the registry answers again after an outage. */
   resume?(): void;
   /** Called after a restore of the store, which may lack what the plugin has sent. */

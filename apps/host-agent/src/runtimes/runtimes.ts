@@ -1,6 +1,7 @@
 // The table of plugins for container runtimes. Starts, connects and stops those that this host is configured for.
 
 import { join } from 'node:path';
+import type { ShareChanges } from '@skein/agent';
 import type { ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
@@ -80,8 +81,8 @@ export class Runtimes {
   }
 
   /** Returns true if a call of a runtime has waited for this change. */
-  shareChanged(): boolean {
-    for (const plugin of this.plugins) plugin.shareChanged?.();
+  shareChanged(changes: ShareChanges | null): boolean {
+    for (const plugin of this.plugins) plugin.shareChanged?.(changes);
     return this.endpoints.shareChanged();
   }
 

@@ -25,7 +25,13 @@ export {
 export { Programmer, type ProgramReply, type ProgrammerOptions } from './programmer';
 export { Reconciler, type Look, type ReconcilerOptions } from './reconciler';
 export type { Repair } from './repairs';
-export { PushParts, ShareIntake, type ProgramRequest, type ServiceChange } from './share-intake';
+export {
+  PushParts,
+  ShareIntake,
+  type ProgramRequest,
+  type ServiceChange,
+  type ShareChanges,
+} from './share-intake';
 export { statusRows } from './status-rows';
 export type { KeyPair, StoredKey } from './own-keys';
 export { Tunnel, type TunnelStorage } from './tunnel';

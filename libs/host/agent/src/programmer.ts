@@ -39,7 +39,7 @@ export interface ProgrammerOptions {
    * A share has arrived and will be programmed. Returns true if a request is answered because of it; then the answer
    * is sent first.
    */
-  readonly onTaken?: (() => boolean) | undefined;
+  readonly onTaken?: ((changes: ShareChanges | null) => boolean) | undefined;
   /** Called before a share is programmed. `changes` is null if not only endpoints and services have changed. */
   readonly onShare?: ((changes: ShareChanges | null) => void) | undefined;
   /** Awaited before a push is answered, so that guards are open for the share's new endpoints. */
@@ -255,12 +255,7 @@ export class Programmer {
     const startedAt = this.#options.time.monotonicMs();
     try {
       const taken = batch.map(({ push }) => this.#intake.take(push));
-      const isNew = taken.includes(true);
-      if (isNew && this.#options.onTaken?.() === true) {
-        // Programming the kernel would compete for CPU time with the client that was just answered.
-        await new Promise<void>((goOn) => this.#options.time.soon(goOn));
-      }
-      if (isNew) await this.#programTaken();
+      if (taken.includes(true)) await this.#programTaken();
       const faults = this.faults.map((fault) => ({ ...fault }));
       if (batch.some(({ push }, index) => push.kind === 'snapshot' && taken[index] === true)) {
         const tookMs = Math.round(this.#options.time.monotonicMs() - startedAt);
@@ -284,8 +279,10 @@ export class Programmer {
 
   /** If only endpoints on other hosts have changed, guards need no update. */
   async #programTaken(): Promise<void> {
-    const { reconciler, onShare, onProgrammed, hostId, tunnel } = this.#options;
+    const { reconciler, onTaken, onShare, onProgrammed, hostId, tunnel, time } = this.#options;
     const changes = this.#intake.changes();
+    // Programming the kernel would compete for CPU time with the client that was just answered.
+    if (onTaken?.(changes) === true) await new Promise<void>((goOn) => time.soon(goOn));
     onShare?.(changes);
     if (tunnel !== undefined) await tunnel.follow(this.#intake.peers);
     reconciler.tunnelPlan = tunnel?.plan;
