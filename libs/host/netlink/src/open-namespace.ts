@@ -23,8 +23,6 @@ export type Open = (netns: string) => OpenNamespace | undefined;
 export class OpenNamespace {
   readonly #libc: Libc;
   readonly file: number;
-  /** Identifies the namespace, whose file may be replaced. */
-  readonly inode: number;
   readonly socket: NetlinkSocket;
 
   /** Undefined if there is no network namespace at this path. */
@@ -44,12 +42,16 @@ export class OpenNamespace {
     this.#libc = libc;
     this.file = openSync(path, 'r');
     try {
-      this.inode = fstatSync(this.file).ino;
       this.socket = this.inside(() => new NetlinkSocket(libc, NETLINK.ROUTE));
     } catch (thrown) {
       closeSync(this.file);
       throw thrown;
     }
+  }
+
+  /** Identifies the namespace, whose file may be replaced. */
+  get inode(): number {
+    return fstatSync(this.file).ino;
   }
 
   close(): void {

@@ -2,7 +2,7 @@
 // up to a limit, are in the error's facts.
 
 import { SkeinError } from '@skein/contracts';
-import type { z } from 'zod';
+import * as z from 'zod';
 import { faultWords } from './fault-words';
 
 interface Fault {
@@ -12,6 +12,8 @@ interface Fault {
 type Issue = z.core.$ZodIssue;
 
 const maxFaults = 10;
+/** A schema is compiled when it is first used, since a process uses few of them. */
+const compiled = new WeakMap<z.ZodType, z.ZodType>();
 
 /** Returns the parsed body. Throws `invalid_request`. */
 export function parseBody<S extends z.ZodType>(
@@ -26,8 +28,9 @@ export function parseBody<S extends z.ZodType>(
 
 /** Recursive schemas recurse as deeply as the body is nested, which may exceed the stack. */
 function parse<S extends z.ZodType>(schema: S, body: unknown, what: string) {
+  if (!compiled.has(schema)) compiled.set(schema, z.compile(schema));
   try {
-    return schema.safeParse(body);
+    return (compiled.get(schema) as S).safeParse(body);
   } catch (thrown) {
     if (!(thrown instanceof RangeError)) throw thrown;
     throw new SkeinError('invalid_request', `${what}: nested too deeply`, { cause: thrown });

@@ -18,6 +18,10 @@ import {
   type NetworkRecord,
 } from '@skein/contracts';
 import type { CommittedState, ServiceState, StateChange } from '@skein/share';
+import * as z from 'zod';
+
+/** Compiled, since most records are endpoints. */
+const endpointParser = z.compile(storedEndpointSchema);
 
 interface Written {
   /** The record's modRevision in the store. */
@@ -84,9 +88,7 @@ function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
       return { kind: 'host', id: key.hostId, record };
     }
     case 'endpoint': {
-      const record = gone
-        ? null
-        : { ...storedEndpointSchema.parse(JSON.parse(kv.value)), revision };
+      const record = gone ? null : { ...endpointParser.parse(JSON.parse(kv.value)), revision };
       return { kind: 'endpoint', id: key.endpointId, record };
     }
     case 'address':
