@@ -18,6 +18,7 @@ import { NamespaceFiles, type KernelSettings } from './namespace-files';
 import type { Answer, Call } from './netlink-kernel';
 import { endConnections, listOpenings } from './open-connections';
 import { OpenNamespace, type Open } from './open-namespace';
+import { beginTurn } from './pause';
 import { readDevices } from './read-devices';
 import { readFlows } from './read-flows';
 import { Translations } from './translations';
@@ -112,6 +113,7 @@ async function answer(call: Call): Promise<unknown> {
 }
 
 parentPort?.on('message', ({ id, call }: { id: number; call: Call }) => {
+  beginTurn();
   answer(call).then(
     (result) => parentPort?.postMessage({ id, result: JSON.stringify(result) } satisfies Answer),
     (thrown: Error) => parentPort?.postMessage({ id, error: thrown.message } satisfies Answer),

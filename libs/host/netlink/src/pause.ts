@@ -6,8 +6,13 @@ import { setImmediate } from 'node:timers/promises';
 const turnMs = 4;
 let turnStartMs = 0;
 
+/** A new call has a whole turn. */
+export function beginTurn(): void {
+  turnStartMs = performance.now();
+}
+
 export async function pause(): Promise<void> {
   if (performance.now() - turnStartMs < turnMs) return;
   await setImmediate();
-  turnStartMs = performance.now();
+  beginTurn();
 }

@@ -177,11 +177,12 @@ export class ServedSubject<C extends Contract> implements Serving {
     const { subject } = message;
     const { stats, logger, observed, contract } = this.#options;
     stats.count(elapsedMs, error && `${error.code}: ${error.message}`);
+    observed.by?.answered(`${contract.service}.${contract.verb}`, elapsedMs, error?.code ?? 'ok');
+    if (logger.isLevelEnabled?.('debug') === false) return;
     const ms = Math.round(elapsedMs * 10) / 10;
     const code = error === undefined ? {} : { code: error.code };
     const facts = { requestId, ...alsoForOf(message), subject, ms, ...code };
     logger.debug(facts, 'answered');
-    observed.by?.answered(`${contract.service}.${contract.verb}`, elapsedMs, error?.code ?? 'ok');
   }
 
   #encode(reply: ReplyOf<C>): Uint8Array {
