@@ -50,11 +50,15 @@ export class Faults {
     const agent = `agent-${host}`;
     if (kind === 'rotate the key and kill the agent') await this.rotate([host]);
     const isDead = deadMs > 0 || /agent|reboot/.test(kind);
+    const formerBoot = kind === 'reboot' ? await this.#bootOf(host) : undefined;
     if (isDead) await this.world.kill(agent);
     await this.#damage(kind, host);
     await delay(deadMs);
     if (isDead) await this.world.start(agent);
-    if (kind === 'reboot') await this.scene.startContainer(host);
+    if (formerBoot !== undefined) {
+      await this.#untilRegistered(host, formerBoot);
+      await this.scene.startContainer(host);
+    }
     if (kind !== 'restore a backup') return;
     await this.#untilMerged();
     // A second restore of the same file would repeat the revisions of the first.
@@ -135,6 +139,18 @@ export class Faults {
       '--yes',
     );
     await this.world.start(manager);
+  }
+
+  async #bootOf(host: Host): Promise<string> {
+    return (await this.scene.ask<{ bootId: string }>('GET', `/v1/hosts/${host}`)).bootId;
+  }
+
+  /** An endpoint that is attached earlier belongs to the former boot, and is removed with it. */
+  async #untilRegistered(host: Host, formerBoot: string): Promise<void> {
+    const [fault] = await until(patienceMs, async () =>
+      (await this.#bootOf(host)) === formerBoot ? [`${host} has not registered its new boot`] : [],
+    );
+    if (fault !== undefined) throw new Error(fault);
   }
 
   async #untilMerged(): Promise<void> {
