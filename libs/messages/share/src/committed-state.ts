@@ -16,7 +16,7 @@ import { ServiceShares } from './service-shares';
 import type { ServiceState } from './service-state';
 import { SitePeers } from './site-peers';
 import { TouchedByHost, type Touched } from './touched';
-import { usesTunnel } from './tunnel';
+import { isProtected, usesTunnel } from './tunnel';
 
 export class CommittedState<
   Network extends NetworkFact = NetworkFact,
@@ -98,7 +98,7 @@ export class CommittedState<
   wouldOpen(hostId: string): boolean {
     if (this.#hosts.get(hostId)?.isEarly !== true) return false;
     const networks = [...this.networksOf(hostId)].flatMap((id) => this.network(id) ?? []);
-    return networks.some((network) => usesTunnel(network) || network.policy === 'deny');
+    return networks.some(isProtected);
   }
 
   /** The endpoint with this name or alias. */
