@@ -38,6 +38,9 @@ interface Spoilt {
 type Spoil = (draft: Draft, random: Random, memory: Memory) => Spoilt;
 
 export const maxBodyBytes = 1_048_576;
+const maxBodyBytesWithoutToken = 32_768;
+const bodyLimitOf = ({ role }: Operation): number =>
+  role === '' ? maxBodyBytesWithoutToken : maxBodyBytes;
 const refused = [400];
 const roles = ['viewer', 'operator', 'admin'];
 
@@ -103,6 +106,10 @@ export class Planner {
     const contentType = spoilt.contentType === undefined ? 'application/json' : spoilt.contentType;
     const authorization = spoilt.authorization ?? this.#authorization(caller);
     const isAsDrafted = spoilt.path === undefined && spoilt.text === undefined;
+    const isInvalid = isAsDrafted && spoilt.method === undefined && !isDescribed(draft);
+    const demand = spoilt.demand ?? (isInvalid ? refused : undefined);
+    // The size of a body is checked before its content.
+    const isTooLarge = Buffer.byteLength(body ?? '') > bodyLimitOf(operation);
     return {
       kind,
       method: spoilt.method ?? operation.method,
@@ -114,9 +121,7 @@ export class Planner {
         ...spoilt.headers,
       },
       body,
-      demand:
-        spoilt.demand ??
-        (isAsDrafted && spoilt.method === undefined && !isDescribed(draft) ? refused : undefined),
+      demand: demand === refused && isTooLarge ? [413] : demand,
     };
   }
 
@@ -169,11 +174,12 @@ function mediaType(draft: Draft, random: Random): Spoilt {
 
 function large(draft: Draft, random: Random): Spoilt {
   if (!readsBody(draft)) return oddHeader(draft, random);
-  const over = random.pick([1, 4_096, maxBodyBytes]);
-  const text = `{"name":"${'x'.repeat(maxBodyBytes)}"}`.slice(0, maxBodyBytes + over);
+  const limit = bodyLimitOf(draft.operation);
+  const over = random.pick([1, 4_096, limit]);
+  const text = `{"name":"${'x'.repeat(limit)}"}`.slice(0, limit + over);
   return random.chance(0.5)
-    ? { text: text.padEnd(maxBodyBytes + over, ' '), demand: [413] }
-    : { text: text.slice(0, maxBodyBytes - 2) + '"}', demand: refused };
+    ? { text: text.padEnd(limit + over, ' '), demand: [413] }
+    : { text: text.slice(0, limit - 2) + '"}', demand: refused };
 }
 
 function oddQuery(draft: Draft, random: Random): Spoilt {

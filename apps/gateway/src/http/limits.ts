@@ -12,6 +12,9 @@ const windowMs = 1_000;
 /** Number of callers that are counted at the same time; the least recently active are dropped first. */
 const maxCounted = 5_000;
 
+const whoIs = (caller: Caller | undefined): string =>
+  caller === undefined || caller.isAnonymous ? 'this address' : 'this token';
+
 export function limitConcurrency(fastify: FastifyInstance): void {
   let running = 0;
   fastify.addHook('onRequest', (_request, reply, done) => {
@@ -36,8 +39,7 @@ export async function limitRates(
     keyGenerator: (request) => request.caller?.id ?? `address/${request.ip}`,
     max: (request) => request.caller?.requestsPerSecond ?? requestsPerSecond,
     errorResponseBuilder: (request, { max }) => {
-      const caller = request.caller === undefined ? 'this address' : 'this token';
-      const message = `Rate limit exceeded: ${caller} is limited to ${max} requests per second`;
+      const message = `Rate limit exceeded: ${whoIs(request.caller)} is limited to ${max} requests per second`;
       return new SkeinError('overloaded', message, { facts: { requestsPerSecond: max } });
     },
     addHeadersOnExceeding: {
@@ -55,7 +57,7 @@ export function demandSize(caller: Caller | undefined, bytes: number): void {
   if (limit === undefined || bytes <= limit) return;
   throw new SkeinError(
     'payload_too_large',
-    `Request body has ${bytes} bytes; this token is limited to ${limit}`,
+    `Request body has ${bytes} bytes; ${whoIs(caller)} is limited to ${limit}`,
     {
       facts: { maxBodyBytes: limit },
     },

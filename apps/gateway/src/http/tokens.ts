@@ -19,6 +19,8 @@ export interface Caller {
   readonly role: Role;
   /** The token is from the gateway's configuration, so it is valid as long as the gateway runs. */
   readonly isConfigured?: true;
+  /** The request needs no token, and the caller is known only by its address. */
+  readonly isAnonymous?: true;
   readonly requestsPerSecond?: number | undefined;
   readonly maxBodyBytes?: number | undefined;
 }
@@ -28,6 +30,7 @@ export const anonymous = (address: string): Caller => ({
   id: `address/${address}`,
   name: address,
   role: 'viewer',
+  isAnonymous: true,
   requestsPerSecond: 100,
   maxBodyBytes: 32_768,
 });
