@@ -113,7 +113,7 @@ export class ClusterController {
       members: [memberExample],
     },
     hasEtag: true,
-    errors: ['precondition_failed', 'no_leader'],
+    errors: ['no_leader'],
   })
   getCluster(_: Input, { ask }: RouteContext) {
     return ask(clusterStatusContract, {}, { timeoutMs: statusTimeoutMs });
@@ -235,7 +235,7 @@ export class ClusterController {
     example: settingsExample,
     hasEtag: true,
     isStill: true,
-    errors: ['precondition_failed', 'no_leader'],
+    errors: ['no_leader'],
   })
   getSettings(_: Input, { ask }: RouteContext) {
     return ask(settingsContract, {});

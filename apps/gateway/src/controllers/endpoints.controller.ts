@@ -222,7 +222,7 @@ export class EndpointsController {
     reply: endpointSchema,
     example: endpointExample,
     hasEtag: true,
-    errors: ['precondition_failed', 'network_not_found', 'endpoint_not_found'],
+    errors: ['network_not_found', 'endpoint_not_found'],
   })
   getEndpoint({ params }: Params<typeof endpointParams>, { ask }: RouteContext) {
     return ask(getEndpointContract, params);

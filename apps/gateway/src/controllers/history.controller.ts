@@ -93,13 +93,7 @@ export class HistoryController {
     reply: addressHistoryContract.reply,
     example: { address: '10.1.0.2', revision: 21, holders: [holdingExample], past: [] },
     hasEtag: true,
-    errors: [
-      'precondition_failed',
-      'address_not_found',
-      'network_not_found',
-      'revision_future',
-      'revision_compacted',
-    ],
+    errors: ['address_not_found', 'network_not_found', 'revision_future', 'revision_compacted'],
   })
   showAddress(
     { params, query: { at, ...rest } }: Params<typeof addressParams> & Query<typeof addressQuery>,

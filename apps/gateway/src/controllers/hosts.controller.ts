@@ -137,7 +137,7 @@ export class HostsController {
     reply: hostSchema,
     example: hostExample,
     hasEtag: true,
-    errors: ['precondition_failed', 'host_not_found'],
+    errors: ['host_not_found'],
   })
   getHost({ params }: OfHost, { ask }: RouteContext) {
     return ask(getHostContract, params);
@@ -241,7 +241,7 @@ export class HostsController {
       networks: [{ id: 'n-3f9a', name: 'web', vni: 1_000_001, endpoints: 2 }],
     },
     hasEtag: true,
-    errors: ['precondition_failed', 'host_not_found'],
+    errors: ['host_not_found'],
   })
   hostNetworks({ params }: OfHost, { ask }: RouteContext) {
     return ask(hostNetworksContract, params);

@@ -161,7 +161,7 @@ export class NetworksController {
     reply: networkSchema,
     example: networkExample,
     hasEtag: true,
-    errors: ['precondition_failed', 'network_not_found'],
+    errors: ['network_not_found'],
   })
   getNetwork({ params }: InNetwork, { ask }: RouteContext) {
     return ask(getNetworkContract, params);
@@ -287,7 +287,7 @@ export class NetworksController {
       holders: [],
     },
     hasEtag: true,
-    errors: ['precondition_failed', 'network_not_found'],
+    errors: ['network_not_found'],
   })
   async networkAddresses({ params, query }: InNetwork & Paged, { ask }: RouteContext) {
     const { networkId, subnets, ...usage } = await ask(usageContract, { ...params, ...query });

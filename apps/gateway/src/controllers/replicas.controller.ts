@@ -53,7 +53,7 @@ export class ReplicasController {
       members: [],
     },
     hasEtag: true,
-    errors: ['member_not_found', 'precondition_failed'],
+    errors: ['member_not_found'],
   })
   getReplica({ params }: OfReplica, { ask }: RouteContext) {
     return ask(replicaStatusContract, {}, { instance: params.replica, timeoutMs: statusTimeoutMs });

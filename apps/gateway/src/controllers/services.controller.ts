@@ -112,7 +112,7 @@ export class ServicesController {
     reply: serviceSchema,
     example: serviceExample,
     hasEtag: true,
-    errors: ['precondition_failed', 'network_not_found', 'service_not_found'],
+    errors: ['network_not_found', 'service_not_found'],
   })
   getService({ params }: Params<typeof serviceParams>, { ask }: RouteContext) {
     return ask(getServiceContract, params);

@@ -24,6 +24,7 @@ const withBody: readonly ErrorCode[] = [
   'payload_too_large',
   'unsupported_media_type',
 ];
+const onEtag: readonly ErrorCode[] = ['precondition_failed'];
 const onPost: readonly ErrorCode[] = [
   'idempotency_key_reused',
   'request_superseded',
@@ -116,13 +117,15 @@ function headersOf(route: TaggedRoute): z.ZodObject {
   return z.object({
     'X-Request-Id': requestId,
     ...(takesKey(route) ? { 'Idempotency-Key': key } : {}),
-    ...(route.errors.includes('precondition_failed') ? { 'If-Match': ifMatch } : {}),
+    ...(errorsOf(route).includes('precondition_failed') ? { 'If-Match': ifMatch } : {}),
   });
 }
 
 export function errorsOf(route: TaggedRoute): ErrorCode[] {
   return [
     ...new Set([
+      // `HeadersInterceptor` compares `If-Match` for every read that has an ETag.
+      ...(route.method === 'GET' && route.hasEtag === true ? onEtag : []),
       ...route.errors,
       ...alwaysPossible,
       // Even a route without a body parses what it gets, and then refuses it.
