@@ -56,17 +56,16 @@ export function factsOf(revision: RevisionEvents): readonly Fact[] {
   return facts;
 }
 
-function readFacts(revision: RevisionEvents): Fact[] {
-  const { at } = revision;
-  const committed = { revision: revision.revision, at };
-  return revision.events
+function readFacts({ revision, at, events }: RevisionEvents): Fact[] {
+  return events
     .flatMap((event) => factOf(event) ?? [])
     .map(({ event, subject, facts }, position) => ({
-      ...committed,
+      revision,
+      at,
       position,
       event,
       subject,
-      body: { ...committed, ...facts },
+      body: { revision, at, ...facts },
     }));
 }
 

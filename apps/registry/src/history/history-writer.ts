@@ -198,13 +198,15 @@ export class HistoryWriter {
     return {
       through: this.#taken,
       opened: opened.map((row) => ({
-        ...row,
         network: this.#nameOf(row.networkId),
+        ...row,
         endpointName: names.get(row.endpointId) ?? row.endpointName,
       })),
       closed,
       named: named.filter(({ endpointId }) => !begun.has(endpointId)),
-      events: facts.map(({ event, ...row }) => ({ ...row, type: `${event.noun}.${event.verb}` })),
+      events: facts.map(({ revision, position, at, event, subject, body }) => {
+        return { revision, position, at, type: `${event.noun}.${event.verb}`, subject, body };
+      }),
     };
   }
 

@@ -131,7 +131,7 @@ function allocateOne(
   if (given.length > 1) given.sort((one, other) => compareAddresses(one.address, other.address));
   const [primary] = given;
   if (primary === undefined) return noAddress(view, index);
-  const mac = assignMac(view, request, { ...position, primary: primary.address });
+  const mac = assignMac(view, request, { context, index, primary: primary.address });
   if (!mac.ok) return mac;
   const addresses = given.map(({ address, pool }) => pool.withPrefix(address));
   return accept({ endpointId: request.endpointId, addresses, mac: mac.reply });

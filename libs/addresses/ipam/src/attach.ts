@@ -58,8 +58,8 @@ export function attach(
     if (view.endpoints.has(id)) continue;
     const named = takeNames(view, { record, before: [], field: `endpoints.${index}.` }, context);
     if (named !== null) return named;
-    const { endpointId: _, ...given } = allocations[index] ?? { endpointId: id };
-    view.endpoints.write(id, { ...record, ...given });
+    const { addresses, mac } = allocations[index] as Allocation;
+    view.endpoints.write(id, Object.assign({}, record, { addresses, mac }));
     gained.push(...gainedNames(view.endpoints.get(id)));
     if (view.endpoints.detachment(id) !== undefined) view.endpoints.writeDetachment(id, null);
   }

@@ -155,20 +155,27 @@ async function readRows(
   names: ReadonlyMap<number, string>,
 ): Promise<KernelObject[]> {
   const floods: KernelObject[] = [];
-  const rows = new Map<string, ForwardingRow>();
+  const rows = new Map<
+    string,
+    { -readonly [Field in keyof ForwardingRow]: ForwardingRow[Field] }
+  >();
   for (const { index, mac, destination } of await socket.list(getRows, parseRow)) {
     const device = names.get(index);
     if (device === undefined) continue;
+    if (destination !== undefined && mac === floodMac) {
+      floods.push({ kind: 'flood', netns, device, destination });
+      continue;
+    }
     const row = rows.get(mac) ?? { kind: 'fdb', netns, mac, port: null };
-    if (destination === undefined) rows.set(mac, { ...row, port: device });
-    else if (mac === floodMac) floods.push({ kind: 'flood', netns, device, destination });
+    rows.set(mac, row);
+    if (destination === undefined) row.port = device;
     else if (row.tunnel !== undefined && row.tunnel.device !== device) {
-      rows.set(mac, { ...row, otherDevices: [...(row.otherDevices ?? []), device] });
+      row.otherDevices = [...(row.otherDevices ?? []), device];
     } else {
       const earlier = row.tunnel?.destination ?? destination;
       // A list that changes while it is read may have a row twice.
       const all = earlier === destination ? destination : `${earlier}, ${destination}`;
-      rows.set(mac, { ...row, tunnel: { device, destination: all } });
+      row.tunnel = { device, destination: all };
     }
   }
   return floods.concat([...rows.values()]);

@@ -126,10 +126,10 @@ export function parseNeighbor(body: Buffer): FoundNeighbor | undefined {
 /** The rows of VXLAN devices, and the static ones of bridges: not learned ones, nor those for the ports' own addresses. */
 export function parseRow(body: Buffer): FoundRow | undefined {
   const found = new Attributes(body, ndmsgBytes);
-  const row = { index: numberAt(body, 4, 4), mac: found.mac(NDA.LLADDR) ?? '' };
+  const [index, mac] = [numberAt(body, 4, 4), found.mac(NDA.LLADDR) ?? ''];
   if (found.bytes(NDA.MASTER) !== undefined) {
-    return numberAt(body, 8, 2) === NUD.NOARP ? row : undefined;
+    return numberAt(body, 8, 2) === NUD.NOARP ? { index, mac } : undefined;
   }
   const destination = destinationIn(found);
-  return destination === undefined ? undefined : { ...row, destination };
+  return destination === undefined ? undefined : { index, mac, destination };
 }

@@ -18,18 +18,20 @@ import { emptyShare, type Share, type ShareDelta, type SharedRule } from './fact
 import type { SharedEndpoint, SharedHost, SharedNetwork, SharedService } from './facts';
 import type { TunnelPeer } from './tunnel';
 
-interface Kept<Item> {
-  readonly item: Item;
-  readonly hash: Hash;
+/** The items of one kind, by id. */
+class Items<Item extends { readonly id: string }> extends Map<string, Item> {
+  constructor(readonly hashOf: (item: Item) => Hash) {
+    super();
+  }
 }
 
 export class KeptShare {
-  readonly #hosts = new Map<string, Kept<SharedHost>>();
-  readonly #peers = new Map<string, Kept<TunnelPeer>>();
-  readonly #networks = new Map<string, Kept<SharedNetwork>>();
-  readonly #endpoints = new Map<string, Kept<SharedEndpoint>>();
-  readonly #services = new Map<string, Kept<SharedService>>();
-  readonly #rules = new Map<string, Kept<SharedRule>>();
+  readonly #hosts = new Items<SharedHost>(hashHost);
+  readonly #peers = new Items<TunnelPeer>(hashPeer);
+  readonly #networks = new Items<SharedNetwork>(hashNetwork);
+  readonly #endpoints = new Items<SharedEndpoint>(hashEndpoint);
+  readonly #services = new Items<SharedService>(hashService);
+  readonly #rules = new Items<SharedRule>(hashRule);
   /** Number of endpoints by network and host. */
   readonly #counts = new Map<string, number>();
   #participation = 0;
@@ -50,27 +52,27 @@ export class KeptShare {
   }
 
   host(id: string): SharedHost | undefined {
-    return this.#hosts.get(id)?.item;
+    return this.#hosts.get(id);
   }
 
   peer(id: string): TunnelPeer | undefined {
-    return this.#peers.get(id)?.item;
+    return this.#peers.get(id);
   }
 
   network(id: string): SharedNetwork | undefined {
-    return this.#networks.get(id)?.item;
+    return this.#networks.get(id);
   }
 
   endpoint(id: string): SharedEndpoint | undefined {
-    return this.#endpoints.get(id)?.item;
+    return this.#endpoints.get(id);
   }
 
   service(id: string): SharedService | undefined {
-    return this.#services.get(id)?.item;
+    return this.#services.get(id);
   }
 
   rule(id: string): SharedRule | undefined {
-    return this.#rules.get(id)?.item;
+    return this.#rules.get(id);
   }
 
   replace(share: Share): void {
@@ -97,24 +99,24 @@ export class KeptShare {
   }
 
   toShare(): Share {
-    const services = [...this.#services.values()].map((kept) => kept.item);
-    const rules = [...this.#rules.values()].map((kept) => kept.item);
+    const services = [...this.#services.values()];
+    const rules = [...this.#rules.values()];
     return {
-      hosts: [...this.#hosts.values()].map((kept) => kept.item),
-      ...(this.#peers.size > 0 && { peers: [...this.#peers.values()].map((kept) => kept.item) }),
-      networks: [...this.#networks.values()].map((kept) => kept.item),
-      endpoints: [...this.#endpoints.values()].map((kept) => kept.item),
+      hosts: [...this.#hosts.values()],
+      ...(this.#peers.size > 0 && { peers: [...this.#peers.values()] }),
+      networks: [...this.#networks.values()],
+      endpoints: [...this.#endpoints.values()],
       ...(services.length === 0 ? {} : { services }),
       ...(rules.length === 0 ? {} : { rules }),
     };
   }
 
   #put(share: Share): void {
-    for (const item of share.hosts) this.#keep(this.#hosts, item, hashHost(item));
-    for (const item of share.peers ?? []) this.#keep(this.#peers, item, hashPeer(item));
-    for (const item of share.networks) this.#keep(this.#networks, item, hashNetwork(item));
-    for (const item of share.services ?? []) this.#keep(this.#services, item, hashService(item));
-    for (const item of share.rules ?? []) this.#keep(this.#rules, item, hashRule(item));
+    for (const item of share.hosts) this.#keep(this.#hosts, item);
+    for (const item of share.peers ?? []) this.#keep(this.#peers, item);
+    for (const item of share.networks) this.#keep(this.#networks, item);
+    for (const item of share.services ?? []) this.#keep(this.#services, item);
+    for (const item of share.rules ?? []) this.#keep(this.#rules, item);
     for (const item of share.endpoints) {
       const known = this.endpoint(item.id);
       // An endpoint that stays where it is changes no participation, even if it is the only one there.
@@ -122,7 +124,7 @@ export class KeptShare {
         this.#dropEndpoint(item.id);
         this.#count(item, 1);
       }
-      this.#keep(this.#endpoints, item, hashEndpoint(item));
+      this.#keep(this.#endpoints, item);
     }
   }
 
@@ -141,20 +143,16 @@ export class KeptShare {
     if (count === 0 || (count === 1 && by === 1)) this.#participation += 1;
   }
 
-  #keep<Item extends { readonly id: string }>(
-    items: Map<string, Kept<Item>>,
-    item: Item,
-    hash: Hash,
-  ): void {
+  #keep<Item extends { readonly id: string }>(items: Items<Item>, item: Item): void {
     this.#drop(items, item.id);
-    items.set(item.id, { item, hash });
-    this.#sum = addHash(this.#sum, hash);
+    items.set(item.id, item);
+    this.#sum = addHash(this.#sum, items.hashOf(item));
   }
 
-  #drop<Item>(items: Map<string, Kept<Item>>, id: string): void {
+  #drop<Item extends { readonly id: string }>(items: Items<Item>, id: string): void {
     const known = items.get(id);
     if (known === undefined) return;
     items.delete(id);
-    this.#sum = subtractHash(this.#sum, known.hash);
+    this.#sum = subtractHash(this.#sum, items.hashOf(known));
   }
 }

@@ -202,8 +202,8 @@ export function attachCommand(
   return {
     kind: 'attach',
     endpoints: plans.map((plan) => ({
-      ...allocationRequest(plan),
       record: draftOf(plan, network.id, cause),
+      ...allocationRequest(plan),
     })),
     ...(once === undefined ? {} : { once: once.key }),
     conditions,

@@ -117,8 +117,8 @@ export class Attachments {
         );
         return current.map((plan, at) => {
           const { addresses = [], mac = '' } = allocations[at] ?? {};
-          const made = { ...draftOf(plan, network.id, cause), addresses, mac, revision };
-          return view.state.endpoint(plan.id) ?? made;
+          const made = () => ({ revision, addresses, mac, ...draftOf(plan, network.id, cause) });
+          return view.state.endpoint(plan.id) ?? made();
         });
       } catch (thrown) {
         const { code, facts } = SkeinError.from(thrown);

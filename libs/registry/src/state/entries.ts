@@ -88,7 +88,7 @@ function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
       return { kind: 'host', id: key.hostId, record };
     }
     case 'endpoint': {
-      const record = gone ? null : { ...endpointParser.parse(JSON.parse(kv.value)), revision };
+      const record = gone ? null : { revision, ...endpointParser.parse(JSON.parse(kv.value)) };
       return { kind: 'endpoint', id: key.endpointId, record };
     }
     case 'address':
