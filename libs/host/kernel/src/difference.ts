@@ -182,7 +182,8 @@ function ofRow(wanted: ForwardingRow, found: ForwardingRow): Difference | null {
 
 /** The VXLAN devices that have a row for the MAC, other than the wanted one. */
 export function staleDevices(wanted: ForwardingRow, found: ForwardingRow | undefined): string[] {
-  const devices = [found?.tunnel?.device ?? [], found?.otherDevices ?? []].flat();
+  const { tunnel, otherDevices = [] } = found ?? {};
+  const devices = tunnel === undefined ? otherDevices : [tunnel.device, ...otherDevices];
   return devices.filter((device) => device !== wanted.tunnel?.device);
 }
 

@@ -1,6 +1,7 @@
 // What one namespace should have, and where the kernel may differ from that.
 
 import { diff, type ObjectsByKey } from './diff';
+import { differenceOf } from './difference';
 import type { Change } from './kernel';
 import { keyOf } from './keys';
 import type { KernelObject } from './objects';
@@ -50,18 +51,25 @@ export class NamespaceState {
     if (earlier.length === 0) this.#earlier.delete(key);
   }
 
-  /** Takes everything that was read from the namespace, so that the next changes compare all keys. */
+  /** Takes everything that was read from the namespace, and keeps what differs for the next changes. */
   observe(objects: readonly KernelObject[], ownership: Ownership): void {
-    this.#found = new Map();
-    for (const key of this.#wanted.keys()) this.#found.set(key, undefined);
+    const foundFor = new Map<KernelObject, KernelObject>();
+    const unwanted = new Map<string, KernelObject>();
     for (const object of objects) {
       const key = keyOf(object);
-      if (this.#wanted.has(key)) this.#found.set(key, object);
+      const wanted = this.#wanted.get(key);
+      if (wanted !== undefined) foundFor.set(wanted, object);
       else {
         const purpose = ownership(object, objects);
-        if (purpose !== null) this.#found.set(key, { ...object, purpose });
+        if (purpose !== null) unwanted.set(key, { ...object, purpose });
       }
     }
+    this.#found = new Map();
+    for (const [key, wanted] of this.#wanted) {
+      const found = foundFor.get(wanted);
+      if (found === undefined || differenceOf(wanted, found) !== null) this.#found.set(key, found);
+    }
+    for (const [key, object] of unwanted) this.#found.set(key, object);
   }
 
   changes(): Change[] {

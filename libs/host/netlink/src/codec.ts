@@ -82,16 +82,22 @@ export const macAttribute = (type: number, value: string): Buffer =>
   attribute(type, Buffer.from(mac(value).replaceAll(':', ''), 'hex'));
 
 export const ipText = (bytes: Buffer): string =>
-  bytes.length === 4 ? bytes.join('.') : formatAddress(addressFromBytes(bytes));
+  bytes.length === 4
+    ? `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`
+    : formatAddress(addressFromBytes(bytes));
 
 export const familyOf = (ip: string): number => (ip.includes(':') ? AF.INET6 : AF.INET);
 
-export function encode({ type, flags = 0, parts }: Request, sequence: number): Buffer[] {
-  const size = parts.reduce((sum, part) => sum + part.length, headerBytes);
-  return [
-    struct([4, size], [2, type], [2, flags | NLM_F_REQUEST], [4, sequence], [4, 0]),
-    ...parts,
-  ];
+/** One datagram with all requests, numbered from `firstSequence` on. */
+export function encode(requests: readonly Request[], firstSequence: number): Buffer {
+  const all: Buffer[] = [];
+  for (const [at, { type, flags = 0, parts }] of requests.entries()) {
+    const size = parts.reduce((sum, part) => sum + part.length, headerBytes);
+    const sequence = firstSequence + at;
+    all.push(struct([4, size], [2, type], [2, flags | NLM_F_REQUEST], [4, sequence], [4, 0]));
+    for (const part of parts) all.push(part);
+  }
+  return Buffer.concat(all);
 }
 
 export function* messagesIn(datagram: Buffer): Generator<Message> {
@@ -117,6 +123,10 @@ export class Attributes {
       this.#offsets[numberAt(bytes, at + 2, 2) & NLA_TYPE_MASK] = at;
       at += aligned(Math.max(4, numberAt(bytes, at, 2)));
     }
+  }
+
+  has(type: number): boolean {
+    return this.#offsets[type] !== undefined;
   }
 
   bytes(type: number): Buffer | undefined {
@@ -161,6 +171,11 @@ export class Attributes {
   }
 
   mac(type: number): string | undefined {
-    return this.bytes(type)?.reduce((text, byte) => `${text}${text && ':'}${hexDigits[byte]}`, '');
+    const at = this.#offsets[type];
+    if (at === undefined) return undefined;
+    const end = at + numberAt(this.#bytes, at, 2);
+    const digits = [];
+    for (let next = at + 4; next < end; next += 1) digits.push(hexDigits[this.#bytes[next] ?? 0]);
+    return digits.join(':');
   }
 }

@@ -119,7 +119,7 @@ export class NetlinkSocket {
   }
 
   #send(requests: readonly Request[], firstSequence = 0): void {
-    const bytes = Buffer.concat(requests.flatMap((each, at) => encode(each, firstSequence + at)));
+    const bytes = encode(requests, firstSequence);
     const libc = this.#libc;
     const to = [kernelAddress, kernelAddress.length] as const;
     check(libc, 'sendto', libc.sendto(this.descriptor, bytes, bytes.length, 0, ...to));
