@@ -43,8 +43,8 @@ export function registerBenchCommands(program: SkeinCommand): void {
     .addOption(
       new Option(
         '--build <folder>',
-        'addresses: also measure Skein from this clone, which must be set up, for a ratio',
-      ).conflicts('store'),
+        'addresses, store: also measure Skein from this clone, which must be set up, for a ratio',
+      ).conflicts(['store', 'vs']),
     )
     .option('--quick', 'make a short run as a check')
     .option('--only <groups>', 'of puts,gets,… or attaches,keyed,batches,…: see below', commas)

@@ -1,4 +1,4 @@
-// Runs all measurements of the store. Each round measures Skein and then its peer, so that other load on the machine affects both. Runs as
+// Runs all measurements of the store. Each round measures Skein and its peer, in changing order, so that other load on the machine affects both. Runs as
 // the first process in private namespaces.
 
 import { join } from 'node:path';
@@ -16,6 +16,7 @@ import {
 import { describeMachine, type Machine } from './machine';
 import type { Peer } from './peer';
 import type { BenchPlan, Group } from './plan';
+import { ofPairs } from './ratio';
 import { SkeinPeer } from './skein-peer';
 import type { Spread } from './spread';
 import { measureWatches, watcherCounts, watchMeasures } from './watch-figure';
@@ -24,6 +25,8 @@ import type { WorldSettings } from './world-settings';
 export interface StoreTask {
   /** Path of the etcd program; null: measure only Skein. */
   readonly etcd: string | null;
+  /** Another clone, whose managers are the peer instead. The client is the same for both. */
+  readonly build?: string | undefined;
   readonly plan: BenchPlan;
 }
 
@@ -36,7 +39,7 @@ export interface StoreRow extends FigureRow {
 
 export interface BenchReport {
   readonly what: 'store';
-  readonly peer: 'etcd' | null;
+  readonly peer: 'etcd' | 'build' | null;
   readonly machine: Machine;
   readonly plan: BenchPlan;
   readonly rows: readonly StoreRow[];
@@ -56,14 +59,14 @@ export class StoreBench {
   ) {}
 
   async run(): Promise<BenchReport> {
-    const { dataDir, natsServer, etcd, plan } = this.settings;
+    const { dataDir, natsServer, etcd, build, plan } = this.settings;
     const machine = describeMachine({ folder: dataDir, natsServer, etcd });
     if (this.has('puts', 'gets', 'transactions', 'watches')) await this.calls();
     if (this.has('failover')) await this.failover();
     if (this.has('keys')) await this.keys();
     return {
       what: 'store',
-      peer: etcd === null ? null : 'etcd',
+      peer: build !== undefined ? 'build' : etcd === null ? null : 'etcd',
       machine,
       plan,
       rows: this.rows,
@@ -123,7 +126,8 @@ export class StoreBench {
 
   /** Peers that are measured at the same time. Both ways to Skein lead to the same managers. */
   private together(): Peer[] {
-    const { etcd, plan } = this.settings;
+    const { etcd, build, plan } = this.settings;
+    if (build !== undefined) return [this.skein(false), this.other(build)];
     if (etcd === null) return [this.skein(false)];
     if (!plan.withEtcdApi) return [this.skein(false), this.etcd(etcd)];
     const skein = this.skein(true);
@@ -132,8 +136,9 @@ export class StoreBench {
 
   /** Peers that are measured one after the other. */
   private makers(): (() => Peer)[] {
-    const { etcd, plan } = this.settings;
+    const { etcd, build, plan } = this.settings;
     const skein = (): Peer => this.skein(false);
+    if (build !== undefined) return [skein, () => this.other(build)];
     if (etcd === null) return [skein];
     if (!plan.withEtcdApi) return [skein, () => this.etcd(etcd)];
     return [skein, () => new EtcdApiPeer(this.skein(true)), () => this.etcd(etcd)];
@@ -145,6 +150,11 @@ export class StoreBench {
       ...{ home, natsServer, profileDir, etcdApi },
       dataDir: join(dataDir, 'skein'),
     });
+  }
+
+  private other(home: string): SkeinPeer {
+    const { dataDir, natsServer } = this.settings;
+    return new SkeinPeer({ name: 'build', home, natsServer, dataDir: join(dataDir, 'build') });
   }
 
   private etcd(program: string): EtcdPeer {
@@ -167,7 +177,7 @@ export class StoreBench {
     measure: (peer: Peer) => Promise<Sample>,
   ): Promise<void> {
     for (let round = 1; round <= this.settings.plan.rounds; round += 1) {
-      for (const peer of peers) {
+      for (const peer of round % 2 === 0 ? peers.toReversed() : peers) {
         const sample = await measure(peer);
         this.keep(head.figure, peer.name, sample);
         this.progress(
@@ -204,9 +214,16 @@ export class StoreBench {
     head: { readonly figure: string; readonly title: string },
     measures: readonly Measure[],
   ): void {
-    const { skein = [], etcd = [], 'skein-etcd-api': api = [] } = this.samples[head.figure] ?? {};
+    const samples = this.samples[head.figure] ?? {};
+    const { skein = [], etcd = [], build, 'skein-etcd-api': api = [] } = samples;
     const throughApi = rowsOf(head, measures, { skein: api, peer: etcd });
-    const rows = rowsOf(head, measures, { skein, peer: etcd }).map((row, at) => ({
+    // The goals are ratios to etcd.
+    const withoutGoals = measures.map(({ name, unit }) => ({ name, unit }));
+    const compared =
+      build === undefined
+        ? rowsOf(head, measures, { skein, peer: etcd })
+        : rowsOf(head, withoutGoals, { skein, peer: build }, ofPairs);
+    const rows = compared.map((row, at) => ({
       ...row,
       etcdApi: throughApi[at]?.skein ?? null,
       etcdApiRatio: throughApi[at]?.ratio ?? null,

@@ -19,7 +19,7 @@ export interface Memory {
 }
 
 export interface Peer {
-  readonly name: 'skein' | 'skein-etcd-api' | 'etcd';
+  readonly name: 'skein' | 'skein-etcd-api' | 'etcd' | 'build';
   readonly members: readonly string[];
   /** Starts the members and what they need; resolves when writes succeed. */
   start(): Promise<void>;

@@ -22,6 +22,8 @@ import { cpuMsOf, memoryOfAll } from './processes';
 export interface SkeinPeerOptions {
   /** The clone's root. The managers run from its `dist` folder. */
   readonly home: string;
+  /** `build`: the managers of another clone, which run beside those of this one. */
+  readonly name?: 'skein' | 'build';
   readonly dataDir: string;
   readonly natsServer: string;
   /** The managers also answer the etcd API, which takes some memory. */
@@ -30,13 +32,13 @@ export interface SkeinPeerOptions {
   readonly profileDir?: string | undefined;
 }
 
-const natsPort = 4222;
+const natsPorts = { skein: 4222, build: 4223 } as const;
 /** The first manager's. */
 const etcdPort = 2379;
 const wholeTimeoutMs = 60_000;
 
 export class SkeinPeer implements Peer {
-  readonly name = 'skein';
+  readonly name: 'skein' | 'build';
   readonly members = ['m1', 'm2', 'm3'];
   private readonly layout: LocalLayout;
   private readonly processes = new Map<string, ServiceProcess>();
@@ -46,10 +48,11 @@ export class SkeinPeer implements Peer {
   private stopped: Promise<void> | undefined;
 
   constructor(private readonly options: SkeinPeerOptions) {
+    this.name = options.name ?? 'skein';
     const layout = createLayout({ managers: this.members.length, hosts: 0 });
     this.layout = {
       ...layout,
-      natsUrl: `nats://127.0.0.1:${natsPort}`,
+      natsUrl: `nats://127.0.0.1:${natsPorts[this.name]}`,
       ...(options.etcdApi === true ? { etcdPort } : {}),
     };
   }
@@ -74,7 +77,7 @@ export class SkeinPeer implements Peer {
     for (const folder of ['logs', ...this.members]) {
       mkdirSync(join(dataDir, folder), { recursive: true });
     }
-    await writeNatsFiles(this.layout, dataDir, natsPort);
+    await writeNatsFiles(this.layout, dataDir, natsPorts[this.name]);
     const specs = processList({ layout: this.layout, home, dataDir, natsServer, httpFd: 0 });
     for (const spec of specs) {
       const isManager = spec.name.startsWith('consensus-');

@@ -22,7 +22,7 @@ export async function bench(
     const message = `skein bench ${what} does not compare external stores`;
     throw new SkeinError('invalid_request', message, { field: 'store' });
   }
-  if (options['build'] !== undefined && what !== 'addresses') {
+  if (options['build'] !== undefined && what !== 'addresses' && what !== 'store') {
     const message = `skein bench ${what} does not compare builds`;
     throw new SkeinError('invalid_request', message, { field: 'build' });
   }

@@ -31,7 +31,7 @@ export interface BenchOptions {
 }
 
 export async function benchStore(options: BenchOptions): Promise<void> {
-  const { home, path, json, vs, profile } = options;
+  const { home, path, json, vs, build, profile } = options;
   if (vs !== undefined && vs !== 'etcd') {
     throw new SkeinError('invalid_request', `'${vs}' is not a store: expected 'etcd'`, {
       field: 'vs',
@@ -53,6 +53,7 @@ export async function benchStore(options: BenchOptions): Promise<void> {
     plan,
     progress,
     etcd: vs === undefined ? null : await provided('etcd', home),
+    build: build === undefined ? undefined : resolve(build),
     ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
   });
   out.show(report, (shown) => reportText(shown, out));
@@ -68,12 +69,12 @@ function groupOf(name: string): Group {
 function reportText(report: BenchReport, out: Output): string {
   const { machine, plan, peer, rows } = report;
   const line = machineLine(machine);
-  const api = peer === null ? [] : ["skein's etcd API", 'its ratio'];
+  const api = peer === 'etcd' ? ["skein's etcd API", 'its ratio'] : [];
   const shown = out.table(
     ['what', 'measure', 'skein', ...(peer === null ? [] : [peer, 'ratio']), 'goal', '', ...api],
     rows.map((row, at) => [
       ...cells(row, rows[at - 1], peer !== null),
-      ...(peer === null ? [] : apiCells(row)),
+      ...(peer === 'etcd' ? apiCells(row) : []),
     ]),
     'nothing was measured',
   );
