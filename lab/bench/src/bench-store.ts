@@ -1,5 +1,5 @@
-// Runs all measurements of the store. Each round measures Skein and its peer, in changing order, so that other load on the machine affects both. Runs as
-// the first process in private namespaces.
+// Runs all measurements of the store. Each round measures Skein and its peer, in changing order, so that other load on the machine
+// affects both. Runs as the first process in private namespaces.
 
 import { join } from 'node:path';
 import { callFigures, fillKeys, measureCalls, warmUp } from './calls';

@@ -33,8 +33,10 @@ export async function learnPolicy(stage: Stage): Promise<Observation> {
   must(denied === 'b to db', `the denied flows are: ${denied}`);
   await api.patch('/v1/networks/{network}', { policy: 'allow' }, values);
   await stop();
-  // Left alone, the service would be marked as idle some seconds later, while another step compares the store with itself.
-  await api.delete('/v1/networks/{network}/services/{service}', { network, service: 'db' });
+  // On a network with service addresses, db outlives its backend. It would be marked as idle while a later step compares the store.
+  const { services } = await api.get('/v1/networks/{network}', { network });
+  if (services === 'vip')
+    await api.delete('/v1/networks/{network}/services/{service}', { network, service: 'db' });
   return {
     observed: `the audit saw a connect to db and suggested the rule ${names}; with deny, a still connects, b is refused, and the flows list its attempt`,
     facts: { rules: [names], denied },

@@ -82,9 +82,7 @@ export const macAttribute = (type: number, value: string): Buffer =>
   attribute(type, Buffer.from(mac(value).replaceAll(':', ''), 'hex'));
 
 export const ipText = (bytes: Buffer): string =>
-  bytes.length === 4
-    ? `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`
-    : formatAddress(addressFromBytes(bytes));
+  bytes.length === 4 ? bytes.join('.') : formatAddress(addressFromBytes(bytes));
 
 export const familyOf = (ip: string): number => (ip.includes(':') ? AF.INET6 : AF.INET);
 
@@ -123,10 +121,6 @@ export class Attributes {
       this.#offsets[numberAt(bytes, at + 2, 2) & NLA_TYPE_MASK] = at;
       at += aligned(Math.max(4, numberAt(bytes, at, 2)));
     }
-  }
-
-  has(type: number): boolean {
-    return this.#offsets[type] !== undefined;
   }
 
   bytes(type: number): Buffer | undefined {
@@ -171,11 +165,6 @@ export class Attributes {
   }
 
   mac(type: number): string | undefined {
-    const at = this.#offsets[type];
-    if (at === undefined) return undefined;
-    const end = at + numberAt(this.#bytes, at, 2);
-    const digits = [];
-    for (let next = at + 4; next < end; next += 1) digits.push(hexDigits[this.#bytes[next] ?? 0]);
-    return digits.join(':');
+    return this.bytes(type)?.reduce((text, byte) => `${text}${text && ':'}${hexDigits[byte]}`, '');
   }
 }

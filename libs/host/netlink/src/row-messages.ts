@@ -127,7 +127,7 @@ export function parseNeighbor(body: Buffer): FoundNeighbor | undefined {
 export function parseRow(body: Buffer): FoundRow | undefined {
   const found = new Attributes(body, ndmsgBytes);
   const [index, mac] = [numberAt(body, 4, 4), found.mac(NDA.LLADDR) ?? ''];
-  if (found.has(NDA.MASTER)) {
+  if (found.bytes(NDA.MASTER) !== undefined) {
     return numberAt(body, 8, 2) === NUD.NOARP ? { index, mac } : undefined;
   }
   const destination = destinationIn(found);

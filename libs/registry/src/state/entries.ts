@@ -88,6 +88,7 @@ function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
       return { kind: 'host', id: key.hostId, record };
     }
     case 'endpoint': {
+      // The spread comes last: otherwise Node 20 gives each record a hidden class of its own, which slows every reader.
       const record = gone ? null : { revision, ...endpointParser.parse(JSON.parse(kv.value)) };
       return { kind: 'endpoint', id: key.endpointId, record };
     }
