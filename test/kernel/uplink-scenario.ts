@@ -239,13 +239,19 @@ async function entries(): Promise<void> {
 
 /** h2 does not fence, so only the guard of h1 is in the way. It stays closed, since nothing renews it. */
 async function fencing(): Promise<void> {
-  await use(both);
+  observed['fenced, service addresses only'] = await beforeAndAfterFence({ services: 'vip' });
+  observed['fenced'] = await beforeAndAfterFence(both);
+}
+
+async function beforeAndAfterFence(options: Options): Promise<string[][]> {
+  await use(options);
   sh('ip -n a route add 10.1.0.6 via 10.1.0.1');
   const attempts = { routed: ['a', 'b', '10.1.0.6'], outside: ['a', 'lan', '192.0.2.50'] } as const;
   const before = await arrived(attempts);
-  await agents[0]?.program(shareWith({ ...both, onHostLoss: 'fence' }));
-  observed['fenced'] = [before, await arrived(attempts)];
+  await agents[0]?.program(shareWith({ ...options, onHostLoss: 'fence' }));
+  const after = await arrived(attempts);
   sh('ip -n a route del 10.1.0.6');
+  return [before, after];
 }
 
 async function lifeCycle(): Promise<void> {

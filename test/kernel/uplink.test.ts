@@ -105,6 +105,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
 
     it('routes nothing of a silenced endpoint to other hosts (P1) or to the outside', () => {
       expect(seen['fenced']).toEqual([['routed', 'outside'], []]);
+      expect(seen['fenced, service addresses only']).toEqual([['routed'], []]);
     });
 
     it('works while the agents are dead (P4)', () => {

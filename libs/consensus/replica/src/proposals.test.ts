@@ -171,6 +171,17 @@ describe('proposals', () => {
     expect(fate(proposals, large).now).toBe('overloaded');
   });
 
+  it('applies the command of another leader at the same index, not its own', () => {
+    const { proposals, accept, entry, turn } = proposing();
+    fate(proposals, put('own'));
+    turn();
+    fate(proposals, put('of another leader'));
+    turn();
+    accept(0, 1);
+    const committed = { ...entry(1, 2), index: 1 };
+    expect(proposals.commandOf(committed).requests).toEqual([put('of another leader')]);
+  });
+
   it('does not use the reply of another leader’s command at the same index', () => {
     const { proposals, accept, apply, entry, turn } = proposing();
     const told = fate(proposals, put('a'));
