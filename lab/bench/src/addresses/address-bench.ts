@@ -1,6 +1,7 @@
 // Measures the figures of `bench addresses` on clusters with one kind of store, and the processor time of each process.
 
 import { setTimeout as delay } from 'node:timers/promises';
+import { limits } from '@skein/contracts';
 import { Messenger, readCredentials } from '@skein/messaging';
 import type { Sample } from '../figure';
 import { BenchStack, type BenchStackOptions } from '../stack/bench-stack';
@@ -43,12 +44,15 @@ interface NetworkCounts {
 
 export const hosts = ['h1', 'h2', 'h3'];
 const idleMs = 2_000;
+/** Large networks have ranges for this many. */
+const maxNetworks = 32;
 
 export class AddressBench {
   failures = 0;
   private readonly samples = new Map<string, Sample[]>();
   private readonly times = new Map<string, { made: number; ms: Record<string, number> }>();
   private readonly made: { network: string; id: string }[] = [];
+  private attached = { total: 0, inRound: 0 };
   private networks: NetworkCounts = { plain: 0, large: 0 };
   private idleCost: CostRow | undefined;
   private stage: Stage | undefined;
@@ -67,9 +71,17 @@ export class AddressBench {
     return this.stage;
   }
 
+  /** Whether the cluster may be too full for another round, which can be twice as fast as the last. */
+  get isFull(): boolean {
+    const { total, inRound } = this.attached;
+    const isAtLimit = total + 2 * inRound > hosts.length * limits.endpointsOfHost;
+    return isAtLimit || this.networks.plain + this.networks.large >= maxNetworks;
+  }
+
   /** Runs `measure` in a new cluster, since all agents keep checking the endpoints of earlier figures. */
   async inNewCluster(signal: AbortSignal, measure: () => Promise<void>): Promise<void> {
     this.made.length = 0;
+    this.attached = { total: 0, inRound: 0 };
     this.networks = { plain: 0, large: 0 };
     const stack = await BenchStack.start({ ...this.options, hosts: hosts.length }, signal);
     try {
@@ -97,14 +109,20 @@ export class AddressBench {
 
   async attach(callers: number, keyed: boolean): Promise<LoadResult> {
     const network = await this.network();
-    const onMade = (id: string): void => void this.made.push({ network, id });
+    const onMade = (id: string): void => this.noteAttached(network, id);
     return attachLoad(this.stack, { ...this.plan, network, hosts, callers, keyed, onMade });
   }
 
   async batch(size: number): Promise<LoadResult> {
     const network = await this.network();
-    const onMade = (id: string): void => void this.made.push({ network, id });
+    const onMade = (id: string): void => this.noteAttached(network, id);
     return batchLoad(this.stack, { ...this.plan, network, hosts, callers: 4, size, onMade });
+  }
+
+  private noteAttached(network: string, id: string): void {
+    this.made.push({ network, id });
+    this.attached.total += 1;
+    this.attached.inRound += 1;
   }
 
   /** Detaches what was attached before. */
@@ -146,6 +164,7 @@ export class AddressBench {
   }
 
   async measureRound(figure: Measurement, round: number): Promise<void> {
+    this.attached.inRound = 0;
     await figure.prepare?.(this);
     const { result, times } = await this.stack.timesOf(() => figure.run(this));
     const sample = {

@@ -59,18 +59,21 @@ export async function benchAddresses(options: AddressBenchOptions): Promise<Stac
             profileDir: profileDir === undefined ? undefined : join(profileDir, store ?? 'build'),
           });
     for (const figure of figures) {
+      let round = 1;
       const inTurns = async (...benches: AddressBench[]): Promise<void> => {
-        for (let round = 1; round <= plan.rounds; round += 1) {
+        for (; round <= plan.rounds && !benches.some(({ isFull }) => isFull); round += 1) {
           signal.throwIfAborted();
           for (const bench of round % 2 === 0 ? benches.toReversed() : benches)
             await bench.measureRound(figure, round);
         }
       };
-      await own.inNewCluster(signal, () =>
-        peer === undefined || (store !== undefined && figure.isLarge === true)
-          ? inTurns(own)
-          : peer.inNewCluster(signal, () => inTurns(own, peer)),
-      );
+      while (round <= plan.rounds) {
+        await own.inNewCluster(signal, () =>
+          peer === undefined || (store !== undefined && figure.isLarge === true)
+            ? inTurns(own)
+            : peer.inNewCluster(signal, () => inTurns(own, peer)),
+        );
+      }
     }
     const rows = figures.flatMap((each) => {
       const samples = { skein: own.samplesOf(each), peer: peer?.samplesOf(each) ?? [] };
