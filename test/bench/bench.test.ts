@@ -48,6 +48,23 @@ describe('skein bench store', () => {
   );
 
   it(
+    'compares with the managers of another clone',
+    async () => {
+      const { code, stdout } = await skein(
+        ...['bench', 'store', '--quick', '--only', 'transactions', '--build', home, '--json'],
+      );
+      expect(code).toBe(0);
+      const { rows } = JSON.parse(stdout) as { rows: object[] };
+      const compared = { peer: expect.objectContaining({ median: expect.any(Number) }) };
+      expect(rows).toContainEqual(
+        expect.objectContaining({ measure: 'rate', ...compared, ratio: expect.any(Number) }),
+      );
+      expect([folders(), processes()]).toEqual([[], []]);
+    },
+    timeoutMs,
+  );
+
+  it(
     'leaves nothing behind when it is killed',
     async () => {
       const command = new SkeinCommand('bench', 'store', '--quick', '--only', 'puts');
