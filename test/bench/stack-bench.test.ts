@@ -95,10 +95,10 @@ describe('skein bench', () => {
     timeoutMs,
   );
 
-  it(
-    'reports an unknown measurement',
-    async () => {
-      const { code, stderr } = await skein('bench', 'addresses', '--quick', '--only', 'gets');
+  it.each(['addresses', 'runtimes'])(
+    '%s: reports an unknown measurement',
+    async (what) => {
+      const { code, stderr } = await skein('bench', what, '--quick', '--only', 'gets');
       expect([code, stderr]).toEqual([2, expect.stringContaining("Measurement 'gets' not found")]);
     },
     timeoutMs,

@@ -12,6 +12,7 @@ export async function benchRuntimesCommand(options: BenchOptions): Promise<void>
     home,
     path,
     rounds: options.rounds ?? (quick ? 2 : 20),
+    only: options.only,
     progress: (text) => stderr.line(text),
   });
   out.show(report, (shown) => textOf(shown, out));

@@ -22,10 +22,14 @@ import { describeMachine, type Machine } from '../machine';
 import { ofPairs } from '../ratio';
 import { interruptible } from '../stack/bench-stack';
 
+const runtimeGroups = ['docker', 'podman', 'containerd'];
+
 export interface RuntimesOptions {
   readonly home: string;
   readonly path: string;
   readonly rounds: number;
+  /** Default: all runtimes. */
+  readonly only?: readonly string[] | undefined;
   readonly progress: (text: string) => void;
 }
 
@@ -53,8 +57,13 @@ const measures: readonly Measure[] = [
   { name: 'start', unit: 'ms', goal: { of: 'ratio', atMost: 1.1 } },
 ];
 
-export function benchRuntimes(options: RuntimesOptions): Promise<RuntimesReport> {
-  const { home, path, rounds, progress } = options;
+export async function benchRuntimes(options: RuntimesOptions): Promise<RuntimesReport> {
+  const { home, path, rounds, only = runtimeGroups, progress } = options;
+  const unknown = only.find((name) => !runtimeGroups.includes(name));
+  if (unknown !== undefined) {
+    const message = `Measurement '${unknown}' not found. Available: ${runtimeGroups.join(', ')}`;
+    throw new SkeinError('invalid_request', message, { field: 'only' });
+  }
   return interruptible<RuntimesReport>(async (signal) => {
     const natsServer = findProgram('nats-server', home, path);
     const machine = describeMachine({ folder: home, natsServer, etcd: null });
@@ -63,7 +72,7 @@ export function benchRuntimes(options: RuntimesOptions): Promise<RuntimesReport>
     let podman: Podman | undefined;
     try {
       const { network } = await skeinOverlay(stack);
-      const runtimes = await dockerRuntimes(stack);
+      const runtimes = only.includes('docker') ? await dockerRuntimes(stack) : [];
       const lacking: Record<string, string> = {};
       const lacksCni = lackingForCni(path);
       if (lacksCni !== null) Object.assign(lacking, { Podman: lacksCni, containerd: lacksCni });
@@ -75,7 +84,8 @@ export function benchRuntimes(options: RuntimesOptions): Promise<RuntimesReport>
           installPlugin(stack, options, ['--network', network, ...installOptions]);
         }
         await done(containerd.startDaemon());
-        runtimes.push(podmanRuntime(podman), containerdRuntime(containerd));
+        if (only.includes('podman')) runtimes.push(podmanRuntime(podman));
+        if (only.includes('containerd')) runtimes.push(containerdRuntime(containerd));
       }
       const rows: FigureRow[] = [];
       for (const runtime of runtimes) {
