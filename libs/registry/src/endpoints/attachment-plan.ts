@@ -19,6 +19,7 @@ import { allowedIn, isProtected } from '@skein/share';
 import { demandEnrolled } from '../hosts/enrolments';
 import type { FreshView } from '../state/fresh-view';
 import type { HostEntry, NetworkEntry } from '../state/entries';
+import { longNameOf } from './described-record';
 import { demandRouting } from './routing-need';
 
 /** An endpoint to attach: the request's specification, with id, name and host. */
@@ -53,6 +54,14 @@ export interface Cause {
 
 export function planned(spec: EndpointSpec, host: HostEntry, id: string, index: number): Planned {
   return { id, name: spec.name ?? `ep-${id.slice(0, 8)}`, spec, host, index };
+}
+
+/** Two ids may begin alike. If that is why the name is taken, gives the endpoints without a name long ones. Otherwise undefined. */
+export function withLongNames(plans: readonly Planned[], taken: unknown): Planned[] | undefined {
+  const isShort = ({ id, name, spec }: Planned): boolean =>
+    spec.name === undefined && name !== longNameOf(id);
+  if (!plans.some((plan) => plan.name === taken && isShort(plan))) return undefined;
+  return plans.map((plan) => (isShort(plan) ? { ...plan, name: longNameOf(plan.id) } : plan));
 }
 
 /** With its allowed addresses in the stored form. */

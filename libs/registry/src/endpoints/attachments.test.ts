@@ -69,6 +69,22 @@ describe('attach', () => {
     expect(endpoints[0]?.name).toBe('ep-00000001');
   });
 
+  it('generates other names for ids that begin alike, also in one request, but never replaces a given name', async () => {
+    const attach = async (endpointIds: string[], fields: object = {}) => {
+      const endpoints = endpointIds.map(() => ({ host: 'h1', ...fields }));
+      const request = { network: 'web', endpoints, endpointIds, waitMs: 0 };
+      const attached = await world.domain.attachments.create(request, context());
+      return attached.endpoints.map(({ name }) => name);
+    };
+    const long = expect.stringMatching(/^ep-[0-9a-f]{12}$/);
+    expect(await attach(['frontend-1'])).toEqual(['ep-frontend']);
+    expect(await attach(['frontend-2'])).toEqual([long]);
+    expect(await attach(['database-1', 'database-2'])).toEqual([long, long]);
+    for (const given of [{ name: 'ep-frontend' }, { aliases: ['ep-frontend'] }]) {
+      expect((await refusalOf(attach(['other'], given))).code).toBe('endpoint_name_taken');
+    }
+  });
+
   it('attaches 2,000 endpoints at once with different addresses, in few commits', async () => {
     const before = world.store.revision;
     const names = Array.from({ length: 2_000 }, (_, index) => `e${index}`);

@@ -30,6 +30,7 @@ import {
   draftOf,
   planned,
   withAllowed,
+  withLongNames,
   type Once,
   type Planned,
 } from './attachment-plan';
@@ -122,6 +123,8 @@ export class Attachments {
         });
       } catch (thrown) {
         const { code, facts } = SkeinError.from(thrown);
+        const renamed = code === 'endpoint_name_taken' && withLongNames(plans, facts['name']);
+        if (renamed) return this.attach(found, renamed, context, once);
         const isRepeated = once !== undefined && facts['key'] === keys.idempotency(once.key.key);
         if (code !== 'precondition_failed' || isRepeated) throw thrown;
         if (attempt === maxAttempts) {

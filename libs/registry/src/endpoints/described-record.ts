@@ -66,5 +66,10 @@ function withoutEmpty<T extends Record<string, object | undefined>>(fields: T): 
 
 /** A renamed container must not keep its former name. */
 export function generatedName({ id, name }: Pick<EndpointRecord, 'id' | 'name'>): string {
-  return name.startsWith('ep-') ? name : `ep-${hashToHex(hashText(id)).slice(0, 12)}`;
+  return name.startsWith('ep-') ? name : longNameOf(id);
+}
+
+/** Depends on the whole id, and is long enough to be unique in a full network. */
+export function longNameOf(id: string): string {
+  return `ep-${hashToHex(hashText(id)).slice(0, 12)}`;
 }
