@@ -51,7 +51,11 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
   async function during(what: string, steps: () => Promise<void>): Promise<Report> {
     const startedAt = performance.now();
     traffic.start();
-    await steps();
+    // Otherwise the traffic of a failed test would go on during the next.
+    await steps().catch(async (thrown: unknown) => {
+      await traffic.stop();
+      throw thrown;
+    });
     const report = await traffic.stop();
     const { pings, ...requests } = report;
     const sum = (counts: number[]) => counts.reduce((total, each) => total + each, 0);

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { HostView } from '@skein/contracts';
 import {
   agentNetnsPrefix,
   type ControlClient,
@@ -11,6 +12,7 @@ import {
 } from '@skein/local-cluster';
 import { resolverSocket } from '@skein/names';
 import type { RunningBuild } from '../compatibility/running-build';
+import { eventually } from '../support/eventually';
 import { hostIds } from './traffic';
 
 const natsPort = 4222;
@@ -26,8 +28,12 @@ export class Runbook {
     await this.#succeeds('cluster', 'status');
   }
 
-  /** Runs `skein doctor` of the currently installed release. */
+  /** Runs `skein doctor` of the currently installed release. An agent is ready a moment before it has its share again. */
   async doctor(): Promise<void> {
+    await eventually(async () => {
+      const { hosts } = (await this.cluster.rest('GET', '/v1/hosts')).body as { hosts: HostView[] };
+      return hosts.every(({ faults = [] }) => faults.length === 0);
+    });
     await this.#succeeds('doctor');
   }
 
