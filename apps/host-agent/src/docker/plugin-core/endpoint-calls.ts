@@ -46,6 +46,9 @@ export function createEndpoint(
   }
   const hasMac = mac !== undefined;
   if (hold !== undefined && (mac === undefined || mac.value === hold.mac)) {
+    // Otherwise two holds would belong to one endpoint of the engine.
+    if (same !== undefined)
+      return refuse('invalid_request', `Docker endpoint ${engineId} was created with other values`);
     const next = { ...hold, engineId };
     known.pluginState.put(next);
     return made(next, mac?.value);

@@ -7,6 +7,8 @@ import { OrphanWatch } from './orphans';
 import { isMethod, readCall, requestSchemas, type Method } from './protocol';
 import { addressRequest, macOf, SimulatedRegistry } from '../../../test/simulated-registry';
 
+/** Its calls create an endpoint again with other values, while its first attach is unfinished. */
+const seed = 254_571_330;
 const pools = ['n1/10.1.0.0/24', 'n2/10.2.0.0/24', 'n2/fd00:2::/64', 'n9/10.9.0.0/24', ''];
 const methods = Object.keys(requestSchemas) as Method[];
 const plain = ['10.1.0.2', '10.1.0.3', '10.2.0.2', 'fd00:2::2', '10.1.0.1', '10.9.0.1', ''];
@@ -81,7 +83,7 @@ describe('the plugin core', () => {
         if (typeof answer === 'string') expect(answer).toMatch(/^[a-z_]+: /);
         return undefined;
       }),
-      { numRuns: 500 },
+      { numRuns: 500, seed },
     );
   });
 
@@ -112,7 +114,7 @@ describe('the plugin core', () => {
         }
         expect(leftAfterCleanup(registry)).toEqual([]);
       }),
-      { numRuns: 300 },
+      { numRuns: 300, seed },
     );
   });
 });
