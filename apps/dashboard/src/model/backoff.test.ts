@@ -2,6 +2,8 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { backoffMs } from './backoff';
 
+fc.configureGlobal({ seed: 1 });
+
 describe('backoff', () => {
   it('doubles up to its limit', () => {
     expect([0, 1, 2, 3, 10, 1_000].map((attempt) => backoffMs(attempt, 1))).toEqual([

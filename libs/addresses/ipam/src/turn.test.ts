@@ -19,6 +19,8 @@ import {
   view,
 } from '../test/turn-fixture';
 
+fc.configureGlobal({ seed: 1 });
+
 beforeEach(reset);
 
 describe('a dynamic address', () => {

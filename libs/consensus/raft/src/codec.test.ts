@@ -10,6 +10,8 @@ import {
 import type { RaftMessage } from './messages';
 import type { LogEntry } from './types';
 
+fc.configureGlobal({ seed: 1 });
+
 const integer = fc.oneof(fc.nat(1000), fc.maxSafeNat());
 const from = fc.string({ minLength: 1, maxLength: 20, unit: 'grapheme' });
 const bytes = fc.uint8Array({ maxLength: 100 });

@@ -6,6 +6,8 @@ import { isJoint, isPlain, leaveJoint, nextConfiguration } from './configuration
 import type { ConfigurationChange } from './inputs';
 import type { Configuration } from './types';
 
+fc.configureGlobal({ seed: 1 });
+
 /** `a b | a c / d > e *`: incoming, outgoing, learners, learnersNext, and `*` for automatic leave. */
 function parse(text: string): Configuration {
   const [, incoming = '', outgoing = '', learners = '', next = '', star] =

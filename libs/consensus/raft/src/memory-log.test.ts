@@ -4,6 +4,8 @@ import fc from 'fast-check';
 import { MemoryLog } from './memory-log';
 import type { LogEntry } from './types';
 
+fc.configureGlobal({ seed: 1 });
+
 const entry = (index: number, term: number, bytes = 0): LogEntry => ({
   index,
   term,

@@ -5,6 +5,8 @@ import fc from 'fast-check';
 import { majorityValue, majorityVote, quorumValue, quorumVote } from './quorum';
 import type { Configuration } from './types';
 
+fc.configureGlobal({ seed: 1 });
+
 const joint = (incoming: string[], outgoing: string[]): Configuration => ({
   incoming,
   outgoing,

@@ -2,6 +2,8 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { epochRandomLimit, nextEpoch } from './epoch';
 
+fc.configureGlobal({ seed: 1 });
+
 const randoms = fc.nat({ max: epochRandomLimit - 1 });
 
 describe('the next epoch', () => {

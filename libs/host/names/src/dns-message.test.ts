@@ -4,6 +4,8 @@ import fc from 'fast-check';
 import { largestQuestionBytes, readMessage, replyTo } from './dns-message';
 import { Zone } from './zone';
 
+fc.configureGlobal({ seed: 1 });
+
 const network = { name: 'web', subnets: [{ cidr: '10.1.0.0/16', gateway: '10.1.0.1' }] };
 const zone = new Zone(
   network,

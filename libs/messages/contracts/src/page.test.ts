@@ -3,6 +3,8 @@ import fc from 'fast-check';
 import { jsonBytes } from './message-size';
 import { pageOf, type Page, type PageRequest } from './page';
 
+fc.configureGlobal({ seed: 1 });
+
 const keyOf = ({ name }: { name: string }): string => name;
 
 function allPages<Item>(read: (request: PageRequest) => Page<Item>, limit: number): Item[][] {

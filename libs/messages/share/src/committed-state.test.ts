@@ -18,6 +18,8 @@ import {
   type StateChange,
 } from './index';
 
+fc.configureGlobal({ seed: 1 });
+
 describe('share of a host', () => {
   const state = new CommittedState();
   state.apply([

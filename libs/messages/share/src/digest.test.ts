@@ -7,6 +7,8 @@ import { canonicalJson, digestOf, KeptShare } from './index';
 import { endpointJson, hashEndpoint, hashText } from './digest';
 import type { Share } from './index';
 
+fc.configureGlobal({ seed: 1 });
+
 const id = fc.constantFrom('a', 'b', 'c', 'd', 'e');
 const shares: fc.Arbitrary<Share> = fc.record({
   hosts: fc.uniqueArray(

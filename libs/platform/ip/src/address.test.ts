@@ -12,6 +12,8 @@ import {
   sortableAddress,
 } from './index';
 
+fc.configureGlobal({ seed: 1 });
+
 const v4 = fc.bigInt({ min: 0n, max: 2n ** 32n - 1n }).map((value) => makeAddress(4, value));
 const v6 = fc
   .oneof(

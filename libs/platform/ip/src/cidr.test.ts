@@ -26,6 +26,8 @@ import {
   usableOffsets,
 } from './index';
 
+fc.configureGlobal({ seed: 1 });
+
 const small = fc
   .record({
     value: fc.bigInt({ min: 0n, max: 2n ** 32n - 1n }),

@@ -10,6 +10,8 @@ import {
   parseMac,
 } from './index';
 
+fc.configureGlobal({ seed: 1 });
+
 describe('a MAC address', () => {
   it.each([
     ['02:42:0A:00:00:05', '02:42:0a:00:00:05'],

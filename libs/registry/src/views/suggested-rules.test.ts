@@ -4,6 +4,8 @@ import { parseRules, RuleIndex, ruleText } from '@skein/share';
 import type { Flow, FlowPeer, Peer, PolicyRule, SelectedFacts } from '@skein/share';
 import { suggestedRules } from './suggested-rules';
 
+fc.configureGlobal({ seed: 1 });
+
 const endpoint = (name: string, service?: string, more = {}): SelectedFacts => ({
   ...{ name, aliases: [], service, ...more },
 });

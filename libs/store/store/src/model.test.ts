@@ -16,6 +16,8 @@ import {
   type TransactionOperation,
 } from './types';
 
+fc.configureGlobal({ seed: 1 });
+
 type State = Record<string, KeyValue>;
 
 /** The whole state at every revision. Index 0 is the empty state. */

@@ -5,6 +5,8 @@ import fc from 'fast-check';
 import { PluginState, type Hold } from './plugin-state';
 import { PluginStateJournal, readPluginState } from './plugin-state-journal';
 
+fc.configureGlobal({ seed: 1 });
+
 const holdOf = (id: string, change: Partial<Hold> = {}): Hold => ({
   id,
   network: 'n1',

@@ -4,6 +4,8 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { FrameCollector, maxStreamFrameBytes, withLength } from './stream-frames';
 
+fc.configureGlobal({ seed: 1 });
+
 describe('stream frames', () => {
   it('are reassembled from chunks of any size', () => {
     fc.assert(

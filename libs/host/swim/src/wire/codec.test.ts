@@ -8,6 +8,8 @@ import { crc32 } from '@skein/basics';
 import { decodeSwimFrame, encodeSwimFrame, frameKinds, swimFrameBytes } from './frame-codec';
 import { decodeSwimMessage, encodeSwimMessage, swimMessageBytes } from './message-codec';
 
+fc.configureGlobal({ seed: 1 });
+
 const name = fc.string({ minLength: 1, maxLength: 24, unit: 'grapheme' });
 const number = fc.nat({ max: Number.MAX_SAFE_INTEGER });
 const meta = fc.record({
