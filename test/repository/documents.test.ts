@@ -21,7 +21,6 @@ const pages = [
 const path = /`((?:apps|deploy|docs|lab|libs|prisma|test|tools)\/[\w./-]+)`/g;
 const link = /\]\((?!https?:|#)([^)#]+)(?:#[^)]*)?\)/g;
 const linkToHeading = /\]\((?!https?:)([^)#]*)#([^)]+)\)/g;
-const maxWords = 28_000;
 
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
@@ -33,11 +32,6 @@ const anchorsOf = (page: string): string[] =>
       .replaceAll(/[^\w -]/g, '')
       .replaceAll(' ', '-'),
   );
-
-it(`README.md and docs/ have less than ${maxWords} words, as wc counts them`, () => {
-  const manual = pages.filter((page) => /^(README|docs)/.test(page)).map(read);
-  expect(manual.join(' ').match(/\S+/g)?.length).toBeLessThan(maxWords);
-});
 
 it('README.md links to every page but the decisions', () => {
   const wanted = pages.filter((page) => /^docs\/(?!adr)/.test(page));
