@@ -135,34 +135,38 @@ async function rulesDrift(h1: HostProcess) {
   const host = 'nsenter --net=/run/netns/h1 nft';
   const table = 'netdev skein-sources';
   const port = vethName(a.id);
+  const chain = `sk-${port}`;
   const foreign = 'foreign0';
   const steps: [string, string][] = [
     ['table', `${inside} delete table ${table}`],
-    ['shared rules', `${inside} flush chain ${table} version4`],
-    ['rules of a port', `${inside} flush chain ${table} ${port}`],
-    ['one rule of a port', `${inside} delete rule ${table} ${port} handle $(${lastHandle(port)})`],
-    ['chain', `${inside} flush chain ${table} ${port}; ${inside} delete chain ${table} ${port}`],
+    ['shared rules', `${inside} flush chain ${table} sk-version4`],
+    ['rules of a port', `${inside} flush chain ${table} ${chain}`],
+    [
+      'one rule of a port',
+      `${inside} delete rule ${table} ${chain} handle $(${lastHandle(chain)})`,
+    ],
+    ['chain', `${inside} flush chain ${table} ${chain}; ${inside} delete chain ${table} ${chain}`],
     [
       'foreign chain',
       `${enter} ip link add ${foreign} type bridge
-      ${inside} list chain ${table} ${port} | sed s/${port}/${foreign}/ | ${inside} -f -`,
+      ${inside} list chain ${table} ${chain} | sed s/${port}/${foreign}/ | ${inside} -f -`,
     ],
     ['port', `${host} delete table inet sk-h1-members`],
-    ['port rules', `${host} flush chain inet sk-h1-members vxlan`],
+    ['port rules', `${host} flush chain inet sk-h1-members sk-vxlan`],
     ['port tracking', `${host} flush chain inet sk-h1-members prerouting`],
     [
       'member',
-      `${host} delete element inet sk-h1-members version4-100 '{ 192.0.2.2 : "from-100-c0000202" }'`,
+      `${host} delete element inet sk-h1-members sk-version4-100 '{ 192.0.2.2 : "sk-from-100-c0000202" }'`,
     ],
     [
       'stranger',
-      `${host} add counter inet sk-h1-members from-100-c0000203
-      ${host} add element inet sk-h1-members version4-100 '{ 192.0.2.3 : "from-100-c0000203" }'`,
+      `${host} add counter inet sk-h1-members sk-from-100-c0000203
+      ${host} add element inet sk-h1-members sk-version4-100 '{ 192.0.2.3 : "sk-from-100-c0000203" }'`,
     ],
-    ['peer', `${host} delete element inet sk-h1-members peers4 '{ 192.0.2.2 }'`],
-    ['rules for senders', `${host} flush chain inet sk-h1-members leaving`],
-    ['rules of the tunnel', `${inside} flush chain ${table} vxlan0`],
-    ['vni', `${host} flush chain inet sk-h1-members vni100`],
+    ['peer', `${host} delete element inet sk-h1-members sk-peers4 '{ 192.0.2.2 }'`],
+    ['rules for senders', `${host} flush chain inet sk-h1-members sk-leaving`],
+    ['rules of the tunnel', `${inside} flush chain ${table} sk-vxlan0`],
+    ['vni', `${host} flush chain inet sk-h1-members sk-vni100`],
   ];
   const observed: Record<string, unknown> = {};
   for (const [name, script] of steps) {
@@ -178,8 +182,8 @@ async function rulesDrift(h1: HostProcess) {
 async function oneUnfiltered(h1: HostProcess, members: readonly ReturnType<typeof endpoint>[]) {
   const [unfit, fit] = [endpoint('d', 8, 'h1'), endpoint('e', 9, 'h1')];
   const table = 'netdev skein-sources';
-  const obstacle = `add chain ${table} ${vethName(unfit.id)}
-    add map ${table} jumps { type mark : verdict; elements = { 1 : jump ${vethName(unfit.id)} }; }\n`;
+  const obstacle = `add chain ${table} sk-${vethName(unfit.id)}
+    add map ${table} jumps { type mark : verdict; elements = { 1 : jump sk-${vethName(unfit.id)} }; }\n`;
   nft('sk-h1-100', ['-f', '-'], obstacle);
   const { faults } = await h1.program(shareOf('h1', v4, [...members, unfit, fit]));
   const isUp = [unfit, fit].map(

@@ -141,8 +141,8 @@ export function damagesOf(object: KernelObject): Damages {
       };
     }
     case 'counter': {
-      const unused = object.name.startsWith('from-')
-        ? `flush map ${object.table} version4-100`
+      const unused = object.name.startsWith('sk-from-')
+        ? `flush map ${object.table} sk-version4-100`
         : `flush table ${object.table}`;
       return { deleted: `${nft(unused)}; ${nft(`delete counter ${object.table} ${object.name}`)}` };
     }
@@ -159,7 +159,7 @@ export function damagesOf(object: KernelObject): Damages {
       if (object.counter === undefined) return { deleted };
       return {
         'member deleted': deleted,
-        'other counter': `${deleted}; ${nft(`add ${element} : strangers }`)}`,
+        'other counter': `${deleted}; ${nft(`add ${element} : sk-strangers }`)}`,
       };
     }
   }

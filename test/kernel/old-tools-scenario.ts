@@ -68,7 +68,7 @@ async function guardAfterRestart(share: OverlayShare) {
   await host.kernel.close();
   const { changes } = await restarted.program(share);
   host = restarted;
-  const isOpen = sh('ip netns exec sk-101 nft list set bridge skein-guard heard').includes(
+  const isOpen = sh('ip netns exec sk-101 nft list set bridge skein-guard sk-heard').includes(
     'vxlan0',
   );
   return {

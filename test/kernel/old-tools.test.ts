@@ -38,7 +38,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
     });
 
     it('change one network and remove another, and find no differences afterwards', () => {
-      expect(observed.changed.changes).toContain('remove chain inet sk-members vni101');
+      expect(observed.changed.changes).toContain('remove chain inet sk-members sk-vni101');
       expect(observed.changed.faults).toEqual([]);
       expect(observed['changed again']).toMatchObject({ changes: [], faults: [] });
     });

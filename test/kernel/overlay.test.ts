@@ -40,9 +40,9 @@ describeWherePossible(await lackingNamespaces(), 'an overlay on the real kernel'
 
   it('adds one forwarding row and one neighbor per address for a remote endpoint, and accepts frames from its host', () => {
     expect(observed.attach.warm).toEqual([
-      'put counter inet sk-h1-members from-100-c0000202',
-      'put element inet sk-h1-members version4-100 192.0.2.2',
-      'put element inet sk-h1-members peers4 192.0.2.2',
+      'put counter inet sk-h1-members sk-from-100-c0000202',
+      'put element inet sk-h1-members sk-version4-100 192.0.2.2',
+      'put element inet sk-h1-members sk-peers4 192.0.2.2',
       'put neighbor 10.2.0.6 on br0',
       'put neighbor fd00:1::6 on br0',
       'put fdb 02:42:0a:02:00:06',
@@ -117,8 +117,8 @@ describeWherePossible(await lackingNamespaces(), 'an overlay on the real kernel'
       `put link ${vethName('web-5')}`,
       'put link br0',
       'put link vxlan0',
-      'put chain netdev skein-sources version4',
-      'put chain netdev skein-sources version6',
+      'put chain netdev skein-sources sk-version4',
+      'put chain netdev skein-sources sk-version6',
       `put interface ${vethName('web-5')}`,
     ]);
     expect(observed['other mtu again']).toEqual([]);

@@ -98,7 +98,7 @@ const pings = (from: string, ...targets: string[]): boolean[] =>
 
 function flowsOn(name: string): string[] {
   const table = inside(`sk-${name}-100`, 'nft list table inet skein-policy');
-  return [...table.matchAll(/set flows-(\w+)-[^}]*?elements = \{([^}]*)\}/g)]
+  return [...table.matchAll(/set sk-flows-(\w+)-[^}]*?elements = \{([^}]*)\}/g)]
     .flatMap(([, verdict, list = '']) =>
       list.split(',').map((each) => {
         const key = each.trim().replace(/ (counter|expires|timeout) .*/s, '');

@@ -118,7 +118,7 @@ async function options() {
 /** A flow that a damaged firewall has sent to a wrong backend. */
 async function strayFlow() {
   await program(vip, service({ b: 'serving' }));
-  const element = `element inet skein-services slots-ipv4 { ${vip4} . 0`;
+  const element = `element inet skein-services sk-slots-ipv4 { ${vip4} . 0`;
   sh(`nsenter --net=/run/netns/sk-h1-100 nft 'delete ${element} }; add ${element} : 10.1.0.6 }'`);
   await one.run('open', 'stray', ways.udp4);
   const before = await one.run('say', 'stray');

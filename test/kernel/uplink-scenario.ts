@@ -154,7 +154,7 @@ async function guards(): Promise<void> {
   observed['all guards'] = await arrived(attempts);
 
   const [entering, leaving] = ['entering', 'leaving'].map(
-    (chain) => `flush chain inet skein-uplink ${chain}`,
+    (chain) => `flush chain inet skein-uplink sk-${chain}`,
   );
   inside('sk-h1-100', `nft '${entering}; ${leaving}'`);
   inside('h1', 'nft flush table inet sk-h1-members');

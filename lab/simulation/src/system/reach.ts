@@ -49,7 +49,7 @@ export function isOpen(kernel: SimulatedKernel, netns: string, port: string): bo
   const chain = kernel.get(netns, 'chain', 'bridge skein-guard forward');
   if (chain === undefined) return true;
   const endS = Number(/^meta time >= (\d+) drop$/.exec(chain.rules[0] ?? '')?.[1] ?? Infinity);
-  const set = kernel.get(netns, 'set', 'bridge skein-guard heard');
+  const set = kernel.get(netns, 'set', 'bridge skein-guard sk-heard');
   const element = set?.content?.find((text) => text.startsWith(`"${port}" `));
   if (set === undefined || element === undefined) return false;
   const timeoutMs = Number(/timeout (\d+)ms$/.exec(element)?.[1]);
@@ -165,7 +165,7 @@ function lostInTunnel(
   const member = target.kernel.get(
     other,
     'element',
-    `inet skein-members version4-${vni} ${route.source}`,
+    `inet skein-members sk-version4-${vni} ${route.source}`,
   );
   return member === undefined ? `${source.id} is no member on ${target.id}` : null;
 }

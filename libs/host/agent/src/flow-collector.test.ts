@@ -29,7 +29,7 @@ const counted = (source: string, destination: string, port: number, count = 1): 
   ...{ source, destination, protocol: 6, port, count },
 });
 const element = (verdict: string, flow: CountedFlow, expiresInMs = 20_000): FlowElement => ({
-  ...{ ...flow, set: `flows-${verdict}-ipv4-ports`, expiresInMs },
+  ...{ ...flow, set: `sk-flows-${verdict}-ipv4-ports`, expiresInMs },
 });
 
 let share: Share;
@@ -196,7 +196,7 @@ describe('in a network that audits', () => {
     const elements = Array.from({ length: 8_192 }, (_, at) =>
       element('denied', counted('10.1.0.2', '10.1.0.3', at + 1)),
     );
-    const lines = await seen({ elements, counters: { 'flows-missed-denied': 100 } });
+    const lines = await seen({ elements, counters: { 'sk-flows-missed-denied': 100 } });
     expect(lines).toContain('web > db 5432/tcp allowed 1');
     expect(lines.length).toBeLessThanOrEqual(maxFlows);
     expect(await collector.report('n')).toMatchObject({ missed: 100 + 8_193 - lines.length });

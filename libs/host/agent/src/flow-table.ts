@@ -41,7 +41,7 @@ export class FlowTable {
     this.#elements = new Map(elements.map((element) => [elementKey(element), element]));
     for (const [key, element] of this.#elements) {
       const count = newIn(element, before.get(key));
-      const verdict = element.set.split('-')[1];
+      const verdict = element.set.split('-')[2];
       const flow = count > 0 && this.#named({ ...element, count }, verdict === 'denied', now);
       if (!flow) continue;
       if (verdict === 'denied' || verdict === 'audited') this.refused[verdict] += count;

@@ -175,7 +175,7 @@ describe('a new share', () => {
     const veth = vethName(a.id);
     const ofPort = [
       `link ${veth}`,
-      `chain netdev skein-sources ${veth}`,
+      `chain netdev skein-sources sk-${veth}`,
       `interface ${veth}`,
       `port ${veth}`,
     ];

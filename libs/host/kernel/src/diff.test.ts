@@ -56,9 +56,9 @@ describe('an empty kernel', () => {
 describe('a programmed kernel', () => {
   const row = `fdb ${b.mac}`;
   const tunnel = (destination: string) => ({ tunnel: { device: 'vxlan0', destination } });
-  const portChain = `chain netdev skein-sources ${veth}`;
+  const portChain = `chain netdev skein-sources sk-${veth}`;
   const guard = 'chain bridge skein-guard forward';
-  const guardRules = ['iifname != @heard drop', 'oifname != @heard drop'];
+  const guardRules = ['iifname != @sk-heard drop', 'oifname != @sk-heard drop'];
 
   it.each<[string, Drift, string[]]>([
     ['nothing', {}, []],
@@ -155,7 +155,7 @@ describe('a programmed kernel', () => {
     const wanted = fromEmpty().find(({ object }) => keyOf(object) === portChain)?.object;
     const rules = wanted?.kind === 'chain' ? [...wanted.rules.slice(0, -1), 'accept'] : [];
     expect(changesAfter({ [portChain]: { rules } })).toMatchObject([
-      { reason: `chain ${veth} has other rules` },
+      { reason: `chain sk-${veth} has other rules` },
     ]);
   });
 
@@ -164,7 +164,7 @@ describe('a programmed kernel', () => {
     expect(changes[0]?.reason).toBe('vni 100 wanted, 200 found');
     expect(changes.map(summary)).toEqual([
       'replace link vxlan0',
-      'put chain netdev skein-sources vxlan0 (follows)',
+      'put chain netdev skein-sources sk-vxlan0 (follows)',
       'put port vxlan0 (follows)',
       expect.stringMatching(/^put fdb 06:.* \(follows\)$/),
       `put ${row} (follows)`,
@@ -187,9 +187,12 @@ describe('a programmed kernel', () => {
 
   it('removes a stranger among the members, and keeps a former peer', () => {
     const element = { kind: 'element', table: 'inet sk-members', key: '192.0.2.9' };
-    const drift = { x: { ...element, set: 'version4-100' }, y: { ...element, set: 'peers4' } };
+    const drift = {
+      x: { ...element, set: 'sk-version4-100' },
+      y: { ...element, set: 'sk-peers4' },
+    };
     expect(changesAfter(drift, share, hostNetns).map(summary)).toEqual([
-      'remove element inet sk-members version4-100 192.0.2.9',
+      'remove element inet sk-members sk-version4-100 192.0.2.9',
     ]);
   });
 });
@@ -249,7 +252,7 @@ describe('a failed change', () => {
   }
 
   it('of a port’s filter keeps only that port down', () => {
-    expect(skippedAfter(`chain netdev skein-sources ${veth}`)).toEqual([
+    expect(skippedAfter(`chain netdev skein-sources sk-${veth}`)).toEqual([
       `port ${veth}`,
       `fdb ${a.mac}`,
     ]);

@@ -2,7 +2,7 @@
 
 export interface FlowRequest {
   readonly netns: string;
-  /** Its sets and counters whose names start with `flows-` are read. */
+  /** Its sets and counters whose names start with `sk-flows-` are read. */
   readonly table: string;
   /** Also lists the open connections: those that the namespace tracks, and those of TCP to these addresses in these sandboxes. */
   readonly open?: readonly { readonly sandbox: string; readonly addresses: readonly string[] }[];

@@ -74,7 +74,12 @@ function commandsOf(change: Change): Commands {
   }
 }
 
-function chainCommands({ table, name, hook, rules }: Chain, change: Change): Commands {
+/** Release 0.1.0 gave a chain this name, which is a keyword from nftables 1.0.7 on. It is deleted before the chains that it leads to. */
+const keywordChain = 'vxlan';
+
+function chainCommands({ table, name, handle, hook, rules }: Chain, change: Change): Commands {
+  if (name === keywordChain && change.action === 'remove')
+    return { 'replaced chains': [`delete chain ${table} handle ${handle}`] };
   const chain = `chain ${table} ${checked(name)}`;
   // The kernel may have deleted the chain with its device.
   const emptied = [`add ${chain}`, `flush ${chain}`];

@@ -314,9 +314,15 @@ export interface Table extends InTable {
   readonly isDormant?: true;
 }
 
+/**
+ * The names of chains, sets and counters start with `sk-`, because nftables gains keywords, and a keyword can't be a name. Only base chains
+ * may have the name of their hook, as in the ruleset that comes with nftables.
+ */
 export interface Chain extends InTable {
   readonly kind: 'chain';
   readonly name: string;
+  /** Only in found state: the kernel's number for it. */
+  readonly handle?: number;
   /** Absent: only other chains lead to it. */
   readonly hook?: Hook;
   /**

@@ -8,7 +8,7 @@ import { readCountedElements, readCounters, type CountedElement } from './nft-ob
 import type { Open, OpenNamespace } from './open-namespace';
 import { socketsOf, TCP } from './socket-messages';
 
-const prefix = 'flows-';
+const prefix = 'sk-flows-';
 const protocolNumbers = { tcp: 6, udp: 17 };
 
 export async function readFlows(open: Open, request: FlowRequest): Promise<FlowReading> {

@@ -66,7 +66,7 @@ describe('a network with the policy allow and no flows', () => {
 it('puts the guard against unchecked frames after the bridge calls the firewall', () => {
   const texts = textsOf(give(stateOf({}), { networks: [deny] }).changes);
   const order = [
-    'chain inet skein-policy check',
+    'chain inet skein-policy sk-check',
     'sysctl net/bridge/bridge-nf-call-iptables',
     'chain bridge skein-policy forward',
   ];
@@ -125,7 +125,7 @@ it('gives selectors with the same hash different numbers, and writes no text of 
     rules: twins.map((key) => rule(key, 'any')),
   });
   expect(
-    textsOf(changes).filter((text) => text.includes('element inet skein-policy pairs')),
+    textsOf(changes).filter((text) => text.includes('element inet skein-policy sk-pairs')),
   ).toHaveLength(2);
   expect(nftScript(changes.filter(({ object }) => isFirewall(object))).join()).not.toContain(
     'label',
@@ -135,7 +135,7 @@ it('gives selectors with the same hash different numbers, and writes no text of 
 it('walks the longest list of selectors to its end', () => {
   const selectors = Array.from({ length: 41 }, (_, at) => `label:k${at}`);
   const { kernel } = stateOf({ networks: [deny], endpoints: [a, { ...b, selectors }] });
-  const list = kernel.wantedIn(netns).get('chain inet skein-policy client-clients-ipv4-list');
+  const list = kernel.wantedIn(netns).get('chain inet skein-policy sk-client-clients-ipv4-list');
   const jumps = list?.kind === 'chain' ? list.rules.filter((text) => text.includes('jump')) : [];
   expect(jumps.length).toBeGreaterThan(selectors.length);
 });

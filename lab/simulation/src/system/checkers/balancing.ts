@@ -63,7 +63,7 @@ export function misbalanced(host: Balancer, { state }: CommittedHistory): string
 function entriesOn({ kernel }: Balancer): Map<string, string> {
   return new Map(
     kernel.all(hostNetns, 'element').flatMap(({ set, key, value = '' }) => {
-      const family = /^any-(\w+)-address$/.exec(set)?.[1];
+      const family = /^sk-any-(\w+)-address$/.exec(set)?.[1];
       return family === undefined ? [] : [[`${family} ${key}`, value]];
     }),
   );

@@ -161,8 +161,8 @@ function accepts(
   [client, server]: AddressPair,
   port: number,
 ): boolean {
-  if (kernel.get(netns, 'chain', `${policyTable} count-denied`) === undefined) return true;
-  const element = (text: string) => kernel.get(netns, 'element', `${policyTable} ${text}`);
+  if (kernel.get(netns, 'chain', `${policyTable} sk-count-denied`) === undefined) return true;
+  const element = (text: string) => kernel.get(netns, 'element', `${policyTable} sk-${text}`);
   const listOf = (side: string, address: string, at = markText(0)): string[] => {
     const next = element(`${side}-ipv${address.includes(':') ? 6 : 4} ${address} . ${at}`)?.value;
     return next === undefined ? [] : [next, ...listOf(side, address, next)];

@@ -69,9 +69,9 @@ it('a change among 10,000 services touches only its own objects', () => {
   takeChanges(desired);
   desired.changeServices([{ before: services[7], after: service(7, { backends: backends(2) }) }]);
   expect(takeChanges(desired)).toEqual([
-    'put chain inet skein-services random-2-ipv4',
-    'put element inet skein-services services-ipv4 10.1.195.87',
-    'remove element inet skein-services slots-ipv4 10.1.195.87 . 0x00000002',
+    'put chain inet skein-services sk-random-2-ipv4',
+    'put element inet skein-services sk-services-ipv4 10.1.195.87',
+    'remove element inet skein-services sk-slots-ipv4 10.1.195.87 . 0x00000002',
     'put translation 10.1.195.87',
   ]);
 });

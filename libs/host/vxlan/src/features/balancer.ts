@@ -47,11 +47,11 @@ export function targetsIn(
     each.kind === 'element' && each.table === table ? each : [],
   );
   const balanced = elements.filter(
-    ({ set, key }) => set.startsWith('services-') && addresses.includes(key),
+    ({ set, key }) => set.startsWith('sk-services-') && addresses.includes(key),
   );
   const targets = new Map(balanced.map(({ key }) => [key, new Set<string>()]));
   for (const { set, key, value = '' } of elements) {
-    if (set.startsWith('slots-')) targets.get(key.slice(0, key.indexOf(' ')))?.add(value);
+    if (set.startsWith('sk-slots-')) targets.get(key.slice(0, key.indexOf(' ')))?.add(value);
   }
   return targets;
 }
@@ -68,18 +68,18 @@ function firewall(netns: string): KernelObject[] {
   // A packet that is dropped here leaves no tracked connection, so a UDP flow recovers with the first backend.
   const forward = [
     'ct state established accept',
-    `meta mark ${refused} goto refuse`,
+    `meta mark ${refused} goto sk-refuse`,
     // Not translated: its service is deleted, or it is the end of a connection that is no longer tracked.
-    `ether daddr ${serviceMac} goto refuse`,
-    ...each((ip, family) => `${ip} daddr ${entryRanges[family]} goto refuse`),
+    `ether daddr ${serviceMac} goto sk-refuse`,
+    ...each((ip, family) => `${ip} daddr ${entryRanges[family]} goto sk-refuse`),
     // The host would route the tunnel's packet by the number of the slot.
     'ct status dnat meta mark set 0',
   ];
-  const toServices = each((ip, family) => `${ip} daddr vmap @services-${family}`);
+  const toServices = each((ip, family) => `${ip} daddr vmap @sk-services-${family}`);
   // A backend would drop a packet from its own address.
   const toSelf = each(
     (ip, family) =>
-      `${ip} saddr . ${ip} daddr @self-${family} snat ${ip} to ct original ${ip} daddr`,
+      `${ip} saddr . ${ip} daddr @sk-self-${family} snat ${ip} to ct original ${ip} daddr`,
   );
   return [
     ...tableWith(own, {
@@ -90,15 +90,15 @@ function firewall(netns: string): KernelObject[] {
     ...families.flatMap((family): KernelObject[] => {
       const { type } = nftNames[family];
       return [
-        { kind: 'set', ...own, name: `services-${family}`, type: `${type} : verdict` },
-        { kind: 'set', ...own, name: `slots-${family}`, type: `${type} . mark : ${type}` },
-        { kind: 'set', ...own, name: `self-${family}`, type: `${type} . ${type}` },
+        { kind: 'set', ...own, name: `sk-services-${family}`, type: `${type} : verdict` },
+        { kind: 'set', ...own, name: `sk-slots-${family}`, type: `${type} . mark : ${type}` },
+        { kind: 'set', ...own, name: `sk-self-${family}`, type: `${type} . ${type}` },
       ];
     }),
     // The namespace answers a ping itself, so that it does not depend on backends.
-    chain(netns, 'ping', ['meta l4proto 1 redirect', 'meta l4proto 58 redirect']),
-    chain(netns, 'no-backends', ['jump ping', `meta mark set ${refused}`]),
-    chain(netns, 'refuse', [
+    chain(netns, 'sk-ping', ['meta l4proto 1 redirect', 'meta l4proto 58 redirect']),
+    chain(netns, 'sk-no-backends', ['jump sk-ping', `meta mark set ${refused}`]),
+    chain(netns, 'sk-refuse', [
       'meta l4proto tcp reject with tcp reset',
       'meta l4proto udp reject',
       'drop',
@@ -131,22 +131,22 @@ export function trackingSettings(netns: string): KernelObject[] {
 function bridge({ netns, network }: InNetwork): KernelObject[] {
   const own = { netns, purpose, table: bridgeTable };
   // A port in hairpin mode would get its own broadcasts back.
-  const rules = ['@ll,0,8 & 0x01 == 0x01 iifname . oifname @hairpins drop'];
+  const rules = ['@ll,0,8 & 0x01 == 0x01 iifname . oifname @sk-hairpins drop'];
   return [
     // With this row, the bridge answers for the service addresses as for the endpoints of other hosts. The tunnel has no row for the MAC.
     { kind: 'fdb', netns, purpose, mac: serviceMac, port: mainDevice(network) },
     ...tableWith(own, { forward: ['filter', 'forward', priorities.bridge, rules] }),
-    { kind: 'set', ...own, name: 'hairpins', type: 'ifname . ifname' },
+    { kind: 'set', ...own, name: 'sk-hairpins', type: 'ifname . ifname' },
   ];
 }
 
 function hairpin(netns: string, { id, addresses }: OverlayEndpoint): KernelObject[] {
   const own = { kind: 'element', netns, purpose, endpointId: id } as const;
   return [
-    { ...own, table: bridgeTable, set: 'hairpins', key: `${vethName(id)} . ${vethName(id)}` },
+    { ...own, table: bridgeTable, set: 'sk-hairpins', key: `${vethName(id)} . ${vethName(id)}` },
     ...addresses.map(bareAddress).map((address) => ({
       ...{ ...own, table },
-      ...{ set: `self-${familyOfAddress(address)}`, key: `${address} . ${address}` },
+      ...{ set: `sk-self-${familyOfAddress(address)}`, key: `${address} . ${address}` },
     })),
   ];
 }
@@ -167,9 +167,10 @@ function ofService({ netns, network }: InNetwork, service: OverlayService, self:
     if (ofFamily.length === 0) continue;
     const slots = slotsOf(service, family, self);
     const { choice, targets, serving, draining } = slots;
-    const name = targets.length === 0 ? 'no-backends' : `${choice}-${targets.length}-${family}`;
+    const name =
+      targets.length === 0 ? 'sk-no-backends' : `sk-${choice}-${targets.length}-${family}`;
     if (targets.length > 0) objects.push(chain(netns, name, pickingRules(family, slots)));
-    const [services, set] = [`services-${family}`, `slots-${family}`];
+    const [services, set] = [`sk-services-${family}`, `sk-slots-${family}`];
     for (const address of ofFamily) {
       objects.push(
         {
@@ -200,8 +201,8 @@ function pickingRules(family: Family, { choice, targets: { length } }: Slots): s
       ? `jhash ${ip} saddr mod ${length} seed 0x534b`
       : `numgen random mod ${length}`;
   return [
-    'jump ping',
-    `meta mark set ${slot} dnat ${ip} to ${ip} daddr . meta mark map @slots-${family}`,
-    'goto no-backends',
+    'jump sk-ping',
+    `meta mark set ${slot} dnat ${ip} to ${ip} daddr . meta mark map @sk-slots-${family}`,
+    'goto sk-no-backends',
   ];
 }

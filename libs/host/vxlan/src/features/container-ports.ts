@@ -13,7 +13,7 @@ import { tableWith } from './tables';
 const families = ['ipv4', 'ipv6'] as const;
 const translating = families.map((family) => {
   const ip = nftNames[family].header;
-  return `dnat ${ip} to ${ip} daddr map @targets-${family}`;
+  return `dnat ${ip} to ${ip} daddr map @sk-targets-${family}`;
 });
 
 export const containerPorts: Feature = (part, settings) => {
@@ -35,13 +35,13 @@ export const containerPorts: Feature = (part, settings) => {
     }),
     ...families.map((family): KernelObject => {
       const { type } = nftNames[family];
-      return { kind: 'set', ...place, name: `targets-${family}`, type: `${type} : ${type}` };
+      return { kind: 'set', ...place, name: `sk-targets-${family}`, type: `${type} : ${type}` };
     }),
     ...entries.flatMap(({ family, address }): KernelObject[] => {
       const value = targets.find((each) => familyOfAddress(each) === family);
       if (value === undefined) return [];
       return [
-        { kind: 'element', ...place, endpointId, set: `targets-${family}`, key: address, value },
+        { kind: 'element', ...place, endpointId, set: `sk-targets-${family}`, key: address, value },
         { kind: 'translation', ...own, address, serving: [value], draining: [] },
       ];
     }),

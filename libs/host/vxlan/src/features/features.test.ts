@@ -102,9 +102,9 @@ describe('the overlay', () => {
 describe('the source filter', () => {
   const rulesOf = (addresses: string[]): string =>
     wanted('chain', { endpoints: [{ ...a, addresses }] })
-      .find(({ name }) => name === veth)
+      .find(({ name }) => name === `sk-${veth}`)
       ?.rules.join('\n') ?? '';
-  const linkLocal = '0xfe8000000000000000420afffe010005 goto version6';
+  const linkLocal = '0xfe8000000000000000420afffe010005 goto sk-version6';
 
   it('allows the link-local address only to an endpoint with IPv6', () => {
     expect(rulesOf(['10.1.0.5/16'])).not.toContain(linkLocal);
@@ -138,8 +138,8 @@ describe('the guard of a fenced network', () => {
 
   it('starts closed, and drops frames in both directions', () => {
     expect(guardIn({ networks })?.rules).toEqual([
-      'iifname != @heard drop',
-      'oifname != @heard drop',
+      'iifname != @sk-heard drop',
+      'oifname != @sk-heard drop',
     ]);
     expect(wanted('set', { networks }).map(({ content }) => content)).toEqual([undefined]);
     expect(guardIn({})).toBeUndefined();
@@ -166,7 +166,7 @@ describe('the guard of a fenced network', () => {
       {
         rules: [
           'meta time >= 1700000001 oifname "vxlan0" drop',
-          'oifname "vxlan0" oifname != @heard drop',
+          'oifname "vxlan0" oifname != @sk-heard drop',
         ],
       },
     ]);

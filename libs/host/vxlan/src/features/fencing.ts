@@ -72,18 +72,18 @@ export function guardRenewal(guard: GuardRenewal): Change[] {
 
 function setIn(netns: string): NamedSet {
   const flags = { hasTimeouts: true, keepsElements: true } as const;
-  return { kind: 'set', netns, ...own, name: 'heard', type: 'ifname', ...flags };
+  return { kind: 'set', netns, ...own, name: 'sk-heard', type: 'ifname', ...flags };
 }
 
 function chainsIn(guard: Guard): Chain[] {
   const { netns, hasUplink: isLinkedToHost } = guard;
   // As nft prints them, so that a restarted agent leaves an open guard as it is.
   const chains = {
-    forward: ['iifname != @heard drop', 'oifname != @heard drop'],
+    forward: ['iifname != @sk-heard drop', 'oifname != @sk-heard drop'],
     // What the namespace routes does not pass the bridge's forward hook.
-    output: [`${toOtherHosts(guard)} oifname != @heard drop`],
+    output: [`${toOtherHosts(guard)} oifname != @sk-heard drop`],
     // Only where it is needed: after a return to an earlier release, nothing would renew it.
-    ...(isLinkedToHost && { input: ['iifname != @heard drop'] }),
+    ...(isLinkedToHost && { input: ['iifname != @sk-heard drop'] }),
   };
   return Object.entries(chains).map(([name, rules]) => {
     const priority = name === 'forward' ? priorities.bridge : priorities.filter;

@@ -19,11 +19,13 @@ export const floating: Feature = (part) => {
   if (part.type !== 'local' && part.type !== 'remote') return [];
   return floatingAddressesOf(part.endpoint).map((text) => ({
     ...{ kind: 'element', netns, ...own },
-    ...(isIpv6(text) ? { set: 'solicited', key: solicitedNode(text) } : { set: 'ipv4', key: text }),
+    ...(isIpv6(text)
+      ? { set: 'sk-solicited', key: solicitedNode(text) }
+      : { set: 'sk-ipv4', key: text }),
   }));
 };
 
-const gratuitous = 'arp saddr ip @ipv4 arp daddr ip @ipv4';
+const gratuitous = 'arp saddr ip @sk-ipv4 arp daddr ip @sk-ipv4';
 const advertisement = 'ip6 daddr ff02::1 icmpv6 type nd-neighbor-advert';
 
 /**
@@ -49,8 +51,8 @@ function ofNetwork(part: NetworkPart): KernelObject[] {
     ...(priority !== undefined && { hook: { type: 'filter', name, priority, policy: 'accept' } }),
   });
   const copied = [
-    'arp daddr ip @ipv4 accept',
-    'ip6 daddr @solicited accept',
+    'arp daddr ip @sk-ipv4 accept',
+    'ip6 daddr @sk-solicited accept',
     `${advertisement} accept`,
     'meta l4proto 112 accept',
     'drop',
@@ -58,12 +60,14 @@ function ofNetwork(part: NetworkPart): KernelObject[] {
   const isLimited = network.multicast !== true;
   return [
     { kind: 'table', netns, ...own },
-    { kind: 'set', netns, ...own, name: 'ipv4', type: 'ipv4_addr' },
-    { kind: 'set', netns, ...own, name: 'solicited', type: 'ipv6_addr' },
+    { kind: 'set', netns, ...own, name: 'sk-ipv4', type: 'ipv4_addr' },
+    { kind: 'set', netns, ...own, name: 'sk-solicited', type: 'ipv6_addr' },
     chain('prerouting', disguise, 200),
     chain('input', restore, -250),
-    chain('forward', [...restore, ...(isLimited ? [`${toOtherHosts} goto copied`] : [])], -250),
-    ...(isLimited ? [chain('copied', copied), chain('output', [`${toOtherHosts} drop`], 0)] : []),
+    chain('forward', [...restore, ...(isLimited ? [`${toOtherHosts} goto sk-copied`] : [])], -250),
+    ...(isLimited
+      ? [chain('sk-copied', copied), chain('output', [`${toOtherHosts} drop`], 0)]
+      : []),
   ];
 }
 

@@ -7,7 +7,15 @@ import { addressOfHex, hexOf } from '../address-text';
 import { acceptsClear, acceptsTunnel } from '../paths';
 import type { Feature, OverlayNetwork, OverlaySettings, RemoteHost } from '../share';
 import { tableWith, type TablePlace } from './tables';
-import { dropStranger, families, familyOf, hooks, tags, underlayRules } from './underlay-rules';
+import {
+  dropStranger,
+  families,
+  familyOf,
+  hooks,
+  strangers,
+  tags,
+  underlayRules,
+} from './underlay-rules';
 
 /** Agents of other clusters on this host have another prefix. */
 export const memberTable = (netnsPrefix: string): string => `inet ${netnsPrefix}members`;
@@ -31,7 +39,7 @@ function ofMember(
 ): KernelObject[] {
   const { vtep, tunnel } = host;
   // Also in the tunnel it has the name of the VTEP, so it goes on counting when keys change.
-  const counter = `from-${network.vni}-${hexOf(vtep)}`;
+  const counter = `sk-from-${network.vni}-${hexOf(vtep)}`;
   const accepted = (own: TablePlace, sources: readonly string[]): KernelObject[] => [
     { kind: 'counter', ...own, name: counter },
     ...sources.map((key): KernelObject => ({
@@ -68,7 +76,7 @@ export function receivedIn(found: readonly KernelObject[]): Received[] {
   const sums = new Map<string, Received>();
   for (const object of found) {
     if (object.kind !== 'counter') continue;
-    const [, vni, hex] = /^from-(\d+)-(\w+)$/.exec(object.name) ?? [];
+    const [, vni, hex] = /^sk-from-(\d+)-(\w+)$/.exec(object.name) ?? [];
     if (hex === undefined) continue;
     const { packets = 0, bytes = 0 } = object.counted ?? {};
     const sum = sums.get(object.name) ?? {
@@ -84,7 +92,7 @@ export function receivedIn(found: readonly KernelObject[]): Received[] {
 
 /** Packets that the filter has dropped since it was created. */
 export function strangersIn(found: readonly KernelObject[]): number {
-  return countersIn(found).get('strangers')?.packets ?? 0;
+  return countersIn(found).get(strangers)?.packets ?? 0;
 }
 
 function inTunnel({ netnsPrefix }: OverlaySettings): TablePlace {
@@ -99,7 +107,7 @@ function inHost(purpose: string, { netnsPrefix }: OverlaySettings): TablePlace {
 const vniBits = '@th,96,24';
 
 const byNetwork = (vnis: readonly number[]): string =>
-  `${vniBits} vmap { ${vnis.map((vni) => `${vni} : goto vni${vni}`).join(', ')} }`;
+  `${vniBits} vmap { ${vnis.map((vni) => `${vni} : goto sk-vni${vni}`).join(', ')} }`;
 
 /** WireGuard has checked the source address, and no other program uses the port here. */
 export function tunnelFilter(vnis: readonly number[], settings: OverlaySettings): KernelObject[] {
@@ -107,10 +115,10 @@ export function tunnelFilter(vnis: readonly number[], settings: OverlaySettings)
   const rules = [...(vnis.length > 0 ? [byNetwork(vnis)] : []), dropStranger];
   return [
     ...tableWith(own, {
-      input: ['filter', 'input', 0, [`udp dport ${settings.vxlanPort} goto vxlan`]],
+      input: ['filter', 'input', 0, [`udp dport ${settings.vxlanPort} goto sk-vxlan`]],
     }),
-    { kind: 'counter', ...own, name: 'strangers' },
-    { kind: 'chain', ...own, name: 'vxlan', rules },
+    { kind: 'counter', ...own, name: strangers },
+    { kind: 'chain', ...own, name: 'sk-vxlan', rules },
   ];
 }
 
@@ -119,12 +127,12 @@ function ofHost(vnis: readonly number[], settings: OverlaySettings): KernelObjec
   const own = inHost('underlay', settings);
   const chains = {
     ...underlayRules(vtep, vxlanPort),
-    vxlan: [byNetwork(vnis)],
-    vnis: [`${vniBits} { ${vnis.join(', ')} } ${dropStranger}`],
+    'sk-vxlan': [byNetwork(vnis)],
+    'sk-vnis': [`${vniBits} { ${vnis.join(', ')} } ${dropStranger}`],
   };
   return [
     { kind: 'table', ...own },
-    { kind: 'counter', ...own, name: 'strangers' },
+    { kind: 'counter', ...own, name: strangers },
     // A peer stays when it leaves the host's networks: its agent may be away, so that it still accepts this host.
     ...families.map(({ peers, type }): KernelObject => ({
       kind: 'set',
@@ -159,6 +167,6 @@ function ofNetwork(vni: number, own: TablePlace): KernelObject[] {
       name: `${name}-${vni}`,
       type: `${type} : counter`,
     })),
-    { kind: 'chain', ...own, name: `vni${vni}`, rules: [...rules, dropStranger] },
+    { kind: 'chain', ...own, name: `sk-vni${vni}`, rules: [...rules, dropStranger] },
   ];
 }

@@ -7,16 +7,16 @@ import { DesiredState } from '../desired-state';
 import { guardRenewal } from './fencing';
 
 const known =
-  `@heard accept add arp bridge chain counter daddr delete device drop element ether filter flags flush forward goto heard
+  `accept add arp bridge chain counter daddr delete device drop element ether filter flags flush forward goto
   hook iifname ifname inet ingress input ip length map maxseg meta name nd-neighbor-advert nd-redirect nd-router-advert netdev notrack
-  oifname option output policy prerouting priority rst rule saddr set size sk-members skein-guard skein-sources spoofed strangers syn
-  arriving fib iif iifkind impostor leaving missing oif postrouting skuid vnis .
-  table tcp time timeout type udp dport vmap vxlan { } ( ) & | : :: ; == != > >=`.split(/\s+/);
+  oifname option output policy prerouting priority rst rule saddr set size skein-guard skein-sources syn
+  fib iif iifkind missing oif postrouting skuid .
+  table tcp time timeout type udp dport vmap { } ( ) & | : :: ; == != > >=`.split(/\s+/);
 
 /** The words without names, numbers, addresses and everything else that contains a digit. */
 function wordsOf(text: string): string[] {
   const words = text.replaceAll(/"[^"]*"/g, '').split(/,?\s+|(?=[;)])|(?<=\()/);
-  return [...new Set(words)].filter((word) => word !== '' && !/\d/.test(word));
+  return [...new Set(words)].filter((word) => word !== '' && !/\d|^@?sk-/.test(word));
 }
 
 it('the oldest supported nftables knows every word of the rules', () => {

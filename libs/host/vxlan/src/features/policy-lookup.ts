@@ -41,24 +41,26 @@ export interface LookupShape {
 
 export function lookupObjects(place: InNetwork, shape: LookupShape): KernelObject[] {
   const types: Record<string, string> = {
-    routers: 'ether_addr',
-    pairs: 'mark . classid',
-    everything: 'mark . classid',
-    protocols: 'mark . classid . inet_proto',
+    'sk-routers': 'ether_addr',
+    'sk-pairs': 'mark . classid',
+    'sk-everything': 'mark . classid',
+    'sk-protocols': 'mark . classid . inet_proto',
   };
-  for (const size of blockSizes) types[`ports-${size}`] = `${types['protocols']} . inet_service`;
+  for (const size of blockSizes)
+    types[`sk-ports-${size}`] = `${types['sk-protocols']} . inet_service`;
   const chains: Record<string, string[]> = {};
   for (const family of families) {
     for (const [side, { type }] of Object.entries(sides))
-      types[`${side}-${family}`] = `${nftNames[family].type} . ${type} : ${type}`;
+      types[`sk-${side}-${family}`] = `${nftNames[family].type} . ${type} : ${type}`;
   }
   for (const sender of ['client', 'server'] as const) {
     const [client, server] = sender === 'client' ? ['saddr', 'daddr'] : ['daddr', 'saddr'];
-    const ports = `${sender}-ports`;
+    const first = `sk-${sender}`;
+    const ports = `${first}-ports`;
     chains[ports] = portRules(sender === 'client' ? 'dport' : 'sport');
-    chains[sender] = families.map((each) => `meta nfproto ${each} goto ${sender}-clients-${each}`);
+    chains[first] = families.map((each) => `meta nfproto ${each} goto ${first}-clients-${each}`);
     for (const family of families) {
-      const [clients, servers] = [`${sender}-clients-${family}`, `${sender}-servers-${family}`];
+      const [clients, servers] = [`${first}-clients-${family}`, `${first}-servers-${family}`];
       Object.assign(
         chains,
         walk(place, shape, {
@@ -103,7 +105,7 @@ function walk(
   const address = `${nftNames[family].header} ${field}`;
   const set = (number: number): string => `${variable} set ${markText(number)}`;
   const step = (key: string): string =>
-    `${variable} set ${key} . ${variable} map @${side}-${family}`;
+    `${variable} set ${key} . ${variable} map @sk-${side}-${family}`;
   const subnets = network.subnets.flatMap((each) =>
     familyOfAddress(each.cidr) === family ? cidr(each.cidr) : [],
   );
@@ -118,7 +120,7 @@ function walk(
     `${address} ${uplinkRanges[family]} ${set(selectorNumbers.host)} goto ${next}`,
     ...[...subnets.map(cidrText), ...neverOutside[family]].map((own) => `${address} ${own} return`),
     // An endpoint would accept a packet to an address that it has in another network.
-    ...(isOpening ? [`oifname != "${uplinkName}" ether daddr != @routers return`] : []),
+    ...(isOpening ? [`oifname != "${uplinkName}" ether daddr != @sk-routers return`] : []),
     ...shape.lengths[`${side} ${family}`].map(
       (length) =>
         `${set(length + 1)} ${step(`${address} & ${maskOf(family, length)}`)} jump ${next}`,
@@ -141,12 +143,12 @@ function maskOf(family: Family, length: number): string {
 function portRules(field: 'sport' | 'dport'): string[] {
   const pair = 'meta mark . meta priority';
   const inBlock = (size: number): string =>
-    `${pair} . meta l4proto . th ${field}${size === 1 ? '' : ` & ${65_536 - size}`} @ports-${size} accept`;
+    `${pair} . meta l4proto . th ${field}${size === 1 ? '' : ` & ${65_536 - size}`} @sk-ports-${size} accept`;
   return [
-    `${pair} != @pairs return`,
+    `${pair} != @sk-pairs return`,
     inBlock(1),
-    `${pair} @everything accept`,
-    `${pair} . meta l4proto @protocols accept`,
+    `${pair} @sk-everything accept`,
+    `${pair} . meta l4proto @sk-protocols accept`,
     ...blockSizes.slice(0, -1).map(inBlock),
   ];
 }
@@ -162,18 +164,18 @@ export function addressElements(netns: string, address: string, numbers: readonl
   return Object.keys(sides).flatMap((side) =>
     list
       .slice(1)
-      .map((to, at) => element(netns, `${side}-${family}`, `${address} . ${list[at]}`, to)),
+      .map((to, at) => element(netns, `sk-${side}-${family}`, `${address} . ${list[at]}`, to)),
   );
 }
 
 export function prefixElement(netns: string, side: Side, prefix: string, number: number) {
   const parsed = cidr(prefix);
   const key = `${formatAddress(parsed)} . ${markText(parsed.prefixLength + 1)}`;
-  return element(netns, `${side}-${familyOfAddress(prefix)}`, key, markText(number));
+  return element(netns, `sk-${side}-${familyOfAddress(prefix)}`, key, markText(number));
 }
 
 /** An endpoint through which outside addresses are reached. */
-export const routerElement = (netns: string, mac: string) => element(netns, 'routers', mac);
+export const routerElement = (netns: string, mac: string) => element(netns, 'sk-routers', mac);
 
 export function ruleElements(
   netns: string,
@@ -184,13 +186,16 @@ export function ruleElements(
   const allowed = ports?.flatMap(({ protocol, from, to = from }) =>
     protocolNumbers[protocol].flatMap((number) =>
       from === undefined || to === undefined
-        ? element(netns, 'protocols', `${pair} . ${number}`)
+        ? element(netns, 'sk-protocols', `${pair} . ${number}`)
         : blocksOf(from, to).map(([first, size]) =>
-            element(netns, `ports-${size}`, `${pair} . ${number} . ${first}`),
+            element(netns, `sk-ports-${size}`, `${pair} . ${number} . ${first}`),
           ),
     ),
   );
-  return [element(netns, 'pairs', pair), ...(allowed ?? [element(netns, 'everything', pair)])];
+  return [
+    element(netns, 'sk-pairs', pair),
+    ...(allowed ?? [element(netns, 'sk-everything', pair)]),
+  ];
 }
 
 function blocksOf(from: number, to: number): [first: number, size: number][] {

@@ -1,7 +1,7 @@
 // Checks each packet that a network's namespace forwards against the network's rules, after destination NAT. Connection tracking only tells
 // which end is the client: it is no permission. So one transaction stops all that a change forbids, and no entry outlives its rule.
 //
-// This file decides what to ask, and what happens then. policy-lookup.ts has the chains `client` and `server`, which accept a packet if a
+// This file decides what to ask, and what happens then. policy-lookup.ts has the chains `sk-client` and `sk-server`, which accept a packet if a
 // rule allows its sender in that role. What the namespace sends or gets itself, such as names and health checks, is not forwarded.
 
 import { firstClientPort, markText, midwayMark, type KernelObject } from '@skein/kernel';
@@ -34,14 +34,14 @@ export const policy: Feature = (part) => {
       ? auditing
       : [noteMidway];
   const passed = [
-    ...(countsAllowed ? [`${isFirstPacket} meta mark != ${audited} jump count-allowed`] : []),
+    ...(countsAllowed ? [`${isFirstPacket} meta mark != ${audited} jump sk-count-allowed`] : []),
     ...(hasPolicy(network) ? tidying : []),
   ];
   return [
     ...tableWith(own, {
-      check: ['filter', 'forward', priorities.policy, check],
+      'sk-check': ['filter', 'forward', priorities.policy, check],
       // Not a jump from the lookups: the kernel checks every path through a table when a chain changes.
-      passed: ['filter', 'forward', priorities.policy + 1, passed],
+      'sk-passed': ['filter', 'forward', priorities.policy + 1, passed],
     }),
     ...(hasPolicy(network) ? policyChains(netns, asking) : []),
     ...(countsAllowed ? flowCounts(netns, 'allowed') : []),
@@ -63,28 +63,28 @@ const toClientPort = `th sport < ${firstClientPort} th dport >= ${firstClientPor
 
 /** These return only if no rule allows the packet. */
 const asking = {
-  ask: [
+  'sk-ask': [
     // Whatever is tracked: a stray segment can make an entry, but only a SYN makes a connection.
-    'tcp flags & (syn | ack) == syn goto client',
-    `ct state established ct mark != ${midway} goto tracked`,
+    'tcp flags & (syn | ack) == syn goto sk-client',
+    `ct state established ct mark != ${midway} goto sk-tracked`,
     'ct state related accept',
-    'meta l4proto != tcp goto client',
+    'meta l4proto != tcp goto sk-client',
     // It is older than the tracking, so only its ports tell who the client is. If they don't, either end may be.
     noteMidway,
-    `${toClientPort} goto server`,
-    `th sport < ${firstClientPort} jump server`,
-    `th dport >= ${firstClientPort} jump server`,
-    'goto client',
+    `${toClientPort} goto sk-server`,
+    `th sport < ${firstClientPort} jump sk-server`,
+    `th dport >= ${firstClientPort} jump sk-server`,
+    'goto sk-client',
   ],
-  tracked: [
-    'ct direction original jump client',
-    'ct direction reply jump server',
+  'sk-tracked': [
+    'ct direction original jump sk-client',
+    'ct direction reply jump sk-server',
     // The entry may have begun with a packet of the server.
-    `ct direction original meta l4proto tcp ${toClientPort} goto server`,
-    `ct direction original meta l4proto udp ${toClientPort} goto server`,
+    `ct direction original meta l4proto tcp ${toClientPort} goto sk-server`,
+    `ct direction original meta l4proto udp ${toClientPort} goto sk-server`,
     'ct direction original return',
-    'meta l4proto != tcp goto client',
-    `tcp sport >= ${firstClientPort} tcp dport < ${firstClientPort} goto client`,
+    'meta l4proto != tcp goto sk-client',
+    `tcp sport >= ${firstClientPort} tcp dport < ${firstClientPort} goto sk-client`,
   ],
 };
 
@@ -99,13 +99,17 @@ const upkeep = [
   `ip6 saddr ${probePrefix} ip6 daddr ${probePrefix}`,
 ];
 
-const auditing = ['jump ask', `${isFirstPacket} jump count-audited`, `meta mark set ${audited}`];
+const auditing = [
+  'jump sk-ask',
+  `${isFirstPacket} jump sk-count-audited`,
+  `meta mark set ${audited}`,
+];
 
 const denying = [
   // Twice, since a change of other rules may have cut the first walk through a list.
-  'jump ask',
-  'jump ask',
-  'jump count-denied',
+  'jump sk-ask',
+  'jump sk-ask',
+  'jump sk-count-denied',
   ...upkeep.map((match) => `${match} accept`),
   'tcp flags & rst != 0 accept',
   'meta mark set 0',
@@ -148,14 +152,17 @@ function guard(netns: string): KernelObject[] {
 /** Counts new connections by source, destination, protocol and port. A full set only counts how many it has missed. */
 function flowCounts(netns: string, verdict: Verdict): KernelObject[] {
   const own = { netns, purpose: policyPurpose, table: policyTable };
-  const missed = `flows-missed-${verdict}`;
+  const missed = `sk-flows-missed-${verdict}`;
   const setOf = (name: string, type: string): KernelObject => ({
     ...{ kind: 'set', ...own, name, type },
     ...{ hasTimeouts: true, filledByRules: flowLimits },
   });
   const ofFamilies = families.map((family) => {
     const { header: ip, type } = nftNames[family];
-    const [name, key] = [`flows-${verdict}-${family}`, `${ip} saddr . ${ip} daddr . meta l4proto`];
+    const [name, key] = [
+      `sk-flows-${verdict}-${family}`,
+      `${ip} saddr . ${ip} daddr . meta l4proto`,
+    ];
     const withPort = `update @${name}-ports { ${key} . th dport counter } return`;
     return {
       sets: [
@@ -179,6 +186,6 @@ function flowCounts(netns: string, verdict: Verdict): KernelObject[] {
   return [
     { kind: 'counter', ...own, name: missed },
     ...ofFamilies.flatMap(({ sets }) => sets),
-    ...policyChains(netns, { [`count-${verdict}`]: rules }),
+    ...policyChains(netns, { [`sk-count-${verdict}`]: rules }),
   ];
 }

@@ -44,13 +44,13 @@ export function hostSide(
   ];
 }
 
-const isEntry = families.map((family) => `${nftNames[family].header} daddr @entries-${family}`);
+const isEntry = families.map((family) => `${nftNames[family].header} daddr @sk-entries-${family}`);
 
 const toPorts = [
   // Neither can be forwarded. So the client is refused and need not wait, and one of `localhost` tries IPv4.
   'ip6 daddr ::1 return',
   'ip6 saddr fe80::/10 return',
-  'fib daddr type local goto ports',
+  'fib daddr type local goto sk-ports',
 ];
 
 // The kernel refuses a loopback address from outside only after destination NAT.
@@ -70,7 +70,7 @@ const translating = families.flatMap((family) => {
   const ip = nftNames[family].header;
   const keys = { bound: `${ip} daddr . meta l4proto . th dport`, any: 'meta l4proto . th dport' };
   return Object.entries(keys).map(([binding, key]) => {
-    const lookUp = (map: string): string => `${key} map @${binding}-${family}-${map}`;
+    const lookUp = (map: string): string => `${key} map @sk-${binding}-${family}-${map}`;
     return `meta nfproto ${family} meta l4proto { tcp, udp } dnat ${ip} to ${lookUp('address')} : ${lookUp('port')}`;
   });
 });
@@ -91,13 +91,23 @@ function firewall(table: string): KernelObject[] {
       };
       return [
         ...Object.entries(keys).flatMap(([binding, key]): KernelObject[] => [
-          { kind: 'set', ...own, name: `${binding}-${family}-address`, type: `${key} : ${type}` },
-          { kind: 'set', ...own, name: `${binding}-${family}-port`, type: `${key} : inet_service` },
+          {
+            kind: 'set',
+            ...own,
+            name: `sk-${binding}-${family}-address`,
+            type: `${key} : ${type}`,
+          },
+          {
+            kind: 'set',
+            ...own,
+            name: `sk-${binding}-${family}-port`,
+            type: `${key} : inet_service`,
+          },
         ]),
-        { kind: 'set', ...own, name: `entries-${family}`, type },
+        { kind: 'set', ...own, name: `sk-entries-${family}`, type },
       ];
     }),
-    { kind: 'chain', ...own, name: 'ports', rules: translating },
+    { kind: 'chain', ...own, name: 'sk-ports', rules: translating },
   ];
 }
 
@@ -119,7 +129,7 @@ function ofEntry(
           ports: { protocol, first, count },
         };
   const isAny = bound === anyAddress[family];
-  const set = `${isAny ? 'any' : 'bound'}-${family}`;
+  const set = `sk-${isAny ? 'any' : 'bound'}-${family}`;
   const element = {
     kind: 'element',
     ...own,
@@ -128,7 +138,7 @@ function ofEntry(
   } as const;
   return [
     ...(claim ? [claim] : []),
-    { kind: 'element', ...own, table, set: `entries-${family}`, key: address },
+    { kind: 'element', ...own, table, set: `sk-entries-${family}`, key: address },
     ...Array.from({ length: count }, (_, offset) => {
       const key = `${isAny ? '' : `${bound} . `}${protocolNumbers[protocol]} . ${first + offset}`;
       return [

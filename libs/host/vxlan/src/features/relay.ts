@@ -30,7 +30,7 @@ export function carriedAddress(publicKey: string, relaySlot: Slot): string {
 
 /** Packets for this key go to its relay's key in slot 1. */
 export function viaSecondKey(netns: string, publicKey: string): KernelObject {
-  return { kind: 'element', netns, ...own, set: 'via-second', key: carrierAddress(publicKey) };
+  return { kind: 'element', netns, ...own, set: 'sk-via-second', key: carrierAddress(publicKey) };
 }
 
 const markOf = (slot: Slot): number => 1 << slot;
@@ -55,14 +55,14 @@ export function relayRules(netns: string, keys: readonly OwnKey[]): KernelObject
     `ip saddr ${carrierRange} drop`,
   ];
   return [
-    { kind: 'set', netns, ...own, name: 'via-second', type: 'ipv4_addr' },
+    { kind: 'set', netns, ...own, name: 'sk-via-second', type: 'ipv4_addr' },
     ...tableWith(
       { netns, ...own },
       {
         prerouting: ['filter', 'prerouting', -300, normalized],
         input: ['filter', 'input', -20, received],
         forward: ['filter', 'forward', 0, forwarded],
-        output: ['route', 'output', 0, [...ofSlots, `ip daddr @via-second ${convert('daddr')}`]],
+        output: ['route', 'output', 0, [...ofSlots, `ip daddr @sk-via-second ${convert('daddr')}`]],
       },
     ),
   ];

@@ -86,14 +86,14 @@ function frameRules(part: NetworkPart, vtep: string): KernelObject[] {
   const place = { netns, purpose, table: frames };
   const toGateway = `ether daddr set ${gatewayMac(network.id)} meta pkttype set host`;
   return [
-    { kind: 'set', ...place, name: 'marks', type: 'ether_addr : mark' },
-    { kind: 'set', ...place, name: 'routers', type: 'mark : ether_addr' },
+    { kind: 'set', ...place, name: 'sk-marks', type: 'ether_addr : mark' },
+    { kind: 'set', ...place, name: 'sk-routers', type: 'mark : ether_addr' },
     ...tableWith(place, {
       prerouting: [
         'filter',
         'prerouting',
         priorities.bridge,
-        [`iifname ${vxlanMatch(part)} meta mark set ether saddr map @marks ${toGateway}`],
+        [`iifname ${vxlanMatch(part)} meta mark set ether saddr map @sk-marks ${toGateway}`],
       ],
       // Not the output hook: `br_netfilter` forwards a translated reply as if it had been bridged.
       postrouting: [
@@ -101,7 +101,9 @@ function frameRules(part: NetworkPart, vtep: string): KernelObject[] {
         'postrouting',
         priorities.bridge,
         [
-          ...routers.map(({ mac }) => `ether daddr ${mac} ether daddr set meta mark map @routers`),
+          ...routers.map(
+            ({ mac }) => `ether daddr ${mac} ether daddr set meta mark map @sk-routers`,
+          ),
           // The host would route the tunnel's packet by the mark.
           `oifname ${vxlanMatch(part)} ${isOutside('meta mark')} ether saddr set ${routerMac(vtep)} meta mark set 0`,
         ],
@@ -118,7 +120,7 @@ function packetRules({ netns, network }: InNetwork): KernelObject[] {
     ...families.map((family): KernelObject => ({
       kind: 'set',
       ...place,
-      name: `masqueraded-${family}`,
+      name: `sk-masqueraded-${family}`,
       type: nftNames[family].type,
     })),
     ...tableWith(place, {
@@ -136,13 +138,13 @@ function packetRules({ netns, network }: InNetwork): KernelObject[] {
       ],
       // For the namespace's own errors, such as "packet too big".
       output: ['route', 'output', priorities.returnPath, [`ct direction reply ${restore}`]],
-      masquerading: [
+      'sk-masquerading': [
         'nat',
         'postrouting',
         priorities.sourceNat,
         families.map(
           (family) =>
-            `${isOutside('ct mark')} ${nftNames[family].header} daddr @masqueraded-${family} masquerade`,
+            `${isOutside('ct mark')} ${nftNames[family].header} daddr @sk-masqueraded-${family} masquerade`,
         ),
       ],
       // After all translations, which use the mark themselves.
@@ -166,8 +168,8 @@ function ofMember(part: InNetwork & { readonly host: RemoteHost }): KernelObject
   return [
     ...remoteRows(part, mac, []),
     ...(isFar ? routes(part, farRouter, port, { mark: markOf(vtep), isExact: true }) : []),
-    { ...own, set: 'marks', key: mac, value: mark },
-    { ...own, set: 'routers', key: mark, value: mac },
+    { ...own, set: 'sk-marks', key: mac, value: mark },
+    { ...own, set: 'sk-routers', key: mark, value: mac },
   ];
 }
 
@@ -179,6 +181,6 @@ function masqueraded(
     .filter((address) => !defaultRoutes.includes(familyOfAddress(address)))
     .map((address) => ({
       ...{ kind: 'element', netns, purpose, endpointId: id, table: packets },
-      ...{ set: `masqueraded-${familyOfAddress(address)}`, key: bareAddress(address) },
+      ...{ set: `sk-masqueraded-${familyOfAddress(address)}`, key: bareAddress(address) },
     }));
 }

@@ -11,7 +11,7 @@ import { probeOf, probePort } from './probes';
 import { tags } from './underlay-rules';
 
 const table = 'netdev skein-sources';
-const counter = 'spoofed';
+const counter = 'sk-spoofed';
 
 export const sourceFilter: Feature = (part, { self, hasProbes, anycast }) => {
   if (part.type === 'local') {
@@ -47,7 +47,7 @@ export function spoofedIn(found: readonly KernelObject[]): number {
 
 function chainOf(netns: string, device: string, rules: readonly string[]): Chain {
   const hook = { type: 'filter', name: 'ingress', priority: -200, policy: 'accept', device };
-  return { kind: 'chain', netns, purpose: 'source', table, name: device, hook, rules };
+  return { kind: 'chain', netns, purpose: 'source', table, name: `sk-${device}`, hook, rules };
 }
 
 /** Drops frames that passed the host's filter as those of another VNI. Without that filter, no frame has a tag. */
@@ -66,7 +66,7 @@ function sharedRules(mtu: number): readonly (readonly [chain: string, rules: rea
     `tcp flags & (syn | rst) == syn tcp option maxseg size > ${size} tcp option maxseg size set ${size}`;
   return [
     [
-      'spoofed',
+      'sk-spoofed',
       [
         // ARP probes (RFC 5227), as Docker 28 sends them, and DHCP requests claim no address, so they are not counted.
         'arp saddr ip 0.0.0.0 drop',
@@ -74,12 +74,12 @@ function sharedRules(mtu: number): readonly (readonly [chain: string, rules: rea
         `counter name ${counter} drop`,
       ],
     ],
-    ['version4', [clamp(mtu - tcpHeaders.ip)]],
+    ['sk-version4', [clamp(mtu - tcpHeaders.ip)]],
     [
-      'version6',
+      'sk-version6',
       [
         // Endpoints are neither routers nor may they redirect traffic.
-        'icmpv6 type { nd-router-advert, nd-redirect } goto spoofed',
+        'icmpv6 type { nd-router-advert, nd-redirect } goto sk-spoofed',
         clamp(mtu - tcpHeaders.ip6),
       ],
     ],
@@ -108,7 +108,7 @@ function portRules(
       const from = `@ll,48,64 ${macBits}0800 @nh,96,32 0x${hexOf(own)}`;
       // The position of TCP's SYN flag. Only packets with it need the segment size. Other protocols may have that
       // bit set too, and then just take the longer path.
-      return [`${from} @th,104,8 & 0x02 == 0x00 accept`, `${from} goto version4`];
+      return [`${from} @th,104,8 & 0x02 == 0x00 accept`, `${from} goto sk-version4`];
     }),
     // The sender in the frame's header and the one in the ARP message can differ, so both are compared.
     ...[...ip4, ...ranges4].map(
@@ -118,13 +118,13 @@ function portRules(
     // is not spoofing, so it is not counted.
     ...(ip4.length === 0 ? ['ether type arp drop'] : []),
     ...(ip6.length === 0 ? [] : advertisementRules(macBits, ip6)),
-    ...ip6.map((own) => `@ll,48,64 ${macBits}86dd @nh,64,128 0x${hexOf(own)} goto version6`),
-    ...ranges4.map((range) => `ether saddr ${mac} ip saddr ${range} goto version4`),
-    ...ranges6.map((range) => `ether saddr ${mac} ip6 saddr ${range} goto version6`),
+    ...ip6.map((own) => `@ll,48,64 ${macBits}86dd @nh,64,128 0x${hexOf(own)} goto sk-version6`),
+    ...ranges4.map((range) => `ether saddr ${mac} ip saddr ${range} goto sk-version4`),
+    ...ranges6.map((range) => `ether saddr ${mac} ip6 saddr ${range} goto sk-version6`),
     // Every interface with IPv6 enabled sends these. That is not spoofing, so they are not counted.
     'ip6 saddr :: drop',
     'ip6 saddr fe80::/10 drop',
-    'goto spoofed',
+    'goto sk-spoofed',
   ];
 }
 
@@ -132,10 +132,10 @@ function advertisementRules(macBits: string, addresses: readonly string[]): stri
   const advertisement = 'icmpv6 type nd-neighbor-advert';
   const isOther = addresses.map((text) => `@th,64,128 != 0x${hexOf(text)}`).join(' ');
   return [
-    `${advertisement} ${isOther} goto spoofed`,
+    `${advertisement} ${isOther} goto sk-spoofed`,
     // An endpoint that is asked at its own MAC may answer without the MAC option, which changes no neighbor entry. If
     // there is an option, the first one must contain the port's MAC.
-    `${advertisement} ip6 length != 24 @th,208,48 != ${macBits} goto spoofed`,
+    `${advertisement} ip6 length != 24 @th,208,48 != ${macBits} goto sk-spoofed`,
   ];
 }
 

@@ -32,19 +32,20 @@ export const hooks: Readonly<Record<string, number>> = {
 
 /** `peers` is the set of the host's own VTEP and of those that are or were members of its networks. */
 export const families = [
-  { name: 'version4', type: 'ipv4_addr', header: 'ip', peers: 'peers4' },
-  { name: 'version6', type: 'ipv6_addr', header: 'ip6', peers: 'peers6' },
+  { name: 'sk-version4', type: 'ipv4_addr', header: 'ip', peers: 'sk-peers4' },
+  { name: 'sk-version6', type: 'ipv6_addr', header: 'ip6', peers: 'sk-peers6' },
 ] as const;
 
 export function familyOf(address: string): (typeof families)[number] {
   return families[address.includes(':') ? 1 : 0];
 }
 
-export const dropStranger = 'counter name strangers drop';
+export const strangers = 'sk-strangers';
+export const dropStranger = `counter name ${strangers} drop`;
 
 /**
- * The rules by chain. In each hook, those for real frames come first. Two more chains list the host's networks: `vxlan` checks their frames
- * against their members, and `vnis` drops them.
+ * The rules by chain. In each hook, those for real frames come first. Two more chains list the host's networks: `sk-vxlan` checks their frames
+ * against their members, and `sk-vnis` drops them.
  */
 export function underlayRules(local: string, vxlanPort: number): Record<string, string[]> {
   const { header, peers } = familyOf(local);
@@ -55,29 +56,29 @@ export function underlayRules(local: string, vxlanPort: number): Record<string, 
   // a socket would also drop what this host's programs send through the VXLAN devices of other products.
   const isFromDevice = `meta priority != ${tags.forwarded} @ll,0,8 >= 0`;
   return {
-    prerouting: [`${isVxlan} goto arriving`],
+    prerouting: [`${isVxlan} goto sk-arriving`],
     output: [`${isVxlan} notrack`],
     input: [
       // Not earlier: there, a first fragment may be too short to contain its VNI.
-      `${isVxlan} meta priority ${tags.direct} goto vxlan`,
+      `${isVxlan} meta priority ${tags.direct} goto sk-vxlan`,
       // The filter of another cluster on the same port may have accepted the frame already.
-      `${isVxlan} meta priority != ${tags.accepted} meta priority set ${tags.indirect} goto vnis`,
+      `${isVxlan} meta priority != ${tags.accepted} meta priority set ${tags.indirect} goto sk-vnis`,
     ],
     // Before Linux 5.5, postrouting can't tell whether a packet was forwarded.
     forward: [`${isVxlan} meta priority set ${tags.forwarded}`],
-    postrouting: [`${isVxlan} ${isFromDevice} accept`, `${isVxlan} goto leaving`],
-    arriving: [
+    postrouting: [`${isVxlan} ${isFromDevice} accept`, `${isVxlan} goto sk-leaving`],
+    'sk-arriving': [
       `${isFromWrongLink} ${header} saddr @${peers} ${dropStranger}`,
       `${header} daddr ${local} notrack meta priority set ${tags.direct} accept`,
     ],
-    leaving: [
-      `meta priority ${tags.forwarded} ${header} saddr ${local} goto impostor`,
-      `meta priority != ${tags.forwarded} meta skuid >= 0 goto impostor`,
+    'sk-leaving': [
+      `meta priority ${tags.forwarded} ${header} saddr ${local} goto sk-impostor`,
+      `meta priority != ${tags.forwarded} meta skuid >= 0 goto sk-impostor`,
     ],
-    impostor: [
+    'sk-impostor': [
       `${header} daddr @${peers} ${dropStranger}`,
       // For a new member that this host has not heard of.
-      'goto vnis',
+      'goto sk-vnis',
     ],
   };
 }

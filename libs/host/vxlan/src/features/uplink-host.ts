@@ -34,8 +34,8 @@ export const uplinkHost: Feature = (part, settings) => {
       ...{ kind: 'forwarding', ...own, family, isOn: true },
       devices: lanDevices[family] ?? [],
     })),
-    { kind: 'chain', ...place, name: 'invited', rules: [...acceptInvited, 'drop'] },
-    { kind: 'chain', ...place, name: 'leaving', rules: leavingRules },
+    { kind: 'chain', ...place, name: 'sk-invited', rules: [...acceptInvited, 'drop'] },
+    { kind: 'chain', ...place, name: 'sk-leaving', rules: leavingRules },
   ];
 };
 
@@ -60,9 +60,9 @@ function firewall({ netnsPrefix, vxlanPort, lanDevices = {} }: OverlaySettings):
         priorities.filter,
         [
           `${to} ${clamp}`,
-          `${to} goto invited`,
+          `${to} goto sk-invited`,
           `${from} ${clamp}`,
-          `${from} goto leaving`,
+          `${from} goto sk-leaving`,
           ...families.flatMap((family) => lanRules(family, lanDevices[family] ?? [])),
         ],
       ],
@@ -88,7 +88,7 @@ const leavingRules = [
     const source = `${nftNames[family].header} saddr !=`;
     return `${source} ${uplinkRanges[family]} ${source} ${entryRanges[family]} drop`;
   }),
-  ...runtimeBridges.map((name) => `oifname "${name}" goto invited`),
+  ...runtimeBridges.map((name) => `oifname "${name}" goto sk-invited`),
 ];
 
 /** The host does not become a router for its neighbors. By index, since a name may have any character. */
@@ -96,6 +96,6 @@ function lanRules(family: Family, devices: readonly LanDevice[]): string[] {
   return devices.map(({ index, isBridge }) => {
     // With `br_netfilter`, frames that only cross a bridge pass this hook too.
     const isRouted = isBridge ? ` oif != ${index}` : '';
-    return `meta nfproto ${family} iif ${index}${isRouted} goto invited`;
+    return `meta nfproto ${family} iif ${index}${isRouted} goto sk-invited`;
   });
 }

@@ -107,12 +107,12 @@ function firewall(
   ];
   return [
     ...tableWith(place, {
-      prerouting: ['filter', 'prerouting', priorities.guard, [`${from} goto entering`]],
-      forward: ['filter', 'forward', priorities.filter, [`${to} goto leaving`]],
+      prerouting: ['filter', 'prerouting', priorities.guard, [`${from} goto sk-entering`]],
+      forward: ['filter', 'forward', priorities.filter, [`${to} goto sk-leaving`]],
       postrouting: ['nat', 'postrouting', priorities.sourceNat, [`${to} masquerade`]],
     }),
-    { kind: 'chain', ...place, name: 'entering', rules: enteringRules(network, plan) },
-    { kind: 'chain', ...place, name: 'leaving', rules: leaving },
+    { kind: 'chain', ...place, name: 'sk-entering', rules: enteringRules(network, plan) },
+    { kind: 'chain', ...place, name: 'sk-leaving', rules: leaving },
   ];
 }
 
