@@ -4,12 +4,12 @@
 
 import { randomBytes } from 'node:crypto';
 import { SkeinError } from '@skein/contracts';
-import type { Deadline, Logger } from '@skein/messaging';
+import type { Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import type { Sandbox } from '../names/resolver-protocol';
-import type { HostEndpoints } from '../runtimes/host-endpoints';
+import type { HostEndpoints, TimeLimit } from '../runtimes/host-endpoints';
 import type { ClusterSide, RuntimePlugin } from '../runtimes/runtime-plugin';
 import {
   PluginCore,
@@ -50,6 +50,8 @@ interface ReachedCluster {
 
 /** Time limit of a call. The engine has no timeout for plugins of this kind, and holds a lock during the call. */
 const callLimitMs = 9_000;
+/** The limit while the cluster answers. Waiting is then better than a container that fails to start. */
+const slowCallLimitMs = 50_000;
 /** How long the registry waits until the hosts of the network have programmed the endpoint. */
 const programWaitMs = 3_000;
 const engineFields = { engine: 'docker', waitMs: programWaitMs } as const;
@@ -83,8 +85,10 @@ export class DockerPlugin implements RuntimePlugin {
     this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
     this.#server = new PluginServer({
       socket,
-      limitMs: () =>
-        callLimitMs + (this.#cluster === undefined ? options.endpoints.untilOutageMs : 0),
+      newLimit: () => {
+        const untilReachedMs = this.#cluster === undefined ? endpoints.untilOutageMs : 0;
+        return endpoints.limitWhileAnswered(callLimitMs + untilReachedMs, slowCallLimitMs);
+      },
       answer: (call, deadline) => this.#answer(call, deadline),
       logger,
     });
@@ -182,7 +186,7 @@ export class DockerPlugin implements RuntimePlugin {
   }
 
   /** Rejects with the error text for the engine, which begins with the error code. */
-  async #answer(call: Call, deadline: Deadline): Promise<object> {
+  async #answer(call: Call, deadline: TimeLimit): Promise<object> {
     try {
       const body = await this.#execute(call, deadline);
       if (call.method === 'NetworkDriver.Join') await this.#introduce(call.body, deadline);
@@ -197,7 +201,7 @@ export class DockerPlugin implements RuntimePlugin {
     }
   }
 
-  async #execute(call: Call, deadline: Deadline): Promise<object> {
+  async #execute(call: Call, deadline: TimeLimit): Promise<object> {
     let isFresh = false;
     for (let round = 0; round < maxRounds; round += 1) {
       const action = this.#plugin.handle(call, {
@@ -218,7 +222,7 @@ export class DockerPlugin implements RuntimePlugin {
     );
   }
 
-  async #introduce(joining: JoiningEndpoint, deadline: Deadline): Promise<void> {
+  async #introduce(joining: JoiningEndpoint, deadline: TimeLimit): Promise<void> {
     const hold = this.#plugin.pluginState.byEngineId(joining.EndpointID);
     const engine = this.#cluster?.engine;
     if (!hold || !engine || !hasPolicy(this.#find(hold.network) ?? {})) return;
@@ -235,7 +239,7 @@ export class DockerPlugin implements RuntimePlugin {
   }
 
   /** Returns the body of the reply, or null if the call must be passed to the plugin core again. */
-  async #act(action: Action, deadline: Deadline): Promise<object | null> {
+  async #act(action: Action, deadline: TimeLimit): Promise<object | null> {
     switch (action.kind) {
       case 'reply':
         return action.body;
@@ -267,12 +271,12 @@ export class DockerPlugin implements RuntimePlugin {
     }
   }
 
-  async #refreshNetworks(deadline: Deadline): Promise<void> {
+  async #refreshNetworks(deadline: TimeLimit): Promise<void> {
     const { enrolment } = await this.#demandCluster();
     await this.#options.endpoints.ask(() => enrolment.refresh(), deadline);
   }
 
-  async #attach(order: AttachOrder, deadline: Deadline): Promise<Action> {
+  async #attach(order: AttachOrder, deadline: TimeLimit): Promise<Action> {
     // After a restart, the agent finds the endpoint's id in the file and does not attach a second endpoint.
     this.#file.write(this.#plugin.pluginState);
     const attaching = this.#tryAttach(order, deadline);
@@ -291,7 +295,7 @@ export class DockerPlugin implements RuntimePlugin {
   /** The engine continues while the hosts program the endpoint, and waits for them when it joins the endpoint to the sandbox (P6). */
   async #tryAttach(
     { id, network, mac, addresses, ranges, instead }: AttachOrder,
-    deadline: Deadline,
+    deadline: TimeLimit,
   ): Promise<Attached> {
     const { endpoints } = this.#options;
     const { engine } = await this.#demandCluster();
@@ -311,7 +315,7 @@ export class DockerPlugin implements RuntimePlugin {
     return endpoints.attach(request, deadline);
   }
 
-  async #plug(id: string, deadline: Deadline): Promise<void> {
+  async #plug(id: string, deadline: TimeLimit): Promise<void> {
     const network = this.#plugin.pluginState.holds.get(id)?.network;
     if (network === undefined) return;
     await this.#demandCluster();
@@ -333,7 +337,7 @@ export class DockerPlugin implements RuntimePlugin {
     else if (await endpoints.tryDetach(id, network)) this.#plugin.detached(id);
   }
 
-  async #declare(network: Declaration, deadline: Deadline): Promise<void> {
+  async #declare(network: Declaration, deadline: TimeLimit): Promise<void> {
     const { hostId, endpoints } = this.#options;
     const { enrolment } = await this.#demandCluster();
     const ask = endpoints.ask.bind(endpoints);

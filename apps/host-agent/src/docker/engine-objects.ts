@@ -10,7 +10,7 @@ import {
   useNetworksContract,
 } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
-import type { HostEndpoints } from '../runtimes/host-endpoints';
+import type { HostEndpoints, TimeLimit } from '../runtimes/host-endpoints';
 import type { EngineApi, EngineEvent, EngineInfo } from './engine-api';
 import type { Enrolment } from './enrolment';
 import {
@@ -99,13 +99,13 @@ export class EngineObjects {
   }
 
   /** Creates the network unless it exists, and waits until this host knows it. */
-  async declare(network: Declaration, deadline: Deadline): Promise<WantedNetwork> {
+  async declare(network: Declaration, deadline: TimeLimit): Promise<WantedNetwork> {
     this.#reported = undefined;
     return declareNetwork(this.#options, network, deadline);
   }
 
   /** For a container that starts on a placeholder. Rejects with the reason if the placeholder cannot be replaced. */
-  async demandDeclared(objectId: string, deadline: Deadline): Promise<void> {
+  async demandDeclared(objectId: string, deadline: TimeLimit): Promise<void> {
     this.#barrier.expectNoMore();
     const objects = await this.#options.api.networks(driverName);
     const object = objects.find(({ id }) => id === objectId);
@@ -185,7 +185,7 @@ export class EngineObjects {
     }
   }
 
-  async #declareFor(object: EngineNetwork, deadline: Deadline): Promise<WantedNetwork> {
+  async #declareFor(object: EngineNetwork, deadline: TimeLimit): Promise<WantedNetwork> {
     this.#engine ??= await this.#options.api.info();
     const declaration = declarationFor(object, this.#engine.pools);
     if ('kind' in declaration) throw new SkeinError(declaration.code, declaration.message);
@@ -245,7 +245,7 @@ function isClaimOf(network: WantedNetwork | undefined) {
 export async function declareNetwork(
   { hostId: host, ask, enrolment }: Pick<EngineObjectsOptions, 'hostId' | 'ask' | 'enrolment'>,
   network: Declaration,
-  deadline: Deadline,
+  deadline: TimeLimit,
 ): Promise<WantedNetwork> {
   const { network: declared } = await ask(
     ({ messenger }, timeoutMs) =>

@@ -2,17 +2,18 @@
 // status 200. The plugin core decides how calls are answered.
 
 import { rmSync } from 'node:fs';
-import { Deadline, type Logger } from '@skein/messaging';
+import type { Logger } from '@skein/messaging';
 import fastify, { type FastifyInstance } from 'fastify';
+import type { TimeLimit } from '../runtimes/host-endpoints';
 import { listenAt } from './local-socket';
 import { errorBody, isMethod, readCall, type Call } from './plugin-core';
 
 export interface PluginServerOptions {
   readonly socket: string;
   /** Time limit of a call that arrives now. */
-  readonly limitMs: () => number;
+  readonly newLimit: () => TimeLimit;
   /** Returns the body of the reply. Rejects with the error text for the engine. */
-  readonly answer: (call: Call, deadline: Deadline) => Promise<object>;
+  readonly answer: (call: Call, limit: TimeLimit) => Promise<object>;
   readonly logger: Logger;
 }
 
@@ -73,15 +74,20 @@ export class PluginServer {
   }
 
   async #inTime(call: Call): Promise<object> {
-    const { limitMs, answer } = this.#options;
-    const ms = limitMs();
+    const { newLimit, answer } = this.#options;
+    const [limit, startMs] = [newLimit(), performance.now()];
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<never>((_, reject) => {
-      const message = `deadline_exceeded: no answer within ${ms} ms`;
-      timer = setTimeout(() => reject(new Error(message)), ms);
+      // The limit may have been extended meanwhile.
+      const check = (): void => {
+        const [leftMs, ms] = [limit.remainingMs(), Math.round(performance.now() - startMs)];
+        if (leftMs > 0) timer = setTimeout(check, leftMs);
+        else reject(new Error(`deadline_exceeded: no answer within ${ms} ms`));
+      };
+      check();
     });
     try {
-      return await Promise.race([answer(call, Deadline.after(ms)), late]);
+      return await Promise.race([answer(call, limit), late]);
     } finally {
       clearTimeout(timer);
     }

@@ -14,15 +14,18 @@ export interface JoinClientOptions {
   readonly publicKey: string;
 }
 
-const timeoutMs = 2_000;
+/** Short at first, so that an agent soon turns to its saved credential. A slow machine needs longer for TLS alone. */
+const timeoutsMs = { first: 2_000, later: 10_000 };
+const quickAttempts = 2;
 
 export function joinClient({ host, publicKey, servers, ...server }: JoinClientOptions): JoinClient {
+  let attempts = 0;
   const settings = () => ({
     ...server,
     servers: servers(),
     name: `join-${host}`,
     inboxPrefix: inboxPrefixOf('join'),
-    timeoutMs,
+    timeoutMs: (attempts += 1) <= quickAttempts ? timeoutsMs.first : timeoutsMs.later,
   });
   return {
     join: (token) => Messenger.requestOnce(settings(), joinContract, { token, host, publicKey }),

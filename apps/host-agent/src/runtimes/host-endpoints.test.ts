@@ -1,14 +1,23 @@
 // What a runtime learns while it waits for its interface. The registry's answers are given.
 
 import { expect, it } from '@jest/globals';
+import type { Time } from '@skein/basics';
+import { SkeinError } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { HostEndpoints, noLimit, type AttachRequest } from './host-endpoints';
 import type { ClusterSide } from './runtime-plugin';
 
+/** Each pause ends at once. */
+const time: Time = { ...systemTime, after: (_, then) => systemTime.after(0, then) };
+
 function plugged(...replies: object[]): Promise<void> {
-  const endpoints = new HostEndpoints({ hostId: 'h1', time: systemTime, logger: silentLogger });
-  const request = async () => ({ faults: [], ...replies.shift() });
+  const endpoints = new HostEndpoints({ hostId: 'h1', time, logger: silentLogger });
+  const request = async () => {
+    const reply = replies.shift();
+    if (reply instanceof SkeinError) throw reply;
+    return { faults: [], ...reply };
+  };
   endpoints.connect({ messenger: { request } } as unknown as ClusterSide);
   return endpoints.waitUntilPlugged({ endpointId: 'e1', network: 'web' } as AttachRequest, noLimit);
 }
@@ -24,4 +33,33 @@ it('waits for a busy host although another host has a fault', async () => {
   const hostFaults = [faultOf('h2')];
   const replies = [['h1', 'h2'], ['h2']].map((behind) => ({ behind, hostFaults }));
   await expect(plugged(...replies)).resolves.toBeUndefined();
+});
+
+it.each(['deadline_exceeded', 'unknown_outcome', 'unavailable'])(
+  'waits for this host although a request of the registry to it has ended with %s',
+  async (code) => {
+    const late = { behind: ['h1'], hostFaults: [{ host: 'h1', code, message: 'timed out' }] };
+    await expect(plugged(late, { behind: [] })).resolves.toBeUndefined();
+  },
+);
+
+it('waits while this host counts as down', async () => {
+  const down = new SkeinError('host_not_up', 'Host h1 is not up');
+  await expect(plugged(down, { behind: [] })).resolves.toBeUndefined();
+});
+
+it('extends the limit of a call only while the registry answers, and not without end', () => {
+  let nowMs = 0;
+  const clock = { ...time, monotonicMs: () => nowMs };
+  const endpoints = new HostEndpoints({ hostId: 'h1', time: clock, logger: silentLogger });
+  const limit = endpoints.limitWhileAnswered(9_000, 50_000);
+  const leftAt = (atMs: number, isAnswered: boolean): number => {
+    nowMs = atMs;
+    if (isAnswered) endpoints.answered();
+    return limit.remainingMs();
+  };
+  expect(leftAt(8_000, true)).toBe(10_000);
+  expect(leftAt(18_000, false)).toBe(0);
+  expect(leftAt(45_000, true)).toBe(5_000);
+  expect(leftAt(50_000, true)).toBe(0);
 });

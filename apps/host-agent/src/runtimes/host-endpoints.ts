@@ -80,6 +80,18 @@ export class HostEndpoints {
     return Math.max(0, this.#answeredAt + outageMs - this.#options.time.monotonicMs());
   }
 
+  /** A limit of `leastMs` that is extended up to `mostMs` while the registry answers: the cluster or this host is then only slow. */
+  limitWhileAnswered(leastMs: number, mostMs: number): TimeLimit {
+    const { time } = this.#options;
+    const startMs = time.monotonicMs();
+    return {
+      remainingMs: () => {
+        const spentMs = time.monotonicMs() - startMs;
+        return Math.max(leastMs - spentMs, Math.min(mostMs - spentMs, this.untilOutageMs));
+      },
+    };
+  }
+
   /** To be called with each answer of the registry. Returns true if it ends an outage. */
   answered(): boolean {
     const wasOutage = this.untilOutageMs === 0;
@@ -176,7 +188,8 @@ export class HostEndpoints {
       const [fault] = faults;
       if (fault !== undefined) throw SkeinError.fromBody(fault);
       if (!behind.includes(hostId)) return;
-      const own = hostFaults.find(({ host }) => host === hostId);
+      // A request of the registry to this host that has timed out is no fault of its kernel.
+      const own = hostFaults.find((each) => each.host === hostId && !asksForRetry(each));
       if (own !== undefined) {
         throw new SkeinError('unavailable', `This host cannot join the network: ${own.message}`);
       }
@@ -249,7 +262,8 @@ export class HostEndpoints {
     if (remainingMs() < 1)
       throw new SkeinError('unavailable', 'The cluster was not reached in time');
     return withRetry(() => send(cluster, Math.max(1, Math.min(registryTimeoutMs, remainingMs()))), {
-      mayRepeat: asksForRetry,
+      // A slow host counts as down until its next heartbeat arrives.
+      mayRepeat: (error) => asksForRetry(error) || error.code === 'host_not_up',
       pause: (ms) => elapsed(this.#options.time, ms),
       // A last attempt without time would hide the error of the others.
       remainingMs: () => remainingMs() - answerMs,
