@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
-import type { LocalStatus } from '@skein/contracts';
+import { asksForRetry, type LocalStatus } from '@skein/contracts';
 import { statusSocketName } from '@skein/machine';
 import * as z from 'zod';
 
@@ -27,13 +27,15 @@ export interface LoggedError {
   readonly text: string;
   /** The agent has ended, or the cluster has refused it. Waiting does not help. */
   readonly isFinal: boolean;
+  /** A request got no answer in time, which is normal on a slow machine. */
+  readonly isPassing?: boolean;
 }
 
 const entrySchema = z.object({
   level: z.string(),
   msg: z.string(),
   code: z.string().optional(),
-  err: z.object({ message: z.string() }).optional(),
+  err: z.object({ message: z.string(), code: z.unknown().optional() }).optional(),
   reason: z.string().optional(),
   fault: z.string().optional(),
   remedy: z.string().optional(),
@@ -70,7 +72,8 @@ function errorIn(line: string): LoggedError[] {
     if (cause === undefined) return [];
     const text = `${msg}: ${cause}${code === undefined ? '' : ` (${code})`}`;
     const isRefused = level === 'error' ? code !== undefined : code === 'host_conflict';
-    return [{ text, isFinal: level === 'fatal' || isRefused }];
+    const isPassing = asksForRetry({ code: String(err?.code ?? code) });
+    return [{ text, isFinal: !isPassing && (level === 'fatal' || isRefused), isPassing }];
   } catch {
     return [];
   }

@@ -5,7 +5,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { lastError } from '../client/local-agent';
-import { demandPorts, waitUntilUp } from './agent-start';
+import { demandPorts, NotUpYet, waitUntilUp } from './agent-start';
 
 const opened: { close(): void }[] = [];
 afterEach(() => opened.splice(0).forEach((each) => each.close()));
@@ -56,6 +56,8 @@ describe('waiting for the host', () => {
   const crashed = { level: 'fatal', msg: 'start failed', err: { message: 'EADDRINUSE' } };
   const refused = { level: 'error', msg: 'no credential', code: 'a_code', reason: 'Expired' };
   const conflict = { level: 'warn', msg: 'request failed', code: 'host_conflict', fault: 'In use' };
+  const late = { ...crashed, err: { message: 'NATS does not answer', code: 'unavailable' } };
+  const lost = { ...refused, code: 'unknown_outcome', reason: 'Timed out' };
   const wait = (entries: readonly (object | string)[], timeoutMs: number): Promise<void> => {
     const lines = entries.map((each) => (typeof each === 'string' ? each : JSON.stringify(each)));
     return waitUntilUp('/no/such/folder', () => lastError(lines.join('\n')), timeoutMs);
@@ -73,7 +75,11 @@ describe('waiting for the host', () => {
     [[waiting, { level: 'info', msg: 'ready' }], 'waiting for NATS: connection refused'],
     [['SKEIN_VTEP: missing', 'SKEIN_VTEP: missing'], 'SKEIN_VTEP: missing'],
     [[], 'the agent does not answer'],
+    [[late], 'start failed: NATS does not answer'],
+    [[lost], 'no credential: Timed out'],
   ])('ends at its timeout after %j', async (entries, cause) => {
-    await expect(wait(entries, 0)).rejects.toThrow(`its host is not up: ${cause}`);
+    const ended = wait(entries, 0);
+    await expect(ended).rejects.toThrow(`its host is not up: ${cause}`);
+    await expect(ended).rejects.toBeInstanceOf(NotUpYet);
   });
 });

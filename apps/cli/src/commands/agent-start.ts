@@ -88,6 +88,9 @@ export function agentPid(): number {
   }
 }
 
+/** Only the time is over. Nothing shows that the host cannot come up. */
+export class NotUpYet extends SkeinError {}
+
 /** Throws with the cause if the host does not come up. The agent keeps trying. */
 export async function waitUntilUp(
   stateDir: string,
@@ -101,7 +104,10 @@ export async function waitUntilUp(
     const error = await logged();
     if (error?.isFinal === true) throw notUp(error.text);
     if (performance.now() > endMs) {
-      throw notUp(status?.trouble ?? error?.text ?? 'the agent does not answer');
+      const { code, message, facts } = notUp(
+        status?.trouble ?? error?.text ?? 'the agent does not answer',
+      );
+      throw new NotUpYet(code, message, { facts });
     }
     await delay(pollMs);
   }

@@ -11,7 +11,7 @@ import {
 } from '@skein/install';
 import { homeFolder } from '@skein/machine';
 import { loggedError, type LoggedError } from '../client/local-agent';
-import { waitUntilUp } from '../commands/agent-start';
+import { NotUpYet, waitUntilUp } from '../commands/agent-start';
 import { tellCluster } from './departure';
 import { findNatsServer } from './manager-programs';
 import { outputOf } from './programs';
@@ -20,6 +20,8 @@ import { stopHost, wipeHost } from './wipe';
 
 /** A service may fail once or twice while those that it uses start. */
 const maxRestarts = 3;
+/** Enough for an emulated processor. A refusal or a crash ends the wait at once. */
+const upTimeoutMs = 300_000;
 
 export async function bringUp(steps: Steps, setup: HostSetup): Promise<void> {
   const { hostId, address, role } = setup.host;
@@ -37,6 +39,7 @@ export async function bringUp(steps: Steps, setup: HostSetup): Promise<void> {
     const isUp = waitUntilUp(
       stateDir,
       async () => (await crashOf(units, sinceMs)) ?? loggedError(sinceMs),
+      upTimeoutMs,
     );
     await steps.run('waiting for the host', isUp, () => `Host ${hostId} is up at ${address}`);
   } catch (thrown) {
@@ -49,28 +52,32 @@ export async function bringUp(steps: Steps, setup: HostSetup): Promise<void> {
     });
     const isNew = logged !== undefined && !cause.includes(logged.text);
     const more = isNew ? `\n  ${logged.unit}: ${logged.text}` : '';
-    throw new SkeinError('unavailable', `Host ${hostId} is not up: ${cause}${more}`, {
-      facts: { hint: logHint },
-    });
+    const text = `Host ${hostId} is not up: ${cause}${more}`;
+    // The second is systemd's own limit for a start. It starts the unit again.
+    const isLate = thrown instanceof NotUpYet || message.includes('a timeout was exceeded');
+    if (isLate) throw new NotUpYet('unavailable', text, { facts: { hint: lateHint } });
+    throw new SkeinError('unavailable', text, { facts: { hint: logHint } });
   }
 }
 
 const logHint = "The log: journalctl -u 'skein*'";
+const lateHint = `Nothing was undone. Run the same command again to go on, or 'skein leave --force' to give up. ${logHint}`;
 
 async function crashOf(units: string[], sinceMs: number): Promise<LoggedError | undefined> {
   const counts = await outputOf('systemctl', 'show', '--property=NRestarts', '--value', ...units);
   const unit =
     units[(counts?.match(/\d+/g) ?? []).findIndex((each) => Number(each) >= maxRestarts)];
   if (unit === undefined) return undefined;
-  const text = loggedError(sinceMs, unit)?.text ?? 'it has logged no error';
-  return { text: `${unit} does not keep running: ${text}`, isFinal: true };
+  const { text = 'it has logged no error', isPassing = false } = loggedError(sinceMs, unit) ?? {};
+  return { text: `${unit} does not keep running: ${text}`, isFinal: !isPassing };
 }
 
-/** Removes a new host again if `work` fails, so that the next attempt starts afresh. */
+/** Removes a new host again if `work` fails, so that the next attempt starts afresh. A host that is only late stays. */
 export async function orUndo(steps: Steps, setup: HostSetup, work: () => Promise<void>) {
   try {
     await work();
   } catch (thrown) {
+    if (thrown instanceof NotUpYet) throw thrown;
     const { code, message } = SkeinError.from(thrown);
     await steps.out.progress('undoing the changes', undo(setup));
     const hint = `All changes to this machine were undone. ${logHint}`;
