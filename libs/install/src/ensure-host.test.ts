@@ -70,6 +70,19 @@ describe('the files of a host', () => {
     expect(allText()).toContain('SKEIN_PUBLIC_ADDRESS=auto');
   });
 
+  it.each([
+    ['a single manager', { managers: [h1] }, ['ping_max: 10']],
+    [
+      'a current server',
+      { managers: [h1, h2], hasRoutePings: true },
+      ['ping_max: 10', '  ping_max: 3'],
+    ],
+    ['a server with one limit', { managers: [h1, h2] }, ['ping_max: 3']],
+  ])('let NATS wait for a stalled client, but not for a lost route, on %s', (_, more, lines) => {
+    writeHost({ ...manager, host: { ...manager.host, ...more } as HostSetup['host'] }, root);
+    expect(readFileSync(pathOf('nats.conf'), 'utf8').match(/^ *ping_max.*/gm)).toEqual(lines);
+  });
+
   it('are read back as they were written, and a second run changes nothing', () => {
     for (const setup of [worker, manager]) {
       writeHost(setup, root);

@@ -27,6 +27,8 @@ export const hostDescriptionSchema = z.object({
   voters: z.array(idSchema).optional(),
   /** Replaces `voters` when the cluster has several managers. If this one loses its data, it asks the others before it votes again. */
   isVoter: z.literal(true).optional(),
+  /** Its nats-server can wait longer for clients than for other servers. The upkeep looks at the version. */
+  hasRoutePings: z.literal(true).optional(),
 });
 export type HostDescription = z.output<typeof hostDescriptionSchema>;
 export type Ports = HostDescription['ports'];

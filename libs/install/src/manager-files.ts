@@ -12,7 +12,15 @@ export type Files = Readonly<Record<string, string | Settings>>;
 
 export type ManagerPlace = Pick<
   HostDescription,
-  'hostId' | 'address' | 'managers' | 'ports' | 'voters' | 'isVoter' | 'isBehindNat' | 'isWide'
+  | 'hostId'
+  | 'address'
+  | 'managers'
+  | 'ports'
+  | 'voters'
+  | 'isVoter'
+  | 'isBehindNat'
+  | 'isWide'
+  | 'hasRoutePings'
 >;
 type ServiceKeys = ManagerSecrets['keys'];
 
@@ -25,6 +33,12 @@ const natsFolder = '/run/skein-nats';
 
 /** One second, as in etcd. Between regions, TCP alone needs more than the default to repeat a lost packet. */
 const wideElectionTicks = 40;
+
+/**
+ * Unanswered pings, one a second, after which NATS closes a connection. Until then, requests are sent into the route to a lost server,
+ * and to a frozen service. A client on a slow machine must survive a stall.
+ */
+const maxPings = { route: 3, client: 10 };
 
 export const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 
@@ -88,24 +102,27 @@ export function managerFiles(
 }
 
 /** Listens only on the machine's address, because a distribution's nats-server may listen on 127.0.0.1. */
-function natsConfiguration({ hostId, address, managers, ports }: ManagerPlace): string {
+function natsConfiguration(place: ManagerPlace): string {
+  const { hostId, address, managers, ports, hasRoutePings = false } = place;
   const routes = managers
     .filter((each) => each.id !== hostId)
     .map((each) => `"nats-route://${hostAndPort(each.address, ports.routes)}"`);
   const certificate = `cert_file: "${natsFolder}/nats.pem", key_file: "${natsFolder}/nats.key"`;
+  // An older server has one limit for both, and the routes decide.
+  const pings = hasRoutePings || routes.length === 0 ? maxPings.client : maxPings.route;
   return `server_name: "${hostId}"
 listen: "${hostAndPort(address, ports.nats)}"
 max_payload: 4MB
 write_deadline: "5s"
 ping_interval: "1s"
-ping_max: 3
+ping_max: ${pings}
 lame_duck_duration: "30s"
 lame_duck_grace_period: "5s"
 tls { ${certificate}, timeout: 5 }
 cluster {
   name: skein
   listen: "${hostAndPort(address, ports.routes)}"
-  no_advertise: true
+  no_advertise: true${hasRoutePings ? `\n  ping_max: ${maxPings.route}` : ''}
   routes: [${routes.join(', ')}]
   tls { ${certificate}, ca_file: "${natsFolder}/ca.pem", verify: true, timeout: 5 }
 }

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { obstacleTo } from './manager-programs';
+import { knowsRoutePings, obstacleTo } from './manager-programs';
 
 const program = '/usr/bin/env';
 
@@ -21,4 +21,14 @@ it('refuses a link in a folder that systemd hides', () => {
   } finally {
     rmSync(folder, { recursive: true });
   }
+});
+
+it.each([
+  ['nats-server: v2.9.10', false],
+  ['nats-server: v2.10.7', false],
+  ['nats-server: v2.10.10', true],
+  ['nats-server: v2.15.0-RC.1', true],
+  ['', undefined],
+])('knows whether %j has a limit of its own for routes: %s', (text, knows) => {
+  expect(knowsRoutePings(text)).toBe(knows);
 });

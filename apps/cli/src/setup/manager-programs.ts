@@ -7,6 +7,7 @@ import { SkeinError } from '@skein/errors';
 import { findProgram } from '@skein/local-cluster';
 import { homeFolder } from '@skein/machine';
 import { checkFailed } from './machine-checks';
+import { outputOf } from './programs';
 import type { Steps } from './steps';
 
 const readByOthers = 0o004;
@@ -19,6 +20,17 @@ export function findNatsServer(): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Whether this machine's nats-server accepts `ping_max` for routes. Undefined if it does not tell its version. */
+export async function findRoutePings(): Promise<boolean | undefined> {
+  return knowsRoutePings((await outputOf(findNatsServer() ?? 'nats-server', '--version')) ?? '');
+}
+
+export function knowsRoutePings(versionText: string): boolean | undefined {
+  const [version] = /\d+\.\d+\.\d+/.exec(versionText) ?? [];
+  if (version === undefined) return undefined;
+  return version.localeCompare('2.10.10', 'en', { numeric: true }) >= 0;
 }
 
 const natsServer = (): string =>

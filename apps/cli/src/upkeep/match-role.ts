@@ -21,7 +21,7 @@ import { homeFolder } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { demandFreePorts } from '../setup/machine-checks';
-import { demandManagerPrograms, findNatsServer } from '../setup/manager-programs';
+import { demandManagerPrograms, findNatsServer, findRoutePings } from '../setup/manager-programs';
 import { untilAnswered } from '../setup/until-answered';
 import { managerFolders } from '../setup/wipe';
 import { fetchSecrets } from './fetch-secrets';
@@ -31,7 +31,7 @@ export async function matchRole(list: readonly ManagerEntry[]): Promise<void> {
   const before = known ?? (list.length === 0 ? undefined : setupByHand(list));
   if (before === undefined) return;
   const own = list.find(({ id }) => id === before.host.hostId);
-  const host = describedBy(before.host, list);
+  const host = await withRoutePings(describedBy(before.host, list));
   const { access } = before;
   if (host.role === 'worker') {
     // The agent follows the list itself, so it need not restart.
@@ -59,6 +59,13 @@ export async function matchRole(list: readonly ManagerEntry[]): Promise<void> {
     deleteManagerData();
   }
   await becomeManager({ host, access }, secrets);
+}
+
+/** At each upkeep, since nats-server may have been replaced. A single manager has no routes. */
+async function withRoutePings(described: HostSetup['host']): Promise<HostSetup['host']> {
+  const { hasRoutePings: before, ...host } = described;
+  if (host.role === 'worker' || host.managers.length < 2) return host;
+  return ((await findRoutePings()) ?? before) ? { ...host, hasRoutePings: true } : host;
 }
 
 export async function becomeManager({ host, access }: HostSetup, secrets: ManagerSecrets) {

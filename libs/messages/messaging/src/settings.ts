@@ -34,6 +34,6 @@ export interface ServiceListing {
 export const defaultConnectTimeoutMs = 30_000;
 /** Pauses between attempts to connect or reconnect. */
 export const reconnectWaitMs = { from: 50, to: 250 } as const;
-/** A process leaves a silent server after three to four seconds. The servers' `ping_interval` and `ping_max` do the same for routes. */
+/** A process leaves a silent server after three to four seconds. Servers do the same for their routes. */
 export const pingIntervalMs = 1_000;
 export const maxUnansweredPings = 3;
