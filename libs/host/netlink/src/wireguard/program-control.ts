@@ -14,6 +14,7 @@ import {
 
 /** A program that is silent for this long hangs. */
 export const answerLimitMs = 10_000;
+const tickMs = 1_000;
 /** What precedes an X25519 key in PKCS #8. */
 const pkcs8Head = '302e020100300506032b656e04220420';
 
@@ -48,10 +49,18 @@ export class ProgramControl implements Control {
       const fail = (reason: string): void => reject(new Error(`wireguard-go: ${reason}`));
       const chunks: Buffer[] = [Buffer.from('\n')];
       const connection = connect(this.socket).end(`${lines.join('\n')}\n\n`);
-      connection.setTimeout(answerLimitMs, () => connection.destroy());
-      connection.on('data', (chunk: Buffer) => chunks.push(chunk));
+      // Counts ticks: while the whole machine stalls, the program cannot answer, and must not be replaced for that.
+      let silentMs = 0;
+      const ticks = setInterval(() => {
+        if ((silentMs += tickMs) >= answerLimitMs) connection.destroy();
+      }, tickMs);
+      connection.on('data', (chunk: Buffer) => {
+        silentMs = 0;
+        chunks.push(chunk);
+      });
       connection.on('error', ({ message }) => fail(message));
       connection.on('close', () => {
+        clearInterval(ticks);
         const answer = Buffer.concat(chunks).toString('latin1');
         const [, errno] = /\nerrno=-?(\d+)\n\n/.exec(answer) ?? [];
         if (errno === '0') resolve(answer);
