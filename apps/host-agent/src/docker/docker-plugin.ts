@@ -148,6 +148,8 @@ export class DockerPlugin implements RuntimePlugin {
       ask: (send, limit) => this.#options.endpoints.ask(send, limit),
       former: this.#options.endpoints.former,
       share: () => (isShareKnown() ? share() : undefined),
+      time: systemTime,
+      isAttaching: (id) => this.#attaching.has(id),
       release: (id, network) => this.#detach(id, network),
       save: () => {
         void this.#tellSandboxes();

@@ -187,6 +187,8 @@ const eventSchema = z.object({
 export type EngineEvent = z.output<typeof eventSchema>;
 
 const callTimeoutMs = 10_000;
+/** The engine finishes a change although its caller has gone, and the steps after it would be missing. */
+const changeTimeoutMs = 300_000;
 const maxEventBytes = 1_048_576;
 
 export class EngineApi {
@@ -212,7 +214,10 @@ export class EngineApi {
   }
 
   /** The names of the containers on a network, by the ids of their endpoints. The engine answers without their locks. */
-  async containerNamesOn(networkId: string, timeoutMs: number): Promise<Map<string, string>> {
+  async containerNamesOn(
+    networkId: string,
+    timeoutMs = callTimeoutMs,
+  ): Promise<Map<string, string>> {
     const signal = AbortSignal.timeout(timeoutMs);
     const found = await this.#call('GET', `/networks/${encodeURIComponent(networkId)}`, { signal });
     const endpoints = Object.values(membersSchema.parse(found).Containers ?? {});
@@ -345,7 +350,7 @@ export class EngineApi {
       method,
       path,
       signal,
-      headersTimeout: callTimeoutMs,
+      headersTimeout: method === 'GET' ? callTimeoutMs : changeTimeoutMs,
       bodyTimeout: callTimeoutMs,
       ...(body === undefined
         ? {}

@@ -33,6 +33,9 @@ let state: string;
 let labels: Record<string, string>;
 /** Ids of the endpoints that were released. */
 let released: string[];
+/** The engine's endpoints that the network `vault` lists. Undefined: the engine fails to tell. */
+let members: string[] | undefined;
+let nowMs: number;
 
 const container = () => ({
   Id: 'c1',
@@ -53,7 +56,7 @@ beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-engine-'));
   [asked, released, state, labels] = [[], [], 'running', {}];
   [stored, isRegistryOld, inspected, events] = [undefined, false, {}, undefined];
-  [version, networks] = ['28.5.2', ['vault']];
+  [version, networks, members, nowMs] = ['28.5.2', ['vault'], [], 0];
   engine = createServer((request, response) => {
     const path = request.url?.split('?')[0];
     if (path === '/info') comparisons += 1;
@@ -68,6 +71,10 @@ beforeEach(async () => {
     const answers: Record<string, unknown> = {
       '/info': { ServerVersion: version },
       '/networks': [object('vault'), object('open')],
+      '/networks/open': { Containers: {} },
+      '/networks/vault': members && {
+        Containers: Object.fromEntries(members.map((id) => [id, { Name: 'db', EndpointID: id }])),
+      },
       '/containers/json': [{ ...container(), State: state, Labels: labels }],
       '/containers/c1/json': container(),
     };
@@ -100,6 +107,8 @@ beforeEach(async () => {
     share: () => ({ endpoints: committed, networks: [] }) as unknown as Share,
     committed: (id) => (id === 'own-vault' ? (stored as ShareEndpoint) : undefined),
     release: async (id) => void released.push(id),
+    isAttaching: () => false,
+    time: { ...systemTime, monotonicMs: () => nowMs },
     save: () => undefined,
   });
 });
@@ -222,4 +231,17 @@ it('releases the endpoints of an ended task of Docker Swarm, but not those of a 
   labels = { 'com.docker.swarm.task.id': 't1' };
   await compared();
   expect(released).toContain('own-vault');
+});
+
+it.each([
+  ['keeps the endpoint of a container whose start takes minutes', ['e-vault'], []],
+  ['keeps an endpoint while the engine does not tell whether it has it', undefined, []],
+  ['releases an endpoint that neither a container nor its network has', [], ['own-vault']],
+])('%s', async (_, listed, expected) => {
+  [networks, state, members] = [[], 'created', listed];
+  link.start();
+  await compared();
+  nowMs += 600_000;
+  await compared();
+  expect([...new Set(released)]).toEqual(expected);
 });

@@ -1,9 +1,9 @@
 // Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: has its network objects
 // updated, has its containers reported to the registry, and releases endpoints without a container.
 
+import type { Time } from '@skein/basics';
 import { swarmDriver, type Share, type ShareEndpoint } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
-import { systemTime } from '@skein/machine';
 import type { FormerAddresses } from '../runtimes/former-addresses';
 import type { HostEndpoints } from '../runtimes/host-endpoints';
 import { ContainerReporter } from './container-reporter';
@@ -11,7 +11,13 @@ import { joiningContainer, type JoiningEndpoint } from './early-labels';
 import { EngineApi, type Container, type ContainerSummary, type EngineEvent } from './engine-api';
 import { driverName, EngineObjects, objectDrivers } from './engine-objects';
 import type { Enrolment } from './enrolment';
-import { namedNetwork, OrphanWatch, type PluginState, type Hold } from './plugin-core';
+import {
+  namedNetwork,
+  OrphanWatch,
+  type EngineNetwork,
+  type PluginState,
+  type Hold,
+} from './plugin-core';
 import { Restarts } from './restarts';
 import { restoreSwarmPlugin } from './swarm-plugin';
 
@@ -26,16 +32,18 @@ export interface EngineLinkOptions {
   /** Undefined until the registry has sent this host its share. */
   readonly share: () => Share | undefined;
   readonly committed: (endpointId: string) => ShareEndpoint | undefined;
+  readonly isAttaching: (endpointId: string) => boolean;
   readonly release: (id: string, network: string) => Promise<void>;
   /** Saves the plugin's state. */
   readonly save: () => void;
+  readonly time: Time;
   readonly logger: Logger;
 }
 
 /** Interval of comparisons if the engine sends no events. */
 const compareEveryMs = 10_000;
 const reconnectMs = 1_000;
-/** Time until an endpoint without a container is released. The engine repeats an unanswered call for up to 15 s. */
+/** Time until an endpoint that the engine does not have is released. The engine repeats an unanswered call for up to 15 s. */
 const orphanGraceMs = 30_000;
 
 export class EngineLink {
@@ -63,7 +71,7 @@ export class EngineLink {
     this.restarts = new Restarts({
       api: this.#promptApi,
       former: options.former,
-      time: systemTime,
+      time: options.time,
     });
     this.objects = new EngineObjects({
       ...options,
@@ -175,7 +183,7 @@ export class EngineLink {
     this.restarts.keepOnly((id) => pluginState.holds.has(id));
     save();
     void this.objects.sync(engine);
-    await this.#release(containers);
+    await this.#release(containers, networks);
     await this.#reporter.reportAll(containers);
   }
 
@@ -208,8 +216,11 @@ export class EngineLink {
     }
   }
 
-  async #release(containers: readonly ContainerSummary[]): Promise<void> {
-    const { pluginState, share, hostId, release, save, logger } = this.#options;
+  async #release(
+    containers: readonly ContainerSummary[],
+    objects: readonly EngineNetwork[],
+  ): Promise<void> {
+    const { pluginState, share, hostId, isAttaching, release, save, time, logger } = this.#options;
     const own = share();
     if (own === undefined) return;
     const committed = own.endpoints.filter((each) => each.host === hostId && each.engine);
@@ -220,9 +231,10 @@ export class EngineLink {
     const orphans = this.#orphans.find({
       pluginState,
       committed: new Map(committed.map((each) => [each.id, each.networkId])),
-      engineIds: idsOf(containers),
+      engineIds: await this.#withStarting(idsOf(containers), objects),
       endedIds: idsOf(containers.filter(isEndedTask)),
-      nowMs: systemTime.monotonicMs(),
+      isAttaching,
+      nowMs: time.monotonicMs(),
     });
     for (const { id, network } of orphans.release) {
       logger.warn({ endpoint: id, network }, 'releasing an endpoint without a container');
@@ -230,6 +242,29 @@ export class EngineLink {
     }
     for (const id of orphans.forget) pluginState.holds.delete(id);
     save();
+  }
+
+  /** The list of containers shows an endpoint only when its start has ended. Its network shows it at once. Null if the engine does not answer. */
+  async #withStarting(
+    listed: Set<string>,
+    objects: readonly EngineNetwork[],
+  ): Promise<Set<string> | null> {
+    const { holds, bindings } = this.#options.pluginState;
+    const unlisted = [...holds.values()].filter(
+      ({ engineId }) => engineId && !listed.has(engineId),
+    );
+    const mayHaveOne = ({ id, configOnly }: EngineNetwork): boolean =>
+      !configOnly &&
+      unlisted.some(({ network }) => network === (bindings.get(id)?.network ?? network));
+    try {
+      for (const { id } of objects.filter(mayHaveOne))
+        for (const engineId of (await this.#promptApi.containerNamesOn(id)).keys())
+          listed.add(engineId);
+      return listed;
+    } catch (thrown) {
+      this.#fault('endpoints', thrown);
+      return null;
+    }
   }
 
   #noteRunning({ Id: containerId, NetworkSettings: settings }: Container): void {

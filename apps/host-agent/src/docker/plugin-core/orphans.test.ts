@@ -76,6 +76,21 @@ describe('an endpoint stays', () => {
     expect(find(graceMs, ['made'], []).release).toEqual([]);
   });
 
+  it('however long its attach takes', () => {
+    hold('new', { addresses: [] });
+    const slow = { pluginState, engineIds: new Set<string>(), isAttaching: () => true };
+    for (const nowMs of [0, 9 * graceMs]) {
+      const found = watch.find({ ...slow, committed: new Map([['new', 'n1']]), nowMs });
+      expect(found).toEqual({ release: [], forget: [] });
+    }
+  });
+
+  it('while the engine waits for its interface, and the share lacks it', () => {
+    hold('made', { engineId: 'e1', isPlugged: false });
+    find(0, [], ['e1']);
+    expect(find(9 * graceMs, [], ['e1'])).toEqual({ release: [], forget: [] });
+  });
+
   it('while it is being attached', () => {
     hold('new', { addresses: [] });
     find(0, []);
