@@ -1,13 +1,16 @@
 // Tests what people do with Docker on three separate engines with networks of the cluster: containers on several hosts, and requests that
 // must be refused. The tests share one cluster and build on each other.
 
+import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { until } from '@skein/chaos';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 import { describeComposeProjects } from './compose-projects';
 import { DockerStack, type HostId } from './docker-stack';
@@ -70,6 +73,26 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       expect(await docker.unreached('h1', 'one', two)).toEqual([]);
       expect(await docker.unreached('h2', 'two', one)).toEqual([]);
       expect((await docker.addresses('web')).toSorted()).toEqual([one, two].toSorted());
+    },
+    timeoutMs,
+  );
+
+  it(
+    'all engines have a network when `skein network create` returns, or it names the host',
+    async () => {
+      const { record, token } = docker.stack.cluster;
+      const env = { ...process.env, SKEIN_URL: record.url, SKEIN_TOKEN: token };
+      const skein = (line: string) =>
+        promisify(execFile)(join(home, 'skein'), line.split(' '), { env });
+      expect((await skein('network create prompt')).stderr).not.toContain('warning');
+      const engines = Object.values(docker.engines);
+      await Promise.all(engines.map((engine) => engine.run('network', 'inspect', 'prompt')));
+      await docker.engines.h2.run('network', 'create', 'taken');
+      const { stderr } = await skein('network create taken --wait 3000');
+      expect(stderr).toMatch(/h2 has not confirmed the network: Docker lacks the network taken: /);
+      for (const name of ['prompt', 'taken'])
+        await docker.stack.call('DELETE', `/v1/networks/${name}`);
+      await docker.engines.h2.run('network', 'rm', 'taken');
     },
     timeoutMs,
   );

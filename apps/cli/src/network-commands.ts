@@ -24,6 +24,11 @@ export function registerNetworkCommands(program: SkeinCommand): void {
     .option('--mtu <bytes>', "MTU of the network's interfaces", count)
     .option('--internal', 'restrict external access to the network')
     .option('--label <name=value>', 'set a label; can be repeated', label)
+    .option(
+      '--wait <ms>',
+      'how long to wait until Docker and Podman on all hosts have the network (default: 10000)',
+      milliseconds,
+    )
     .examples(
       'skein network create web',
       'skein network create both --ipv4 --ipv6',

@@ -6,12 +6,13 @@ import { METER } from '@skein/service-boot';
 import type { Meter } from '@skein/telemetry';
 import { measureAgent } from './agent-metrics';
 import { HostAgent } from './host-agent';
+import { RuntimesController } from './runtimes.controller';
 import { ShareController } from './share.controller';
 import { AgentStatusController } from './status.controller';
 import { TunnelController } from './tunnel.controller';
 
 @Module({
-  controllers: [ShareController, AgentStatusController, TunnelController],
+  controllers: [ShareController, AgentStatusController, TunnelController, RuntimesController],
   providers: [
     HostAgent,
     {

@@ -1,11 +1,12 @@
 // skein network …
 
-import type { NetworkView } from '@skein/contracts';
+import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
 import { colors, fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import type { HostOptions } from '@skein/share';
 import { programmedText } from './endpoint';
 import { labelChanges } from '../command-options';
+import { invalidField } from '../invalid-field';
 import { optionLines } from '../network-options';
 import { demandConsent, type Session } from '../session';
 
@@ -21,10 +22,16 @@ export interface CreateOptions extends HostOptions {
   readonly mtu?: number;
   readonly internal?: boolean;
   readonly label?: Record<string, string>;
+  readonly wait?: number;
 }
 
-export async function create({ api, out }: Session, name: string, options: CreateOptions) {
-  const { subnet, range, gateway, reserve, label, ipv4, ipv6, ...rest } = options;
+/** The gateway's limit. Checked here too, since the network exists when the gateway sees it. */
+const maxWaitMs = 30_000;
+
+export async function create(session: Session, name: string, options: CreateOptions) {
+  const { api, out } = session;
+  const { subnet, range, gateway, reserve, label, ipv4, ipv6, wait, ...rest } = options;
+  if ((wait ?? 0) > maxWaitMs) throw invalidField('wait', `expected at most ${maxWaitMs}`);
   const subnets = subnet?.map((cidr, index) =>
     index === 0 ? { cidr, range, gateway, reserved: reserve } : { cidr },
   );
@@ -43,7 +50,29 @@ export async function create({ api, out }: Session, name: string, options: Creat
     const message = `Network ${name} was created, but is not encrypted: delete it, and upgrade all managers`;
     throw new SkeinError('feature_missing', message);
   }
-  out.show(made, describe);
+  const unconfirmed = wait === 0 ? [] : await awaitRuntimes(session, made.id, wait);
+  out.show({ ...made, ...(unconfirmed.length > 0 && { unconfirmed }) }, () => describe(made));
+  for (const { host, reason } of unconfirmed) {
+    out.note(`${colors.yellow('warning:')} ${host} has not confirmed the network: ${reason}`);
+  }
+}
+
+/** Never rejects, since the network exists. */
+async function awaitRuntimes(
+  { api, out }: Session,
+  network: string,
+  wait?: number,
+): Promise<NetworkInRuntimes['unconfirmed']> {
+  try {
+    const asked = api.get('/v1/networks/{network}/runtimes', { network, wait });
+    return (await out.progress('waiting for the hosts', asked)).unconfirmed;
+  } catch (thrown) {
+    const { code, message } = SkeinError.from(thrown);
+    // An older gateway cannot wait.
+    if (code !== 'route_not_found')
+      out.note(`${colors.yellow('warning:')} no host has confirmed the network: ${message}`);
+    return [];
+  }
 }
 
 interface UpdateOptions extends HostOptions {

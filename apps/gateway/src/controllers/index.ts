@@ -21,11 +21,13 @@ import { ReachabilityController } from './reachability.controller';
 import { ReplicasController } from './replicas.controller';
 import { PoliciesController } from './policies.controller';
 import { PortsController } from './ports.controller';
+import { RuntimesController } from './runtimes.controller';
 import { ServicesController } from './services.controller';
 import { TokensController } from './tokens.controller';
 
 export const apiControllers = [
   NetworksController,
+  RuntimesController,
   NetworkDefaultsController,
   BackupScheduleController,
   AddressesController,

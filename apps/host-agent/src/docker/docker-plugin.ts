@@ -132,6 +132,10 @@ export class DockerPlugin implements RuntimePlugin {
     this.#cluster?.enrolment.follow();
   }
 
+  async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
+    await (await this.#demandCluster()).engine?.awaitNetwork(networkId, limit);
+  }
+
   async stop(): Promise<void> {
     this.#options.onStop?.();
     await Promise.all([this.#cluster?.engine?.stop(), this.#failedStarts?.stop()]);

@@ -208,6 +208,15 @@ export class EngineApi {
     return infoSchema.parse(await this.#call('GET', '/info'));
   }
 
+  /** Null if nothing listens on the engine's socket. */
+  infoIfRunning(): Promise<EngineInfo | null> {
+    return this.info().catch((thrown: unknown) => {
+      const { code = '' } = thrown as NodeJS.ErrnoException;
+      if (['ENOENT', 'ECONNREFUSED'].includes(code)) return null;
+      throw thrown;
+    });
+  }
+
   async networks(...drivers: readonly string[]): Promise<EngineNetwork[]> {
     const query = filters({ driver: drivers });
     return z.array(networkSchema).parse(await this.#call('GET', `/networks?${query}`));

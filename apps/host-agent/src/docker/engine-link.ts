@@ -1,11 +1,17 @@
 // Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: has its network objects
 // updated, has its containers reported to the registry, and releases endpoints without a container.
 
-import type { Time } from '@skein/basics';
-import { swarmDriver, type Share, type ShareEndpoint } from '@skein/contracts';
+import { elapsed, type Time } from '@skein/basics';
+import {
+  SkeinError,
+  swarmDriver,
+  withRetry,
+  type Share,
+  type ShareEndpoint,
+} from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import type { FormerAddresses } from '../runtimes/former-addresses';
-import type { HostEndpoints } from '../runtimes/host-endpoints';
+import type { HostEndpoints, TimeLimit } from '../runtimes/host-endpoints';
 import { ContainerReporter } from './container-reporter';
 import { joiningContainer, type JoiningEndpoint } from './early-labels';
 import { EngineApi, type Container, type ContainerSummary, type EngineEvent } from './engine-api';
@@ -43,6 +49,7 @@ export interface EngineLinkOptions {
 /** Interval of comparisons if the engine sends no events. */
 const compareEveryMs = 10_000;
 const reconnectMs = 1_000;
+const awaitPauses = { from: 50, to: 1_000 };
 /** Time until an endpoint that the engine does not have is released. The engine repeats an unanswered call for up to 15 s. */
 const orphanGraceMs = 30_000;
 
@@ -106,6 +113,30 @@ export class EngineLink {
     this.#isDue = true;
     this.#comparing ??= this.#compareWhileDue().finally(() => {
       this.#comparing = undefined;
+    });
+  }
+
+  /** Resolves when the engine has the network's objects, or if it does not run: it gets them after its start. */
+  async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
+    const { enrolment, time } = this.#options;
+    const attempt = async (): Promise<void> => {
+      const engine = await this.#promptApi.infoIfRunning();
+      if (engine === null) return;
+      const find = () => enrolment.networks?.find(({ id }) => id === networkId);
+      if (find() === undefined) await enrolment.refresh();
+      const network = find();
+      if (network === undefined)
+        throw new SkeinError('unavailable', 'its agent does not know the network yet');
+      const missing = await this.objects.missingFor(network, engine);
+      if (missing === undefined) return;
+      const fault = this.#faults.get(`object ${missing}`) ?? 'it is not created yet';
+      throw new SkeinError('unavailable', `Docker lacks the network ${missing}: ${fault}`);
+    };
+    await withRetry(attempt, {
+      mayRepeat: () => !this.#stopped.signal.aborted,
+      pause: (ms) => elapsed(time, ms),
+      pauses: awaitPauses,
+      remainingMs: () => limit.remainingMs(),
     });
   }
 

@@ -22,6 +22,7 @@ import {
   replacementOf,
   type Declaration,
   type EngineNetwork,
+  type ObjectChange,
   type PluginState,
   type WantedNetwork,
 } from './plugin-core';
@@ -80,6 +81,13 @@ export class EngineObjects {
     this.#isDue = true;
     this.#running ??= this.#syncWhileDue().finally(() => (this.#running = undefined));
     return this.#running;
+  }
+
+  /** Makes a pass, and returns the name of an object that the engine still lacks for the network. */
+  async missingFor(network: WantedNetwork, engine: EngineInfo): Promise<string | undefined> {
+    await this.sync(engine);
+    const objects = await this.#options.api.networks(...objectDrivers);
+    return changesFor([network], objects, engine).find(({ create }) => create)?.create?.Name;
   }
 
   reportAgain(): void {
@@ -197,11 +205,11 @@ export class EngineObjects {
   async #update(objects: readonly EngineNetwork[]): Promise<void> {
     const { api, enrolment, logger } = this.#options;
     if (enrolment.networks === null || this.#engine === undefined) return;
-    const lasting = enrolment.networks.filter((network) => !goesWithLastUser(network));
-    for (const { remove, create, reason } of [
-      ...planObjects(enrolment.networks, objects, driverName),
-      ...planSwarmObjects(lasting, objects, this.#engine, driverName),
-    ]) {
+    for (const { remove, create, reason } of changesFor(
+      enrolment.networks,
+      objects,
+      this.#engine,
+    )) {
       // Containers wait for the next pass.
       if (this.#awaited.size > 0 || this.#isStopped) return;
       const name = create?.Name ?? remove ?? '';
@@ -235,6 +243,18 @@ export class EngineObjects {
       (thrown: unknown) => onOutcome(about, thrown),
     );
   }
+}
+
+function changesFor(
+  networks: readonly WantedNetwork[],
+  objects: readonly EngineNetwork[],
+  engine: EngineInfo,
+): ObjectChange[] {
+  const lasting = networks.filter((network) => !goesWithLastUser(network));
+  return [
+    ...planObjects(networks, objects, driverName),
+    ...planSwarmObjects(lasting, objects, engine, driverName),
+  ];
 }
 
 function isClaimOf(network: WantedNetwork | undefined) {

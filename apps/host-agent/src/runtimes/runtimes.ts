@@ -15,7 +15,7 @@ import type { HostAgentConfig } from '../host-agent.config';
 import type { NameFeed } from '../names/name-feed';
 import { DefaultRoutes } from './default-routes';
 import { DisabledIpv6 } from './disabled-ipv6';
-import { HostEndpoints } from './host-endpoints';
+import { HostEndpoints, type TimeLimit } from './host-endpoints';
 import type { ClusterSide, RuntimePlugin } from './runtime-plugin';
 
 /** Starts to accept the runtime's calls. Undefined if the settings do not enable the plugin. */
@@ -89,6 +89,11 @@ export class Runtimes {
   get heartbeatFields(): { enrolment?: string } {
     const [enrolment] = this.plugins.flatMap(({ enrolmentMark }) => enrolmentMark ?? []);
     return enrolment === undefined ? {} : { enrolment };
+  }
+
+  /** Resolves when all runtimes have the network. Rejects with the reason of one that does not. */
+  async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
+    await Promise.all(this.plugins.map(async (plugin) => plugin.awaitNetwork?.(networkId, limit)));
   }
 
   followEnrolment(): void {

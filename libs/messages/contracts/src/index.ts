@@ -21,6 +21,7 @@ export * from './state-keys';
 export * from './state';
 export * from './features';
 export * from './flows';
+export * from './runtimes';
 export * from './host-selector';
 export * from './network-changes';
 export * from './idempotency';

@@ -45,6 +45,7 @@ import type {
   listServicesContract,
   networkDefaultsContract,
   NetworkFault,
+  NetworkInRuntimes,
   NetworkView,
   policyContract,
   publishPortsContract,
@@ -117,6 +118,7 @@ export interface GetReplies {
   '/v1/networks/{network}/flows': FlowList;
   '/v1/networks/{network}/policy/suggestion': ReplyOf<typeof suggestPolicyContract>;
   '/v1/networks/{network}/policy': ReplyOf<typeof policyContract>;
+  '/v1/networks/{network}/runtimes': NetworkInRuntimes;
   '/v1/networks/{network}/services': ReplyOf<typeof listServicesContract>;
   '/v1/networks/{network}/services/{service}': ServiceView;
   '/v1/reachability': ReplyOf<typeof reachabilityContract>;

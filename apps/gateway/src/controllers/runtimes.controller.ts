@@ -1,0 +1,78 @@
+// The route that waits until Docker and Podman on the hosts have a network. It asks the agents themselves, and stores nothing.
+
+import { Controller, Inject } from '@nestjs/common';
+import {
+  awaitNetworkContract,
+  getNetworkContract,
+  isChosen,
+  listHostsContract,
+  networkInRuntimesSchema,
+  SkeinError,
+  type HostView,
+  type NetworkInRuntimes,
+} from '@skein/contracts';
+import { Messenger } from '@skein/messaging';
+import * as z from 'zod';
+import type { Query, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { networkParams, queryInteger, type InNetwork } from '../http/shapes';
+
+const defaultWaitMs = 10_000;
+/** In addition to the time that an agent may wait. */
+const answerMs = 2_000;
+
+const runtimesQuery = z.strictObject({
+  wait: queryInteger(
+    { min: 0, max: 30_000 },
+    `How long to wait, in milliseconds. Default ${defaultWaitMs}.`,
+  ).optional(),
+});
+
+@Controller()
+@Tag('networks')
+export class RuntimesController {
+  constructor(@Inject(Messenger) private readonly messenger: Pick<Messenger, 'request'>) {}
+
+  @Route('GET', '/v1/networks/{network}/runtimes', {
+    summary: 'Waits until the container runtimes of all live hosts have a network.',
+    role: 'viewer',
+    params: networkParams,
+    query: runtimesQuery,
+    returns: 'The hosts that have not confirmed it in time.',
+    reply: networkInRuntimesSchema,
+    example: { unconfirmed: [{ host: 'h3', reason: 'its agent has not answered in time' }] },
+    errors: ['network_not_found'],
+  })
+  async awaitRuntimes(
+    { params, query }: InNetwork & Query<typeof runtimesQuery>,
+    { ask, requestId }: RouteContext,
+  ): Promise<NetworkInRuntimes> {
+    const { wait: waitMs = defaultWaitMs } = query;
+    const network = await ask(getNetworkContract, params);
+    const hosts = network.attachable ? await allHosts(ask) : [];
+    const answers = hosts
+      .filter((host) => host.state === 'up' && isChosen(network, host))
+      .map(async ({ id: host }) => {
+        // Sent once: NATS tells at once that an older agent does not serve it.
+        const options = { instance: host, timeoutMs: waitMs + answerMs, requestId };
+        const { fault } = await this.messenger
+          .request(awaitNetworkContract, { networkId: network.id, waitMs }, options)
+          .catch((thrown: unknown) => ({ fault: silenceOf(thrown) }));
+        return fault === undefined ? [] : [{ host, reason: fault }];
+      });
+    return { unconfirmed: (await Promise.all(answers)).flat() };
+  }
+}
+
+async function allHosts(ask: RouteContext['ask'], cursor?: string): Promise<HostView[]> {
+  const page = await ask(listHostsContract, { limit: 1_000, cursor });
+  return page.cursor === undefined
+    ? page.hosts
+    : [...page.hosts, ...(await allHosts(ask, page.cursor))];
+}
+
+function silenceOf(thrown: unknown): string {
+  return SkeinError.from(thrown).code === 'unavailable'
+    ? 'its agent is not connected, or is too old to confirm'
+    : 'its agent has not answered in time';
+}
