@@ -1,5 +1,5 @@
 // Client for the Docker engine's API over its socket, with schemas of the fields that Skein reads. Requests name no API version, so the
-// engine uses its newest one. The fields exist since Docker 20.10.
+// engine uses its newest one. The fields exist from Docker 20.10 to 29.
 
 import { SkeinError, swarmDriver } from '@skein/contracts';
 import { Pool, type Dispatcher } from 'undici';
@@ -24,6 +24,7 @@ const infoSchema = z
   .transform(({ ServerVersion: version, Plugins, Swarm, DefaultAddressPools, DockerRootDir }) => ({
     version,
     folder: DockerRootDir,
+    listsEveryGateway: Number.parseInt(version) >= 29,
     pools: (DefaultAddressPools ?? []).map(({ Base: base, Size: size }) => ({ base, size })),
     hasSwarmPlugin: Plugins?.Network?.includes(swarmDriver) === true,
     isManager: Swarm?.ControlAvailable === true,
@@ -95,6 +96,8 @@ const attachmentSchema = z.object({
   NetworkID: z.string().default(''),
   EndpointID: z.string().default(''),
   MacAddress: z.string().default(''),
+  /** The addresses that the user has asked for. */
+  IPAMConfig: z.object({ IPv4Address: z.string(), IPv6Address: z.string() }).partial().nullish(),
   Aliases: z.array(z.string()).nullish(),
   /** Since 25, all names that the engine resolves. Earlier engines resolve the aliases. */
   DNSNames: z.array(z.string()).nullish(),

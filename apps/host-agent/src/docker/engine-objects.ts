@@ -11,7 +11,7 @@ import {
 } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
 import type { HostEndpoints, TimeLimit } from '../runtimes/host-endpoints';
-import type { EngineApi, EngineEvent, EngineInfo } from './engine-api';
+import type { ContainerSummary, EngineApi, EngineEvent, EngineInfo } from './engine-api';
 import type { Enrolment } from './enrolment';
 import {
   declarationFor,
@@ -195,7 +195,8 @@ export class EngineObjects {
 
   async #declareFor(object: EngineNetwork, deadline: TimeLimit): Promise<WantedNetwork> {
     this.#engine ??= await this.#options.api.info();
-    const declaration = declarationFor(object, this.#engine.pools);
+    const users = await this.#options.api.listed({ network: [object.name] }, declareLimitMs);
+    const declaration = declarationFor(object, this.#engine, fixedAddressesOf(users));
     if ('kind' in declaration) throw new SkeinError(declaration.code, declaration.message);
     // The option may give the network's id.
     const { name } = this.#options.enrolment.find(declaration.name) ?? declaration;
@@ -255,6 +256,14 @@ function changesFor(
     ...planObjects(networks, objects, driverName),
     ...planSwarmObjects(lasting, objects, engine, driverName),
   ];
+}
+
+export function fixedAddressesOf(containers: readonly ContainerSummary[]): string[] {
+  return containers
+    .flatMap(({ NetworkSettings: settings }) => settings?.Networks ?? [])
+    .flatMap(({ IPAMConfig: given }) =>
+      [given?.IPv4Address || [], given?.IPv6Address || []].flat(),
+    );
 }
 
 function isClaimOf(network: WantedNetwork | undefined) {

@@ -11,7 +11,10 @@ const object: EngineNetwork = {
   subnets: [{ cidr: '172.18.0.0/16', gateway: '172.18.0.1' }],
 };
 const declared = (more: Partial<EngineNetwork>) =>
-  declarationFor({ ...object, ...more }, [{ base: '10.200.0.0/16', size: 24 }]);
+  declarationFor(
+    { ...object, ...more },
+    { pools: [{ base: '10.200.0.0/16', size: 24 }], listsEveryGateway: false },
+  );
 
 describe('the network of a placeholder', () => {
   it('is named after it and has a subnet of the cluster', () => {

@@ -17,13 +17,19 @@ import {
   type WantedNetwork,
 } from './network-objects';
 import { readOptions, type NetworkOptions } from './network-options';
-import { bare, referenceIn } from './networks';
+import { bare, isInside, referenceIn } from './networks';
 import type { Refusal } from './plugin-state';
 
 /** A prefix that an engine cuts into subnets of this prefix length. */
 export interface EnginePool {
   readonly base: string;
   readonly size: number;
+}
+
+export interface PlaceholderEngine {
+  readonly pools: readonly EnginePool[];
+  /** Since 29, an engine lists the gateway that it has chosen also for a subnet that the user gave. */
+  readonly listsEveryGateway: boolean;
 }
 
 /** The pools of a placeholder that names Skein's address driver and no subnet. Both are reserved for documentation. */
@@ -53,17 +59,22 @@ export function isOfEnginePools(text: string, pools: readonly EnginePool[] = [])
   );
 }
 
-/** The network that a placeholder stands for. Unless an option names it, it is named after the object and goes with its last user. */
+/** The network that a placeholder stands for. Unless an option names it, it is named after the object and goes with its last user. `fixedAddresses`: those that its containers ask for. */
 export function declarationFor(
   object: EngineNetwork,
-  pools: readonly EnginePool[],
+  { pools, listsEveryGateway }: PlaceholderEngine,
+  fixedAddresses: readonly string[] = [],
 ): Declaration | Refusal {
   const read = readOptions(object.options);
   if ('kind' in read) return read;
   const named = namedNetwork(object);
   const declaration = declarationOf(named ?? networkNameOf(object.name), read.options, {
     internal: object.internal,
-    subnets: object.subnets.filter((subnet) => isChosenByUser(subnet, pools)),
+    subnets: object.subnets
+      .filter((subnet) => isChosenByUser(subnet, pools, fixedAddresses))
+      .map((subnet) =>
+        listsEveryGateway && hasDefaultGateway(subnet) ? { ...subnet, gateway: undefined } : subnet,
+      ),
     isIpv6: object.subnets.some((subnet) => subnet.cidr.includes(':')),
     isIpv4: object.subnets.some((subnet) => !subnet.cidr.includes(':')),
   });
@@ -128,12 +139,23 @@ export function networkNameOf(objectName: string): string {
   return `${name.slice(0, longestName - checksum.length - 1) || 'net'}-${checksum}`;
 }
 
-/** An engine shows a gateway with each subnet that it has chosen, and with others only if the user gave one. */
-function isChosenByUser(subnet: EngineSubnet, pools: readonly EnginePool[]): boolean {
+/** An engine shows the default gateway with each subnet that it has chosen. Nobody can ask for an address in such a subnet beforehand. */
+function isChosenByUser(
+  subnet: EngineSubnet,
+  pools: readonly EnginePool[],
+  fixedAddresses: readonly string[],
+): boolean {
   if (Object.values<string>(unusedPools).includes(subnet.cidr)) return false;
   const hasMore = subnet.range !== undefined || Object.keys(subnet.reserved ?? {}).length > 0;
   if (hasMore || !isOfEnginePools(subnet.cidr, pools)) return true;
-  return bare(subnet.gateway ?? '') !== formatAddress(addressAt(cidr(subnet.cidr), 1n));
+  return !hasDefaultGateway(subnet) || fixedAddresses.some((plain) => isInside(subnet, plain));
+}
+
+/** An engine takes the first address of the range, but not the subnet's own. */
+function hasDefaultGateway({ cidr: text, range = text, gateway = '' }: EngineSubnet): boolean {
+  const [subnet, first] = [cidr(text), formatAddress(addressAt(cidr(range), 0n))];
+  const isAtStart = first === formatAddress(addressAt(subnet, 0n));
+  return bare(gateway) === (isAtStart ? formatAddress(addressAt(subnet, 1n)) : first);
 }
 
 function subnetSpecOf({ cidr: text, gateway: given = '', reserved: aux = {} }: EngineSubnet) {

@@ -19,6 +19,9 @@ export interface SwarmEngine {
   readonly isManager: boolean;
 }
 
+/** Since 29, an engine lists no subnets for a template. This label has them. */
+const subnetsLabel = 'io.skein.subnets';
+
 const templateName = ({ name }: WantedNetwork): string => `${name}_config`;
 
 /** `driver`: the address driver, which is also that of the objects for other containers. */
@@ -35,7 +38,8 @@ export function planSwarmObjects(
     const create = templateOf(network, driver);
     if (template === undefined) return [{ create, reason: 'template for Swarm mode missing' }];
     // A template cannot be internal. The network that is created from it is.
-    if (isAsWanted({ ...template, internal: network.internal }, network)) return [];
+    const known = { ...template, internal: network.internal, subnets: subnetsOf(template) };
+    if (isAsWanted(known, network)) return [];
     return [{ remove: template.id, create, reason: 'the network has changed' }];
   });
   const ofServices = wanted
@@ -54,7 +58,16 @@ export function planSwarmObjects(
 
 function templateOf(network: WantedNetwork, driver: string): NetworkObject {
   const object = objectOf(network, driver);
-  return { ...object, Name: templateName(network), ConfigOnly: true, Internal: false };
+  const Labels = {
+    ...object.Labels,
+    [subnetsLabel]: network.subnets.map(({ cidr }) => cidr).join(),
+  };
+  return { ...object, Name: templateName(network), ConfigOnly: true, Internal: false, Labels };
+}
+
+/** Templates of earlier releases lack the label. */
+function subnetsOf({ labels, subnets }: EngineNetwork): EngineNetwork['subnets'] {
+  return labels[subnetsLabel]?.split(',').map((cidr) => ({ cidr })) ?? subnets;
 }
 
 function swarmObject(network: WantedNetwork): SwarmObject {
