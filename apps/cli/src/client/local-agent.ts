@@ -3,13 +3,14 @@
 import { execFileSync } from 'node:child_process';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
-import { asksForRetry, type LocalStatus } from '@skein/contracts';
+import type { LocalStatus } from '@skein/contracts';
 import { statusSocketName } from '@skein/machine';
 import * as z from 'zod';
 
 export const agentUnit = 'skein-agent.service';
 const timeoutMs = 5_000;
 const logLines = 50;
+const passingCodes: readonly unknown[] = ['unavailable', 'deadline_exceeded', 'unknown_outcome'];
 
 /** Null if no agent answers in this folder. */
 export async function askAgent(stateDir: string): Promise<LocalStatus | null> {
@@ -72,7 +73,7 @@ function errorIn(line: string): LoggedError[] {
     if (cause === undefined) return [];
     const text = `${msg}: ${cause}${code === undefined ? '' : ` (${code})`}`;
     const isRefused = level === 'error' ? code !== undefined : code === 'host_conflict';
-    const isPassing = asksForRetry({ code: String(err?.code ?? code) });
+    const isPassing = passingCodes.includes(err?.code ?? code);
     return [{ text, isFinal: !isPassing && (level === 'fatal' || isRefused), isPassing }];
   } catch {
     return [];
