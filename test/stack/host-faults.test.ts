@@ -68,6 +68,18 @@ it('avoids the VNIs of other products, and says what to do if a chosen one is in
   ]);
 }, 60_000);
 
+it('names a host whose last attach has failed, also after its rollback', async () => {
+  await faultOf('h3', 'attach_failed');
+  expect(await problems()).toEqual([
+    expect.stringMatching(/^host h3: The last attach failed.*VNI 4097 is in use/),
+  ]);
+  const findings = await examineAll(apiOf(stack), { ...usualPlaces, settings: '/no/such/file' });
+  expect(findings.map(({ check }) => check)).not.toContain('networks');
+  await stack.call('POST', '/v1/networks/default/endpoints?wait=20000', { host: 'h3', name: 'b' });
+  await eventually(async () => (await problems()).length === 0, 30_000);
+  await stack.call('DELETE', '/v1/networks/default/endpoints/b');
+}, 60_000);
+
 it('reports a registry whose disk is full', async () => {
   const onData = (script: string) =>
     on('h1', [

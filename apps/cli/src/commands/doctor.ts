@@ -9,7 +9,7 @@ import type { Session } from '../session';
 import { demandRootAndSystemd } from '../setup/machine-checks';
 import { checkAgent, checkManagers, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
 import { checkEngines } from './engine-checks';
-import { stateOfFault, type Finding } from './finding';
+import { isProgrammingError, stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
 import { managerFindings } from './manager-checks';
@@ -185,7 +185,9 @@ async function networks(api: Api): Promise<Finding[]> {
       }
     }
     const ofHosts = [...mtuFindings(known, everyHost), ...wireguardFindings(known, everyHost)];
-    if (findings.length > 0) return [...findings, ...ofHosts];
+    // The check of the hosts has named these errors.
+    const hasErrors = everyHost.some(({ faults = [] }) => faults.some(isProgrammingError));
+    if (hasErrors || findings.length > 0) return [...findings, ...ofHosts];
     const text = all(known.length, {
       one: 'is programmed on all of its hosts',
       many: 'are programmed on all of their hosts',

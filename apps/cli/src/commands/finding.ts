@@ -16,3 +16,14 @@ const warningCodes = [
 
 export const stateOfFault = ({ code }: { readonly code: string }): Finding['state'] =>
   warningCodes.includes(code) ? 'warning' : 'broken';
+
+const programmingErrors = [
+  'program_failed',
+  'removal_failed',
+  'sandbox_not_found',
+  'attach_failed',
+];
+
+/** The host's kernel lacks something that a network needs, or did at the last attach. */
+export const isProgrammingError = ({ code }: { readonly code: string }): boolean =>
+  programmingErrors.includes(code);

@@ -13,12 +13,14 @@ import {
 import type { Logger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
 import { atMost, type Time } from '@skein/basics';
+import { LastAttach } from './last-attach';
 import { LookBudget } from './look-budget';
 import type { Dropped, Reconciler } from './reconciler';
 import type { Repair } from './repairs';
 import {
   PushParts,
   ShareIntake,
+  type EndpointChange,
   type ProgramRequest,
   type Push,
   type ShareChanges,
@@ -73,6 +75,7 @@ export class Programmer {
   readonly #intake: ShareIntake;
   readonly #parts = new PushParts();
   readonly #budget = new LookBudget();
+  readonly #lastAttach: LastAttach;
   readonly #repairs: Record<string, number> = {};
   #waiting: Waiting[] = [];
   /** The lost hosts have changed, and are not programmed yet. */
@@ -103,6 +106,7 @@ export class Programmer {
     this.#intake = new ShareIntake((share) =>
       this.#intake.revision === 0 ? share : (options.tunnel?.guard(share) ?? share),
     );
+    this.#lastAttach = new LastAttach(options.hostId, this.#intake);
   }
 
   /** Revision and digest of the share that was last programmed. */
@@ -113,7 +117,8 @@ export class Programmer {
   /** Everything in it that could not be programmed. Faults that concern more come first. */
   get faults(): readonly AgentFault[] {
     const { hostFaults, reconciler } = this.#options;
-    return [...(hostFaults?.() ?? []), ...reconciler.faults].slice(0, maxFaults);
+    const ofHost = [...(hostFaults?.() ?? []), ...this.#lastAttach.faults];
+    return [...ofHost, ...reconciler.faults].slice(0, maxFaults);
   }
 
   /** The faults in a heartbeat, if there are any. */
@@ -287,7 +292,7 @@ export class Programmer {
     if (tunnel !== undefined) await tunnel.follow(this.#intake.peers);
     reconciler.tunnelPlan = tunnel?.plan;
     if (changes !== null && (await reconciler.programChanges(changes))) {
-      this.#noteProgrammed();
+      this.#noteProgrammed(changes.endpoints);
       if (
         changes.endpoints.some(
           ({ before, after }) => before?.host === hostId || after?.host === hostId,
@@ -297,11 +302,13 @@ export class Programmer {
       return;
     }
     await reconciler.program(this.#intake.share);
-    this.#noteProgrammed();
+    this.#noteProgrammed(null);
     await onProgrammed?.();
   }
 
-  #noteProgrammed(): void {
+  /** `changed` is null after a whole share. */
+  #noteProgrammed(changed: readonly EndpointChange[] | null): void {
+    this.#lastAttach.follow(changed, this.#options.reconciler.faults);
     const { revision, digest } = this.#intake;
     this.#programmed = { revision, digest };
     this.#options.tunnel?.programmed(this.#options.reconciler.tunnelPlan);
@@ -360,7 +367,7 @@ export class Programmer {
         onRepair(repair);
         if (repair.kind === 'guard') await this.#options.onGuardMended?.();
       }
-      this.#noteProgrammed();
+      this.#noteProgrammed([]);
     } finally {
       if (isOwner) {
         this.#isBusy = false;
