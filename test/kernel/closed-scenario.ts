@@ -1,7 +1,8 @@
 // Endpoints and hosts that send frames into networks that they do not belong to, on the real kernel in private namespaces: three hosts on
 // an underlay with both families, of which the third is in no network. Prints the observations; closed.test.ts checks them.
 
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { vethName, type OverlayShare } from '@skein/vxlan';
@@ -16,6 +17,7 @@ import {
 } from './forged-frames';
 import { heard, hello, segment } from './greetings';
 import { HostProcess } from './host-process';
+import type { Outcome } from './reconciled-host';
 
 const run = promisify(execFile);
 
@@ -210,13 +212,35 @@ async function outsider(h1: HostProcess, outer: { from: string; to: string }) {
   const { dropped } = await h1.check();
   sh('nsenter --net=/run/netns/h1 nft delete table inet sk-h1-members');
   const withoutFilter = await say();
-  sh('ip -n h3 link del vx');
   await h1.check();
+  const refused = await withRefusedFilter(h1, say);
+  sh('ip -n h3 link del vx');
   return {
     heard: isHeard,
     counted: (dropped['port'] ?? 0) > 0,
     'heard without the filter': withoutFilter,
+    'with a refused filter': refused,
   };
+}
+
+/** Another program owns a table with the name of the member filter, so the kernel refuses every change of it. */
+async function withRefusedFilter(h1: HostProcess, say: () => Promise<boolean>) {
+  const table = 'inet sk-h1-members';
+  sh(`nsenter --net=/run/netns/h1 nft delete table ${table}`);
+  const owner = spawn('nsenter', ['--net=/run/netns/h1', 'nft', '--interactive']);
+  owner.stdin.write(`add table ${table} { flags owner; }\n`);
+  while (!nft('h1', ['list', 'tables']).includes(table)) await delay(20);
+  const state = async ({ faults }: Outcome) => ({
+    faults: faults.length,
+    isUp: sh('ip -n sk-h1-100 link show vxlan0 up') !== '',
+    heard: await say(),
+  });
+  const running = await state(await h1.check());
+  sh('ip -n sk-h1-100 link del vxlan0');
+  const created = await state(await h1.check());
+  owner.kill('SIGKILL');
+  await once(owner, 'exit');
+  return { running, created, afterwards: await state(await h1.check()) };
 }
 
 /** Tests with connection tracking on both hosts, as it is where Docker translates addresses. */

@@ -65,8 +65,16 @@ describeWherePossible(await lackingNamespaces(), 'networks with spoofed and fore
 
   it('accept VXLAN frames only from hosts of the network', () => {
     const expected = { heard: false, counted: true, 'heard without the filter': true };
-    expect(observed['outsider']).toEqual(expected);
-    expect(observed['wide underlay']?.['outsider']).toEqual(expected);
+    expect(observed['outsider']).toMatchObject(expected);
+    expect(observed['wide underlay']?.['outsider']).toMatchObject(expected);
+  });
+
+  it('keep the VXLAN device down while the kernel refuses its filter', () => {
+    expect(observed['outsider']?.['with a refused filter']).toEqual({
+      running: { faults: 1, isUp: false, heard: false },
+      created: { faults: 1, isUp: false, heard: false },
+      afterwards: { faults: 0, isUp: true, heard: false },
+    });
   });
 
   describe.each([

@@ -2,11 +2,11 @@
 
 import { Reconciler, type Names, type Repair } from '@skein/agent';
 import type { Share } from '@skein/contracts';
-import { keyOf, type Change, type Kernel } from '@skein/kernel';
+import { keyOf, type Change, type Kernel, type KernelFault } from '@skein/kernel';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
-import type { OverlaySettings, OverlayShare } from '@skein/vxlan';
+import { guardRenewal, type OverlaySettings, type OverlayShare } from '@skein/vxlan';
 import { namespacesPerCheck } from '../../libs/host/agent/src/drift-schedule';
 
 export interface Outcome {
@@ -47,7 +47,15 @@ export class ReconciledHost {
       },
     };
     const ports = { kernel: recording, names: noNames, time: systemTime, logger: silentLogger };
-    this.reconciler = new Reconciler({ settings, ...ports });
+    const renewGuards = async (): Promise<void> => void (await this.openGuards());
+    this.reconciler = new Reconciler({ settings, ...ports, renewGuards });
+  }
+
+  /** For ten minutes. */
+  openGuards(): Promise<KernelFault[]> {
+    const lease = { leftMs: 600_000, endWallMs: Date.now() + 600_000 };
+    const { guarded } = this.reconciler;
+    return this.kernel.apply(guarded.flatMap((guard) => guardRenewal({ ...guard, ...lease })));
   }
 
   program(share: OverlayShare): Promise<Outcome> {

@@ -72,6 +72,7 @@ export async function runScenario<Observed>(
       [
         ...words,
         ...isolation,
+        ...[environment['SKEIN_LOADER'] ?? []].flat(),
         process.execPath,
         '--no-warnings',
         join(directory, `${scenario}.js`),

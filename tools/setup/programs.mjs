@@ -109,6 +109,20 @@ const oldPrograms = {
   },
 };
 
+/** nftables of newer releases of Debian, for a test. */
+const newerPrograms = Object.fromEntries(
+  ['trixie', 'testing'].map((suite) => [
+    `nftables-${suite}`,
+    {
+      paths: [`nftables-${suite}/nft`],
+      sources: [
+        [`Debian's packages of ${suite}`, (temporary) => unpackNewerNftables(temporary, suite)],
+      ],
+      remedy: 'The test on this release of nftables is skipped without it.',
+    },
+  ]),
+);
+
 /** Official builds of Node, from npm. They run on Debian 11, Ubuntu 20.04 and newer. The Debian package contains `node-26`. */
 const nodeReleases = { 'node-22': '22.24.0', 'node-24': '24.24.0', 'node-26': '26.15.1' };
 const nodePrograms = Object.fromEntries(
@@ -175,7 +189,7 @@ const clientPrograms = {
 };
 
 const known = {
-  ...{ ...programs, ...peerPrograms, ...enginePrograms },
+  ...{ ...programs, ...peerPrograms, ...enginePrograms, ...newerPrograms },
   ...{ ...oldPrograms, ...nodePrograms, ...packagedPrograms, ...storePrograms, ...clientPrograms },
 };
 
@@ -244,6 +258,19 @@ async function unpackOldTools(temporary) {
     writeFileSync(join(folder, name), scriptOf(program), { mode: 0o755 });
   }
   install(folder, 'tools-bullseye');
+}
+
+/** With the libc that it needs. `loader PROGRAM…` runs any program with these libraries. */
+async function unpackNewerNftables(temporary, suite) {
+  const packages = ['nftables', ...nftLibraries.split(' '), 'libc6', 'libtinfo6'];
+  const folder = await unpackDebianPackages(packages, temporary, suite);
+  const libraries = `usr/lib/${machine()}-linux-gnu`;
+  const loader = readdirSync(join(folder, libraries)).find((name) => name.startsWith('ld-linux'));
+  const load = `exec "\${0%/*}/${libraries}/${loader}" --library-path "\${0%/*}/${libraries}"`;
+  for (const [name, program] of Object.entries({ loader: '', nft: '"${0%/*}/usr/sbin/nft" ' })) {
+    writeFileSync(join(folder, name), `#!/bin/sh\n${load} ${program}"$@"\n`, { mode: 0o755 });
+  }
+  install(folder, `nftables-${suite}`);
 }
 
 async function unpackNode(temporary, name, version) {

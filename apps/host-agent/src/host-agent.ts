@@ -159,6 +159,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       kernel: this.#kernel,
       watch: this.#watch,
       names: this.#followers(),
+      renewGuards: () => this.#guard.reopen(),
       time: systemTime,
       logger,
     });

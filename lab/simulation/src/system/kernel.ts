@@ -50,6 +50,8 @@ export class SimulatedKernel {
   readonly sandboxes = new Set<string>();
   /** What WireGuard tells about a peer. Only the owner of the kernel knows the other hosts, and may replace it. */
   statusOf = (_peer: Peer): PeerStatus => ({ hasSession: false, receivedBytes: 0, sentBytes: 0 });
+  /** Changes that fail with "Permission denied". */
+  refuses = (_change: Change): boolean => false;
   /** By namespace, then by key. */
   private readonly namespaces = new Map<string, Map<string, KernelObject>>([
     [hostNetns, new Map()],
@@ -214,7 +216,9 @@ export class SimulatedKernel {
   }
 
   /** Returns null, or why the change is impossible. */
-  private make({ action, object, found, replaces }: Change): Refusal | null {
+  private make(change: Change): Refusal | null {
+    const { action, object, found, replaces } = change;
+    if (this.refuses(change)) return refusal('Permission denied');
     if (this.random.chance(this.conditions.refusal)) return refusal('refused for no reason');
     if (action === 'remove' || replaces === true) this.remove(object);
     if (action === 'remove') return null;

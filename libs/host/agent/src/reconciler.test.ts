@@ -3,7 +3,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { Time } from '@skein/basics';
 import type { Share } from '@skein/contracts';
-import { hostNetns, keyOf, type Change, type Kernel, type KernelFault } from '@skein/kernel';
+import { hostNetns, keyOf, type Kernel } from '@skein/kernel';
 import { silentLogger } from '@skein/messaging';
 import { changeByHand, Random, SimulatedKernel } from '@skein/simulation';
 import { vethName, type OverlayEndpoint, type OverlayShare } from '@skein/vxlan';
@@ -19,7 +19,6 @@ const denied = 'Permission denied';
 
 let machine: SimulatedKernel;
 let reconciler: Reconciler;
-let refuses: (change: Change) => boolean;
 let gsoMaxBytes: number | undefined;
 /** Since the last `forget`. */
 let applied: string[];
@@ -33,15 +32,9 @@ function startAgent(): void {
     read: (request) => (reads.push(request.netns), port.read(request)),
     apply: async (changes) => {
       calls.push('apply');
-      const faults: KernelFault[] = [];
-      for (const [at, change] of changes.entries()) {
-        applied.push(`${change.action} ${change.object.netns} ${keyOf(change.object)}`);
-        const [fault] = refuses(change)
-          ? [{ code: 'program_failed', message: denied } as const]
-          : await port.apply([change]);
-        if (fault !== undefined) faults.push({ ...fault, at });
-      }
-      return faults;
+      for (const { action, object } of changes)
+        applied.push(`${action} ${object.netns} ${keyOf(object)}`);
+      return port.apply(changes);
     },
   };
   const names = new Proxy({} as Names, {
@@ -90,7 +83,6 @@ beforeEach(() => {
     () => undefined,
   );
   machine.openSandbox('/run/netns/a');
-  refuses = () => false;
   gsoMaxBytes = undefined;
   forget();
   startAgent();
@@ -284,7 +276,7 @@ describe('a change that the kernel refuses', () => {
     object.kind === 'address' && object.netns === 'sk-8';
 
   it('is reported for its network, and does not slow down changes in others', async () => {
-    refuses = isBadGateway;
+    machine.refuses = isBadGateway;
     await program(two);
     expect(reconciler.faults).toEqual([{ vni: 8, code: 'program_failed', message: denied }]);
     forget();
@@ -294,21 +286,21 @@ describe('a change that the kernel refuses', () => {
   });
 
   it('is tried again at each check, which does not count as a repair', async () => {
-    refuses = isBadGateway;
+    machine.refuses = isBadGateway;
     await program(two);
     await check(3);
-    refuses = () => false;
+    machine.refuses = () => false;
     expect(await check()).toEqual([]);
     expect({ left: left(two), faults: reconciler.faults }).toEqual({ left: [], faults: [] });
   });
 
   it('to a row is known until it is made, since the row may name an old key', async () => {
     await program(share);
-    refuses = ({ object }) => object.kind === 'fdb';
+    machine.refuses = ({ object }) => object.kind === 'fdb';
     const moved = hosts.map((host) => ({ ...host, vtep: host.vtep.replace(/\d+$/, '1$&') }));
     await program({ ...share, hosts: moved });
     expect(reconciler.hasOutdatedRows).toBe(true);
-    refuses = () => false;
+    machine.refuses = () => false;
     await check();
     expect(reconciler.hasOutdatedRows).toBe(false);
   });
@@ -327,7 +319,7 @@ describe('a change that the kernel refuses', () => {
   });
 
   it('is reported for its endpoint if it was for one', async () => {
-    refuses = ({ object }) => object.kind === 'link' && object.endpointId === a.id;
+    machine.refuses = ({ object }) => object.kind === 'link' && object.endpointId === a.id;
     await program(share);
     expect(reconciler.faults).toEqual([
       { endpointId: a.id, code: 'program_failed', message: denied },
@@ -339,13 +331,69 @@ describe('a change that the kernel refuses', () => {
     ['a network', { hosts, networks: [], endpoints: [] }],
   ])('is reported as a failed removal if %s should be deleted', async (_, next) => {
     await program(share);
-    refuses = ({ action, object }) =>
+    machine.refuses = ({ action, object }) =>
       action === 'remove' && ['link', 'namespace'].includes(object.kind);
     await program(next);
     expect(reconciler.faults).toEqual([{ vni: 100, code: 'removal_failed', message: denied }]);
-    refuses = () => false;
+    machine.refuses = () => false;
     await check();
     expect({ left: left(next), faults: reconciler.faults }).toEqual({ left: [], faults: [] });
+  });
+});
+
+describe('a filter that the kernel refuses', () => {
+  const encrypted = { ...share, networks: [{ ...web, encryptionStage: 'moving' as const }] };
+  const upPorts = (netns = 'sk-100'): string[] =>
+    machine.all(netns, 'port').flatMap(({ device, isUp }) => (isUp ? device : []));
+  const all = ['probe0', vethName(a.id), 'vxlan0', 'vxlan1'];
+  const refuse = (netns: string, table: string): void => {
+    machine.refuses = ({ object }) =>
+      object.netns === netns && 'table' in object && object.table === table;
+  };
+
+  describe.each([
+    [hostNetns, 'inet sk-members', ['vxlan0']],
+    ['sk-tunnel', 'inet skein-members', ['vxlan1']],
+    ['sk-100', 'netdev skein-sources', all.slice(0, 3)],
+  ])('in %s', (netns, table, unfiltered) => {
+    const isUnfiltered = (device: string): boolean => unfiltered.includes(device);
+
+    it('keeps new ports down, also through later changes', async () => {
+      refuse(netns, table);
+      await program(encrypted);
+      await change(undefined, endpoint(9, 'h1', { engine: 'docker' }));
+      expect(upPorts().filter(isUnfiltered)).toEqual([]);
+      machine.refuses = () => false;
+      await check();
+      expect(upPorts()).toEqual(expect.arrayContaining(all));
+    });
+
+    it('sets ports down when it is lost, until it is back', async () => {
+      await program(encrypted);
+      await machine
+        .portFor(atOnce)
+        .apply([{ action: 'remove', object: { kind: 'table', netns, table }, reason: 'by hand' }]);
+      refuse(netns, table);
+      await check();
+      expect(upPorts().sort()).toEqual(all.filter((device) => !isUnfiltered(device)));
+      machine.refuses = () => false;
+      await check();
+      expect(upPorts().sort()).toEqual(all);
+    });
+  });
+
+  it('leaves the ports of networks up whose rules are still in force', async () => {
+    await program(share);
+    refuse(hostNetns, 'inet sk-members');
+    await program({ ...share, networks: [web, { ...web, id: 'new', vni: 101 }] });
+    expect(upPorts()).toContain('vxlan0');
+    expect(upPorts('sk-101')).not.toContain('vxlan0');
+  });
+
+  it("keeps the uplink down without the host's guards", async () => {
+    refuse(hostNetns, 'inet sk-uplinks');
+    await program({ ...share, networks: [{ ...web, outbound: true }] });
+    expect(machine.get('sk-100', 'interface', 'up0')?.isUp).not.toBe(true);
   });
 });
 

@@ -18,6 +18,7 @@ import type { Logger } from '@skein/messaging';
 import {
   DesiredState,
   guardedNetworks,
+  isFormerGuard,
   ownershipOf,
   policyPurpose,
   spoofedIn,
@@ -56,6 +57,8 @@ export interface ReconcilerOptions {
   /** Absent: each check reads the kernel. */
   readonly watch?: ChangeWatch;
   readonly names: Names;
+  /** Opens the guards of the fenced networks, if the host has a lease. */
+  readonly renewGuards?: () => Promise<void>;
   readonly time: Pick<Time, 'after'>;
   readonly logger: Logger;
 }
@@ -136,7 +139,7 @@ export class Reconciler {
     this.#desired.setShare({ ...share, services });
     this.#desired.policies.setRules(share.rules);
     names.withdraw(share);
-    this.#observe(await this.#readAll(wasInStep ? this.#failed.keys() : this.#namespaces()));
+    this.#observe(await (wasInStep ? this.#readAll(this.#failed.keys()) : this.#takeOver()));
     names.prepare(share);
     const changes = await this.#converge();
     this.#isInStep = true;
@@ -256,6 +259,14 @@ export class Reconciler {
     return look;
   }
 
+  /** Reads all that an earlier process has left. */
+  async #takeOver(): Promise<Look> {
+    const look = await this.#readAll(this.#namespaces());
+    if (![...look.values()].some((found) => found.some(isFormerGuard))) return look;
+    await this.#options.renewGuards?.();
+    return this.#readAll(this.#namespaces());
+  }
+
   #observe(look: Look): void {
     const ownership = ownershipOf(this.#options.settings.netnsPrefix);
     for (const [netns, found] of look) {
@@ -316,10 +327,24 @@ export class Reconciler {
       if (failed.length > 0) this.#failed.set(netns, failed);
       else this.#failed.delete(netns);
     }
+    await this.#closeUnfiltered();
     this.#faults = agentFaults([...this.#failed.values()].flat(), settings, () =>
       this.#desired.networks.flatMap(({ network, hasTunnel }) => (hasTunnel ? network.vni : [])),
     );
     return { made, surprised: [...surprised], narrowed };
+  }
+
+  /** The ports come up again with the changes that restore their filters. */
+  async #closeUnfiltered(): Promise<void> {
+    const { kernel, logger } = this.#options;
+    const closings = this.#desired.kernel.closings();
+    if (closings.length === 0) return;
+    const refused = new Set((await kernel.apply(closings)).map(({ at }) => at));
+    for (const [at, { object }] of closings.entries()) {
+      if (!refused.has(at)) this.#desired.kernel.note(object);
+    }
+    const facts = { ports: closings.length, failed: refused.size };
+    logger.warn(facts, 'set ports down, because their filters cannot be written');
   }
 
   /** Invariant (P10): before a revision is confirmed. */

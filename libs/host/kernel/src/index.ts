@@ -3,7 +3,7 @@
 export { commandOf } from './command-of';
 export { needsEndpoint, staleDevices } from './difference';
 export * from './connections';
-export { nftScript } from './nft-script';
+export { nftScript, nftTransactions } from './nft-script';
 export { Failures } from './failures';
 export type * from './kernel';
 export { keyOf, needsOf } from './keys';

@@ -1,14 +1,24 @@
 // What all namespaces of a host should have, and which of them need changes.
 
 import type { ObjectsByKey } from './diff';
+import { Failures, leavesGap } from './failures';
 import type { Change, ReadRequest } from './kernel';
 import { NamespaceState, type Ownership } from './namespace-state';
-import { hostNetns, isTunnelNetns, type Claim, type KernelObject, type Sysctl } from './objects';
+import {
+  hostNetns,
+  isFirewall,
+  isTunnelNetns,
+  type Claim,
+  type KernelObject,
+  type Sysctl,
+} from './objects';
 
 export class KernelState {
   readonly #namespaces = new Map<string, NamespaceState>();
   /** Namespaces whose wanted or found objects have changed since their changes were last taken. */
   readonly #touched = new Set<string>();
+  /** By namespace: the failed changes that leave a filter absent. */
+  readonly #gaps = new Map<string, Change[]>();
 
   /** Including namespaces that are being removed. */
   get namespaces(): Iterable<string> {
@@ -68,6 +78,34 @@ export class KernelState {
     const state = this.#namespaces.get(netns);
     state?.settle(failed);
     if (state?.isSettled === true && state.wanted.size === 0) this.#namespaces.delete(netns);
+    const gaps = failed.filter(leavesGap);
+    if (gaps.length > 0) this.#gaps.set(netns, gaps);
+    else this.#gaps.delete(netns);
+    // Ports of other namespaces rely on these firewalls, and are held back only by a failure in the same list of changes.
+    const isUnderlay = netns === hostNetns || isTunnelNetns(netns);
+    const isIncomplete = ({ object }: Change) => isFirewall(object) && object.kind !== 'element';
+    if (isUnderlay && failed.some(isIncomplete)) this.#touched.add(netns);
+  }
+
+  /** The changes that set ports down because a filter of theirs is absent. Call `note` for each that was made. */
+  closings(): Change[] {
+    if (this.#gaps.size === 0) return [];
+    const failures = new Failures();
+    for (const gap of [...this.#gaps.values()].flat()) failures.add(gap);
+    return [...this.#namespaces.values()]
+      .flatMap((state) => state.upPorts())
+      .filter((port) => failures.lacksFilter(port))
+      .map((found) => ({
+        action: 'put',
+        object: { ...found, isUp: false },
+        found,
+        reason: 'its filter is absent',
+      }));
+  }
+
+  /** The kernel now has this object. It is compared with the wanted one for the next changes. */
+  note(found: KernelObject): void {
+    this.#touch(found.netns).note(found);
   }
 
   #touch(netns: string): NamespaceState {

@@ -4,7 +4,7 @@ import { diff, type ObjectsByKey } from './diff';
 import { differenceOf } from './difference';
 import type { Change } from './kernel';
 import { keyOf } from './keys';
-import type { KernelObject } from './objects';
+import type { KernelObject, Port } from './objects';
 
 /** Decides about a found object that is not wanted. Returns its purpose if it is Skein's to remove, or null if it stays. */
 export type Ownership = (object: KernelObject, all: readonly KernelObject[]) => string | null;
@@ -81,6 +81,19 @@ export class NamespaceState {
     const keys = failed.map(({ object }) => keyOf(object));
     const left = failed.map(({ action, object, found }) => (action === 'put' ? found : object));
     this.#found = new Map(keys.map((key, at) => [key, left[at]]));
+  }
+
+  /** The wanted ports that the kernel is believed to have up. */
+  upPorts(): Port[] {
+    return [...this.#wanted].flatMap(([key, wanted]) => {
+      const found = this.#found.has(key) ? this.#found.get(key) : wanted;
+      return wanted.kind === 'port' && found?.kind === 'port' && found.isUp ? wanted : [];
+    });
+  }
+
+  /** Takes note of a change that was made beside the wanted ones. */
+  note(found: KernelObject): void {
+    this.#found.set(keyOf(found), found);
   }
 
   /** Returns what was wanted so far. */

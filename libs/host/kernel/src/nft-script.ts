@@ -4,25 +4,37 @@ import type { Change } from './kernel';
 import type { Chain, FirewallObject, Hook, NamedSet, SetElement } from './objects';
 
 /** A rule can name only what exists, and nothing can be deleted while a rule or an element names it. */
-const stages = [
+const writing = [
   'tables',
   'emptied chains',
   'replaced chains',
   'deleted elements',
   'declarations',
   'content',
-  'deleted chains',
-  'deleted sets',
-  'deleted counters',
-  'deleted tables',
 ] as const;
+const deleting = ['deleted chains', 'deleted sets', 'deleted counters', 'deleted tables'] as const;
+const stages = [...writing, ...deleting];
 
 type Commands = Partial<Record<(typeof stages)[number], readonly string[]>>;
 
 /** Throws if a name could be read as more than a name. */
 export function nftScript(changes: readonly Change[]): string[] {
+  return linesOf(changes.map(commandsOf), stages);
+}
+
+/**
+ * The script as one transaction, or as two. A chain that is deleted keeps its rules for some milliseconds after its sets are empty, and
+ * drops what it should pass. So where sets go, chains are first only emptied.
+ */
+export function nftTransactions(changes: readonly Change[]): string[] {
   const all = changes.map(commandsOf);
-  return stages.flatMap((stage) => joined(all.flatMap((commands) => commands[stage] ?? [])));
+  const losesSets = all.some((each) => 'deleted sets' in each || 'deleted tables' in each);
+  const scripts = (losesSets ? [writing, deleting] : [stages]).map((some) => linesOf(all, some));
+  return scripts.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n')));
+}
+
+function linesOf(all: readonly Commands[], some: readonly (keyof Commands)[]): string[] {
+  return some.flatMap((stage) => joined(all.flatMap((commands) => commands[stage] ?? [])));
 }
 
 /** With more, the list of a command may not fit into a netlink attribute. */
@@ -55,9 +67,10 @@ function commandsOf(change: Change): Commands {
   switch (object.kind) {
     case 'table': {
       // Deleting something that does not exist would fail, so it is added first. Adding also wakes a dormant table.
-      const gone = [`add table ${table}`, `delete table ${table}`];
-      if (!isPut) return { 'deleted tables': gone };
-      return { tables: [...(change.replaces ? gone : []), `add table ${table}`] };
+      const [add, gone] = [`add table ${table}`, `delete table ${table}`];
+      if (!isPut)
+        return { 'emptied chains': [add, `flush table ${table}`], 'deleted tables': [gone] };
+      return { tables: [...(change.replaces ? [add, gone] : []), add] };
     }
     case 'counter': {
       const counter = `counter ${table} ${checked(object.name)}`;

@@ -17,6 +17,8 @@ interface Base {
   readonly endpointId?: string;
   /** It may be missing, because another program decides about it. It is created only together with a link that it needs. */
   readonly isOptional?: true;
+  /** A table in another namespace that filters what it carries. It is put only after that table is written. */
+  readonly filteredBy?: { readonly netns: string; readonly table: string };
 }
 
 /** A namespace with `lo` up, mounted on a file as by `ip netns add`. Its links are deleted before it, so that their VNI is free at once. */

@@ -1,6 +1,12 @@
 // Reads and writes the nftables objects of namespaces, and remembers the rules of each chain, to tell later whether it has changed.
 
-import { keyOf, nftScript, type Chain, type Change, type FirewallObject } from '@skein/kernel';
+import {
+  keyOf,
+  nftTransactions,
+  type Chain,
+  type Change,
+  type FirewallObject,
+} from '@skein/kernel';
 import type { Libc } from './libc';
 import { loadLibnftables, NftContext, type Libnftables } from './libnftables';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
@@ -64,7 +70,7 @@ export class Firewalls {
     const attempt = async (some: readonly Change[], split: Split): Promise<void> => {
       if (some.length === 0) return;
       try {
-        for (const script of transactionsOf(some)) this.#run(library, netns, namespace, script);
+        for (const script of nftTransactions(some)) this.#run(library, netns, namespace, script);
         for (const change of some) this.#remember(namespace, change);
       } catch (thrown) {
         const parts = split(some);
@@ -176,19 +182,6 @@ export class Firewalls {
     connection.socket.close();
     connection.context?.free();
   }
-}
-
-/** The rules of a deleted table see packets for a moment after its maps are empty. So they go first, and the table in a second transaction. */
-function transactionsOf(changes: readonly Change[]): string[] {
-  const lines = nftScript(changes);
-  const deletions = changes.flatMap(({ action, object }) =>
-    action === 'remove' && object.kind === 'table' ? `delete table ${object.table}` : [],
-  );
-  if (deletions.length === 0) return [lines.join('\n')];
-  const first = lines.map((line) =>
-    deletions.includes(line) ? line.replace('delete', 'flush') : line,
-  );
-  return [first.join('\n'), deletions.join('\n')];
 }
 
 /** Smaller transactions for one that has failed, each with the way to split it further. None: it can't be split. */

@@ -5,7 +5,12 @@ export { slotsOf } from './backend-slots';
 export { DesiredState, type EndpointChange, type ServiceChange } from './desired-state';
 export { entriesOf } from './entry-plan';
 export { targetsIn } from './features/balancer';
-export { guardedNetworks, guardRenewal, type GuardedNetwork } from './features/fencing';
+export {
+  guardedNetworks,
+  guardRenewal,
+  isFormerGuard,
+  type GuardedNetwork,
+} from './features/fencing';
 export { receivedIn, strangersIn } from './features/member-filter';
 export { policyPurpose, policyTable } from './features/policy';
 export type { Narrowed } from './policies';
@@ -25,6 +30,7 @@ export { tunnelNetns } from '@skein/kernel';
 export { hasClearDevice, mainDevice } from './paths';
 export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
+export { sampleSettings, sampleShare, sampleTables, sampleTunnel } from './sample-host';
 export type { OverlayEndpoint, OverlayService, OverlaySettings, OverlayShare } from './share';
 export { bigTcpBytes, trialsOf } from './trials';
 export type { OwnKey, PeerKey, PlannedPeer, Slot, TunnelPlan } from './tunnel-plan';

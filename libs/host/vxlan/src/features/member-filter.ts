@@ -95,11 +95,11 @@ export function strangersIn(found: readonly KernelObject[]): number {
   return countersIn(found).get(strangers)?.packets ?? 0;
 }
 
-function inTunnel({ netnsPrefix }: OverlaySettings): TablePlace {
+export function inTunnel({ netnsPrefix }: OverlaySettings): TablePlace {
   return { netns: tunnelNetns(netnsPrefix), purpose: 'tunnel', table: memberTable('skein-') };
 }
 
-function inHost(purpose: string, { netnsPrefix }: OverlaySettings): TablePlace {
+export function inHost(purpose: string, { netnsPrefix }: OverlaySettings): TablePlace {
   return { netns: hostNetns, purpose, table: memberTable(netnsPrefix) };
 }
 

@@ -22,6 +22,8 @@ import type {
   RemoteHost,
 } from '../share';
 import { defaultPrefix, familiesOf, familyOfAddress, hasOutbound, isWatched } from '../uplink-plan';
+import { inHost, inTunnel } from './member-filter';
+import type { TablePlace } from './tables';
 
 export const overlay: Feature = (part, settings) => {
   switch (part.type) {
@@ -80,21 +82,24 @@ function vxlanDevices(part: NetworkPart, settings: OverlaySettings): KernelObjec
   const { vni, mtu } = network;
   const [purpose, udpPort] = ['vxlan', settings.vxlanPort];
   const link = { kind: 'link', netns, purpose, type: 'vxlan', mtu, vni, udpPort } as const;
-  const device = (name: string, underlay: object): KernelObject[] => [
+  const device = (name: string, underlay: object, filteredBy: TablePlace): KernelObject[] => [
     { ...link, name, isLearning: false, ...underlay },
     // Isolated, so that a broadcast of another host is not passed on by the other device.
     {
       ...portOf(netns, name),
       purpose,
+      filteredBy,
       suppressesNeighbors: true,
       ...(hasTunnel && { isIsolated: true }),
     },
   ];
   return [
     ...(hasClearDevice(network)
-      ? device(vxlanName, { local: settings.vtep, ...gsoOf(settings) })
+      ? device(vxlanName, { local: settings.vtep, ...gsoOf(settings) }, inHost(purpose, settings))
       : []),
-    ...(hasTunnel ? device(tunnelVxlanName, { underlay: tunnelNetns(settings.netnsPrefix) }) : []),
+    ...(hasTunnel
+      ? device(tunnelVxlanName, { underlay: tunnelNetns(settings.netnsPrefix) }, inTunnel(settings))
+      : []),
   ];
 }
 

@@ -17,6 +17,7 @@ import {
 } from '../uplink-plan';
 import { priorities } from './marks';
 import { tableWith } from './tables';
+import { uplinkTable } from './uplink-host';
 
 const purpose = 'uplink';
 /** Of the host's end. */
@@ -37,7 +38,7 @@ export const uplink: Feature = (part, settings) => {
 function link(
   { netns, network }: InNetwork,
   { hostDevice, families }: Uplink,
-  { gsoMaxBytes }: OverlaySettings,
+  { gsoMaxBytes, netnsPrefix }: OverlaySettings,
 ): KernelObject[] {
   const own = { netns, purpose };
   const onLink = { ...own, device: uplinkName };
@@ -55,6 +56,7 @@ function link(
     { kind: 'link', ...own, type: 'veth', name: uplinkName, isUp: true, peer, ...sizes },
     {
       ...{ kind: 'interface', ...onLink, sandbox: hostNetns, mac: hostMac, isUp: true, ...sizes },
+      filteredBy: { netns: hostNetns, table: uplinkTable(netnsPrefix) },
       addresses: families.map(({ outer, prefixLength }) => `${outer}/${prefixLength}`),
       routes: families.map(({ outer, prefixLength }) => ({ prefix: `${outer}/${prefixLength}` })),
     },

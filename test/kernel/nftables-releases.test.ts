@@ -1,9 +1,11 @@
-// Programs the kernel also with the libnftables of Debian 11, the oldest supported release.
+// Programs the kernel with the libnftables of each release of Debian, from 0.9.8 on.
 
 import { beforeAll, expect, it } from '@jest/globals';
 import { describeWherePossible } from '../support/where-possible';
+import { lackingWireguard } from '../support/wireguard';
+import type { Observations as OfEveryFeature } from './every-feature-scenario';
 import { runScenario } from './run-scenario';
-import { toolReleases } from './tool-releases';
+import { newerNftables, oldNft, toolReleases } from './tool-releases';
 
 interface Programmed {
   readonly changes: readonly string[];
@@ -19,12 +21,47 @@ interface Observations extends Readonly<
   readonly left: string;
 }
 
-for (const { title, environment, lacking } of await toolReleases()) {
+const [own, oldest] = await toolReleases();
+const lackingForAll = oldest.lacking ?? (await lackingWireguard());
+
+for (const { title, environment, lacking } of [oldest, own, ...(await newerNftables())]) {
+  describeWherePossible(
+    lacking ?? lackingForAll,
+    `every feature with the nftables ${title}`,
+    () => {
+      let observed: OfEveryFeature;
+
+      beforeAll(async () => {
+        const settings = { ...environment, OLD_NFT: oldNft };
+        observed = await runScenario<OfEveryFeature>('every-feature-scenario', [], settings);
+      }, 180_000);
+
+      it('loads, reads back without drift, and is removed', () => {
+        expect(observed.made.changes).toContain('put table ip skein-relay');
+        expect([observed.made.faults, observed.renewal, observed.gone.faults]).toEqual([
+          [],
+          [],
+          [],
+        ]);
+        expect(observed.again).toMatchObject({ changes: [], faults: [] });
+      });
+
+      it('takes over the rules of release 0.1.0 without losing a packet', () => {
+        const { before, after, answered, ...rest } = observed.takeover;
+        expect(rest).toMatchObject({ faults: [], again: { changes: [], faults: [] }, lost: 0 });
+        expect(answered).toBeGreaterThan(3);
+        expect(before).toContain('vxlan');
+        expect(after).not.toContain('vxlan');
+        expect(after).toHaveLength(before.length);
+      });
+    },
+  );
+
   describeWherePossible(lacking, `networks with the nftables ${title}`, () => {
     let observed: Observations;
 
     beforeAll(async () => {
-      observed = await runScenario<Observations>('old-tools-scenario', [], environment);
+      observed = await runScenario<Observations>('large-network-scenario', [], environment);
     }, 180_000);
 
     it('program networks without faults, and find no differences afterwards', () => {

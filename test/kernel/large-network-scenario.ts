@@ -1,10 +1,10 @@
 // Creates, checks, changes and removes two networks on one host, one of them large, with the libnftables that the test selects. Prints the
-// observations; old-tools.test.ts checks them.
+// observations; nftables-releases.test.ts checks them.
 
 import { execFileSync } from 'node:child_process';
 import { hostNetns } from '@skein/kernel';
 import { hostRoutes } from '@skein/netlink';
-import { guardRenewal, receivedIn, type OverlayShare } from '@skein/vxlan';
+import { receivedIn, type OverlayShare } from '@skein/vxlan';
 import { ReconciledHost } from './reconciled-host';
 
 function sh(script: string): string {
@@ -58,11 +58,7 @@ let host = new ReconciledHost(settings);
 
 /** Opens the guard, and returns what a restarted agent then changes in it. */
 async function guardAfterRestart(share: OverlayShare) {
-  const lease = { leftMs: 600_000, endWallMs: Date.now() + 600_000 };
-  const renewal = host.reconciler.guarded.flatMap((network) =>
-    guardRenewal({ ...network, ...lease }),
-  );
-  const faults = await host.kernel.apply(renewal);
+  const faults = await host.openGuards();
   const { changes: found } = await host.check();
   const restarted = new ReconciledHost(settings);
   await host.kernel.close();
