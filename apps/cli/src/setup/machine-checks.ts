@@ -9,6 +9,7 @@ import { demandFreePort, demandVxlanPort, holderOf } from '../commands/agent-sta
 import { programCost } from '../commands/underlay-checks';
 import { invalidField } from '../invalid-field';
 import { hasProgram, outputOf } from './programs';
+import { refusedRules } from './rule-checks';
 import type { Steps } from './steps';
 
 export function checkFailed(message: string, hint: string): SkeinError {
@@ -56,10 +57,10 @@ const kernelFeatures = {
   bridges: 'ip link add name br0 type bridge',
   'veth devices': 'ip link add name veth0 type veth peer name veth1',
   VXLAN: 'ip link add name vxlan0 type vxlan id 1 dstport 4789',
-  'nftables for bridges': 'nft add table bridge t',
-  'NAT in nftables':
-    "nft 'add table inet t; add chain inet t c { type nat hook postrouting priority 100; }; add rule inet t c masquerade'",
 };
+
+const modulesHint =
+  "Install the kernel's modules, and reboot if it has been upgraded. In a container, Skein needs all privileges.";
 
 export async function checkKernel(steps: Steps): Promise<{ hasWireguard: boolean }> {
   const packages = { ip: 'iproute2', ss: 'iproute2', nft: 'nftables', unshare: 'util-linux' };
@@ -69,16 +70,29 @@ export async function checkKernel(steps: Steps): Promise<{ hasWireguard: boolean
   }
   for (const [feature, command] of Object.entries(kernelFeatures)) {
     if ((await outputOf('unshare', '--net', 'sh', '-c', command)) !== undefined) continue;
-    throw checkFailed(
-      `The kernel does not offer ${feature}`,
-      "Install the kernel's modules, and reboot if it has been upgraded. In a container, Skein needs all privileges.",
-    );
+    throw checkFailed(`The kernel does not offer ${feature}`, modulesHint);
   }
+  await checkRules(steps);
   const found = { hasWireguard: await checkWireguard(steps) };
   if (existsSync('/proc/sys/net/bridge')) return found;
   if ((await outputOf('modprobe', '--dry-run', 'br_netfilter')) !== undefined) return found;
   steps.warn('The kernel lacks the module br_netfilter, which service addresses need');
   return found;
+}
+
+async function checkRules(steps: Steps): Promise<void> {
+  for (const { feature, reason } of await refusedRules()) {
+    if (feature !== undefined) {
+      steps.warn(
+        `This host cannot have ${feature}, because nftables refuses their rules (${reason})`,
+      );
+      continue;
+    }
+    const hint = reason.includes('syntax error')
+      ? 'This release of Skein does not work with this release of nftables: upgrade Skein.'
+      : modulesHint;
+    throw checkFailed(`nftables refuses rules that every network needs (${reason})`, hint);
+  }
 }
 
 async function checkWireguard(steps: Steps): Promise<boolean> {

@@ -1,0 +1,42 @@
+// Loads the firewall rules of every feature before `init` and `join` change anything. Each table gets a network namespace that ends with
+// the check. Version numbers would not tell: distributions leave modules out, and nftables changes its syntax.
+
+import { sampleTables, type SampleTable } from '@skein/vxlan';
+import { refusalOf } from './programs';
+
+/** What a table is for, by the end of its name. No network works without the others. */
+const optionalTables: Readonly<Record<string, string>> = {
+  guard: 'fenced networks',
+  floating: 'floating addresses',
+  services: 'service addresses',
+  ports: 'published ports',
+  return: 'published ports',
+  policy: 'policies',
+  relay: 'relays',
+};
+
+export interface RefusedRules {
+  /** Absent: every network needs these rules. */
+  readonly feature: string | undefined;
+  /** The table, and the error of nftables. */
+  readonly reason: string;
+}
+
+/** At most one for each feature. */
+export async function refusedRules(): Promise<RefusedRules[]> {
+  const refused = new Map<string | undefined, string>();
+  for (const sample of sampleTables()) {
+    const feature = optionalTables[sample.table.replace(/.*-/, '')];
+    const error = refused.has(feature) ? undefined : await load(sample);
+    if (error !== undefined) refused.set(feature, `table ${sample.table}: ${error}`);
+  }
+  return [...refused].map(([feature, reason]) => ({ feature, reason }));
+}
+
+async function load({ devices, script }: SampleTable): Promise<string | undefined> {
+  const commands =
+    'for name in "$@"; do ip link add name "$name" type veth || exit; done; nft "$0"';
+  const refusal = await refusalOf('unshare', '--net', 'sh', '-c', commands, script, ...devices);
+  // The lines after the first error quote the whole script.
+  return refusal && (/Error: (.*)/.exec(refusal)?.[1] ?? refusal.split('\n')[0]);
+}
