@@ -1,7 +1,7 @@
 // Environment variables of ipam. The field `ipamRestMs` is SKEIN_IPAM_REST_MS, and so on.
 
 import { parseCidr, subnetCount, type Cidr } from '@skein/ip';
-import { defaultPools } from '@skein/ipam';
+import { defaultPools, type SubnetPools } from '@skein/ipam';
 import { commaList, wholeNumber } from '@skein/service-boot';
 import { idSchema } from '@skein/contracts';
 import * as z from 'zod';
@@ -19,8 +19,7 @@ const cidrList = (fallback: string) =>
     );
 
 /** `10.0.0.0/8:24`: a prefix, and the length of the subnets into which it is divided. */
-const poolList = commaList()
-  .transform((list, context) =>
+const poolList = commaList().transform((list, context) =>
     list.flatMap((text) => {
       const [, prefix = '', length = ''] = /^(.+\/\d+):(\d+)$/.exec(text) ?? [];
       const result = parseCidr(prefix);
@@ -34,12 +33,13 @@ const poolList = commaList()
       });
       return [];
     }),
-  )
-  .transform((pools) => (pools.length === 0 ? defaultPools.pools : pools));
+  );
 
 export const ipamConfigSchema = z.object({
   replicaId: idSchema,
   ipamPools: poolList,
+  /** Comes before the built-in pools. `skein init` sets it, so that `ipamPools` is left to the operator. */
+  ipamFirstPool: poolList,
   /** Prefixes of the site that no network may use. */
   ipamExcluded: cidrList(''),
   /** How long a released address rests before it is given to another endpoint. */
@@ -48,3 +48,7 @@ export const ipamConfigSchema = z.object({
   ipamActivationTtlMs: wholeNumber({ min: 500, max: 60_000 }).default(2_500),
 });
 export type IpamConfig = Readonly<z.output<typeof ipamConfigSchema>>;
+
+export function poolsOf({ ipamPools, ipamFirstPool }: IpamConfig): SubnetPools['pools'] {
+  return ipamPools.length > 0 ? ipamPools : [...ipamFirstPool, ...defaultPools.pools];
+}

@@ -11,7 +11,7 @@ import type { Store } from '@skein/store-client';
 import { probePrefix } from '@skein/vxlan';
 import { IpamAddressesController } from './addresses.controller';
 import { AuditCollector } from './audit-collector';
-import type { IpamConfig } from './ipam.config';
+import { poolsOf, type IpamConfig } from './ipam.config';
 import { IpamNetworksController } from './networks.controller';
 import { UsageReport } from './usage-report';
 
@@ -23,9 +23,9 @@ import { UsageReport } from './usage-report';
     {
       provide: NetworkCatalog,
       inject: [CONFIG, STORE],
-      useFactory: ({ ipamPools, ipamExcluded }: IpamConfig, store: Store) => {
+      useFactory: (config: IpamConfig, store: Store) => {
         // Probes have their own addresses in every network.
-        const pools = { pools: ipamPools, excluded: [...ipamExcluded, cidr(probePrefix)] };
+        const pools = { pools: poolsOf(config), excluded: [...config.ipamExcluded, cidr(probePrefix)] };
         return new NetworkCatalog(store, pools, systemTime, () => randomBytes(9).toString('hex'));
       },
     },

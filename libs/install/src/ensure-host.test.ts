@@ -63,6 +63,17 @@ describe('the files of a host', () => {
     expect(new X509Certificate(certificate).subjectAltName).toMatch(/192\.0\.2\.1.*203\.0\.113\.1/);
   });
 
+  it("give ipam and joining hosts the cluster's first pool, and keep the operator's pools", () => {
+    writeHost(manager, root);
+    expect(allText()).not.toContain('POOL');
+    appendFileSync(join(root, 'etc/skein/ipam.env'), 'SKEIN_IPAM_POOLS=172.20.0.0/16:24\n');
+    writeHost({ ...manager, host: { ...manager.host, firstPool: '10.84.0.0/14:24' } }, root);
+    expect(allText()).toContain('SKEIN_IPAM_FIRST_POOL=10.84.0.0/14:24');
+    expect(allText()).toContain('SKEIN_IPAM_POOLS=172.20.0.0/16:24');
+    const enrolment = readFileSync(join(root, 'etc/skein/enrolment.json'), 'utf8');
+    expect(JSON.parse(enrolment)).toMatchObject({ firstPool: '10.84.0.0/14:24' });
+  });
+
   it('let only a worker that has joined from behind NAT ask for its public address', () => {
     writeHost(worker, root);
     expect(allText()).not.toContain('SKEIN_PUBLIC_ADDRESS');

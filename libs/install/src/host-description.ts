@@ -23,6 +23,8 @@ export const hostDescriptionSchema = z.object({
   store: z.string().optional(),
   /** The cluster was created at a public address, so its managers may be far apart. It never changes: they need the same timeouts. */
   isWide: z.literal(true).optional(),
+  /** The pool from which networks get their subnets first. Absent in clusters of earlier releases. */
+  firstPool: z.string().optional(),
   /** The managers that have started the cluster, if this is one of them. Any other manager waits until the leader adds it. */
   voters: z.array(idSchema).optional(),
   /** Replaces `voters` when the cluster has several managers. If this one loses its data, it asks the others before it votes again. */

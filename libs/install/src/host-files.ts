@@ -64,9 +64,9 @@ function serviceFiles(
   access: ClusterAccess,
   { secrets, certificate }: NonNullable<HostSetup['manager']>,
 ): Files {
-  const { address, clusterId, managers, ports, store, isWide } = host;
+  const { address, clusterId, managers, ports, store, isWide, firstPool } = host;
   const files = managerFiles(host, secrets, certificate);
-  const enrolment: Enrolment = { clusterId, managers, ports, store, isWide, ...access };
+  const enrolment: Enrolment = { clusterId, managers, ports, store, isWide, firstPool, ...access };
   return {
     [secretsName]: json(secrets),
     ...files,

@@ -21,6 +21,7 @@ export type ManagerPlace = Pick<
   | 'isBehindNat'
   | 'isWide'
   | 'hasRoutePings'
+  | 'firstPool'
 >;
 type ServiceKeys = ManagerSecrets['keys'];
 
@@ -77,7 +78,7 @@ export function managerFiles(
   { keys, signed }: ManagerSecrets,
   { certificate, key }: CertificateAndKey,
 ) {
-  const { hostId, voters, isVoter, managers } = place;
+  const { hostId, voters, isVoter, managers, firstPool } = place;
   const asked = voters ?? (isVoter && managers.map(({ id }) => id));
   return {
     ...Object.fromEntries(signedNames.map((name) => [name, signed[name] ?? ''])),
@@ -89,7 +90,7 @@ export function managerFiles(
       SKEIN_VOTERS: asked?.join(','),
       SKEIN_JOIN: asked === undefined ? 'true' : undefined,
     },
-    'ipam.env': { SKEIN_REPLICA_ID: `ipam-${hostId}` },
+    'ipam.env': { SKEIN_REPLICA_ID: `ipam-${hostId}`, ...(firstPool !== undefined && { SKEIN_IPAM_FIRST_POOL: firstPool }) },
     'registry.env': {
       ...registrySettings(keys, voters ?? []),
       SKEIN_REPLICA_ID: `registry-${hostId}`,

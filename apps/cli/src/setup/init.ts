@@ -56,6 +56,11 @@ export interface InitOptions extends HostOptions {
 
 /** Enough for the first day of a cluster. */
 const firstToken = { uses: 100, ttlMs: 86_400_000 };
+/**
+ * Room for 1,024 networks. Clouds put their subnets at the start of 10.0.0.0/8 or above 10.100.0.0, and a host often routes only its own.
+ * Podman begins at 10.88.0.0.
+ */
+const firstPool = '10.84.0.0/14:24';
 const rootKeysPath = join(configFolder, rootKeysName);
 
 export async function init(given: InitOptions): Promise<void> {
@@ -169,7 +174,7 @@ async function create(steps: Steps, place: Place, options: InitOptions): Promise
   const { rootKeys, secrets, access } = await createCluster(Date.now());
   const host: HostSetup['host'] = {
     ...{ format: 1, ...place, role: 'manager', clusterId: clusterIdOf(access.ca) },
-    ...{ managers: [{ id, address }], voters: [id], store },
+    ...{ managers: [{ id, address }], voters: [id], store, firstPool },
     ...((options.publicAddress !== undefined || isPublic(address)) && { isWide: true }),
     ...(address !== place.address && { isBehindNat: true }),
   };

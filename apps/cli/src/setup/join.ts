@@ -186,6 +186,7 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
     host: {
       ...{ format: 1, hostId, address, role: 'worker', clusterId, managers, ports, store },
       ...(enrolment.isWide && { isWide: true }),
+      firstPool: enrolment.firstPool,
       ...(publicAddress !== undefined && { isBehindNat: true }),
     },
     access: { ca, joinCredentials, gossipKeys },

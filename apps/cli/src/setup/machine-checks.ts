@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { SkeinError } from '@skein/errors';
 import { configFolder, settingsIn, settingsPath, stateDir, type Ports } from '@skein/install';
+import { cidr, isCatchAll } from '@skein/ip';
 import { readText } from '@skein/machine';
 import { defaultTunnelPort } from '@skein/share';
 import { demandFreePort, demandVxlanPort, holderOf } from '../commands/agent-start';
@@ -187,6 +188,6 @@ const maxRoutes = 256;
 export async function routedPrefixes(): Promise<string[]> {
   const tables = await Promise.all(['-4', '-6'].map((family) => outputOf('ip', family, 'route')));
   const prefixes = tables.join('\n').match(/^[0-9a-f.:]+\/\d+(?= )/gm) ?? [];
-  const own = prefixes.filter((prefix) => !/^(fe80:|169\.254\.)|\/[01]$/.test(prefix));
+  const own = prefixes.filter((prefix) => !/^(fe80:|169\.254\.)/.test(prefix) && !isCatchAll(cidr(prefix)));
   return [...new Set(own)].slice(0, maxRoutes);
 }

@@ -25,7 +25,7 @@ import {
   type listExclusionsContract,
   type networkDefaultsContract,
 } from '@skein/contracts';
-import { cidrText, parseCidr, type Cidr } from '@skein/ip';
+import { cidrText, isCatchAll, parseCidr, type Cidr } from '@skein/ip';
 import {
   planExclusion,
   planInclusion,
@@ -313,7 +313,8 @@ export class NetworkCatalog {
       .flatMap(({ name: host, routes = [] }) =>
         routes.flatMap((text) => {
           const parsed = parseCidr(text);
-          return parsed.ok ? [{ cidr: parsed.value, host }] : [];
+          // Earlier agents report the routes of a VPN too.
+          return parsed.ok && !isCatchAll(parsed.value) ? [{ cidr: parsed.value, host }] : [];
         }),
       );
   }

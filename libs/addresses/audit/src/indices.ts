@@ -2,7 +2,7 @@
 // be found, or two things can get the same name. Pure functions.
 
 import { keys, type EndpointRecord, type NetworkRecord } from '@skein/contracts';
-import { address, cidr, overlaps, parseCidr, sortableAddress } from '@skein/ip';
+import { address, cidr, isCatchAll, overlaps, parseCidr, sortableAddress } from '@skein/ip';
 import type { AuditedNetwork, AuditState } from './audit-state';
 import { absent, evidenceOf, put, remove, unchanged, type Finding, type Row } from './finding';
 
@@ -170,7 +170,7 @@ function routeFindings({ record, ...row }: Row<NetworkRecord>, state: AuditState
   for (const host of state.hosts.values()) {
     for (const route of host.record.routes ?? []) {
       const parsed = parseCidr(route);
-      if (!parsed.ok) continue;
+      if (!parsed.ok || isCatchAll(parsed.value)) continue;
       for (const subnet of record.subnets) {
         if (!overlaps(parsed.value, cidr(subnet.cidr))) continue;
         findings.push({

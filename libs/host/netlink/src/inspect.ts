@@ -1,6 +1,6 @@
 // Small questions about the host's own namespace and about sandboxes. They are asked in the calling thread.
 
-import { cidr, containsCidr } from '@skein/ip';
+import { cidr, containsCidr, isCatchAll } from '@skein/ip';
 import { deleteAddress, getAddresses, parseAddress, putAddress } from './address-messages';
 import { loadLibc, ownNamespace, type Libc } from './libc';
 import { loopbackIndex } from './link-messages';
@@ -68,7 +68,7 @@ export function reservedPrefixes(prefixes: readonly string[]): string[] {
   const common = ofEveryHost.map(cidr);
   return [...new Set(prefixes)]
     .filter(
-      (prefix) => !prefix.endsWith('/0') && !common.some((one) => containsCidr(one, cidr(prefix))),
+      (prefix) => !isCatchAll(cidr(prefix)) && !common.some((one) => containsCidr(one, cidr(prefix))),
     )
     .sort()
     .slice(0, maxHostRoutes);

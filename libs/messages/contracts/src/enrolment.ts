@@ -26,6 +26,8 @@ export const enrolmentSchema = z.object({
   store: z.string().optional(),
   /** Its managers may be far apart. */
   isWide: z.literal(true).optional(),
+  /** SKEIN_IPAM_FIRST_POOL of its managers. */
+  firstPool: z.string().optional(),
   /** The cluster's root certificate, in PEM. */
   ca: z.string(),
   /** NATS credentials that only allow a request to join. */

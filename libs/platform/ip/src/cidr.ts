@@ -96,6 +96,11 @@ export function containsCidr(outer: Cidr, inner: Cidr): boolean {
   return outer.prefixLength <= inner.prefixLength && contains(outer, networkAddress(inner));
 }
 
+/** A default route, or one of the parts with which a VPN overrides it, such as 0.0.0.0/1 or fc00::/7. No site has that many addresses. */
+export function isCatchAll({ prefixLength }: Cidr): boolean {
+  return prefixLength < 8;
+}
+
 /** Two prefixes overlap only if one contains the other. */
 export function overlaps(a: Cidr, b: Cidr): boolean {
   return containsCidr(a, b) || containsCidr(b, a);

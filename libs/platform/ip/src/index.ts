@@ -27,6 +27,7 @@ export {
   contains,
   containsCidr,
   formatCidr,
+  isCatchAll,
   isUsable,
   lastAddress,
   networkAddress,
