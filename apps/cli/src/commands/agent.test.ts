@@ -86,6 +86,7 @@ describe('agent install', () => {
       '/etc/skein/agent.env',
       '/etc/skein/ca.pem',
       '/etc/skein/join.creds',
+      '/etc/systemd/system/docker.service.d/skein.conf',
       '/etc/systemd/system/multi-user.target.wants/skein-agent.service',
       '/etc/systemd/system/skein-agent.service',
       '/var/lib/skein-agent/join-token',
@@ -180,6 +181,7 @@ describe('agent install', () => {
     expect(steps.filter(({ action }) => action !== 'keep')).toEqual([
       { path: '/etc/systemd/system/skein-agent.service', action: 'remove' },
       { path: '/etc/systemd/system/multi-user.target.wants/skein-agent.service', action: 'remove' },
+      { path: '/etc/systemd/system/docker.service.d/skein.conf', action: 'remove' },
     ]);
     expect(everything().filter((path) => path.includes('systemd'))).toEqual([
       '/lib/systemd/system/skein-agent.service',

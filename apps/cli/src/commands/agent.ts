@@ -11,7 +11,7 @@ import {
   rmdirSync,
   rmSync,
 } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { idSchema, joinTokenPattern } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { readCertificates, readOwnFile, readSettings } from '@skein/machine';
@@ -25,6 +25,7 @@ import {
   authorityPath,
   commonSettingsPath,
   credsPath,
+  dockerDropInPath,
   joinTokenPath,
   manifestPath,
   packagedUnitPath,
@@ -35,6 +36,7 @@ import {
   settingsPath,
   settingsText,
   stateDir,
+  unitFolder,
   unitPath,
   unitText,
   wantedPath,
@@ -157,7 +159,7 @@ export function uninstall({ home, json, dryRun, root, purge }: UninstallOptions)
     for (const command of after) run(command);
     // The Debian package's folder stays for the next configuration.
     const folders = found(packagedUnitPath) === null ? [stateDir, '/etc/skein'] : [stateDir];
-    for (const folder of folders) removeEmpty(join(root, folder));
+    for (const folder of [...folders, dirname(dockerDropInPath)]) removeEmpty(join(root, folder));
   }
   const removed = [...remove, manifestPath, ...(purge ? [stateDir] : [])];
   const stays = [...left, ...(purge ? [] : leftBehind(root, remove)), ...inUse];
@@ -209,11 +211,15 @@ function filesOf(options: InstallOptions): InstalledFile[] {
 }
 
 function unitFiles(home: string): InstalledFile[] {
-  const template = readOwnFile(join(home, 'deploy/systemd/skein-agent.service'));
-  const text = unitText(template, { home: resolve(home), node: process.execPath });
+  const fileAt = (path: string): InstalledFile => {
+    const template = readOwnFile(join(home, 'deploy/systemd', relative(unitFolder, path)));
+    const text = unitText(template, { home: resolve(home), node: process.execPath });
+    return { path, mode: 0o644, text };
+  };
   return [
-    { path: unitPath, mode: 0o644, text },
+    fileAt(unitPath),
     { path: wantedPath, mode: 0o777, link: unitPath, text: '' },
+    fileAt(dockerDropInPath),
   ];
 }
 
