@@ -1,6 +1,7 @@
 // Faults of hosts in the output of `host show`, `doctor`, `host matrix` and `explain`.
 
 import { describe, expect, it } from '@jest/globals';
+import { defaultTunnelPort } from '@skein/share';
 import { verdictText } from './address';
 import { hostFaultText } from './host';
 import { sentence } from './host-matrix';
@@ -32,6 +33,13 @@ describe('a fault of a host', () => {
     for (const other of [undefined, { network: 'db' }, { network: 'web', endpoint: 'a' }]) {
       expect(sentence(pair, hosts(other))).toContain('check the underlay and its firewalls');
     }
+  });
+
+  it.each(['firewall_blocks', 'firewall_opened', 'host_access_overlaps'])('does not explain a broken path if it is %s', (code) => {
+    const pair = { from: 'i1', to: 'i2', network: 'web', state: 'none' as const };
+    const hosts = [{ id: 'i2', name: 'h2', faults: [{ code, message: 'about the uplinks' }] }];
+    expect(sentence(pair, hosts)).toContain('--add-port=4789/udp;');
+    expect(sentence({ ...pair, path: 'encrypted' }, hosts)).toContain(`--add-port=${defaultTunnelPort}/udp`);
   });
 });
 

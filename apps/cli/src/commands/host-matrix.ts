@@ -63,10 +63,13 @@ export function sentence(pair: Pair, hosts: readonly NamedHost[]): string {
   return `${head}: ${own ?? pathRemedy(pair)}`;
 }
 
+/** These concern the traffic between a network and the outside, which takes no path between hosts. */
+const uplinkFault = /^(firewall|host_access)_/;
+
 /** A fault of the host or of its network that explains the broken path. */
 function causeAt(host: NamedHost | undefined, network: string): string | undefined {
   const fault = host?.faults?.find(
-    (each) => each.endpoint === undefined && [undefined, network].includes(each.network),
+    (each) => !uplinkFault.test(each.code) && each.endpoint === undefined && [undefined, network].includes(each.network),
   );
   return fault && `${host?.name} reports: ${fault.message}`;
 }

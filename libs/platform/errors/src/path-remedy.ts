@@ -1,11 +1,19 @@
 // What is wrong with a path between two hosts and what to do, in the same words for every command.
 
+/** For ufw and firewalld. A cluster may have other ports than the default ones. */
+function openPorts(...ports: readonly number[]): string {
+  const ufw = ports.map((port) => `ufw allow ${port}/udp`).join('; ');
+  const added = ports.map((port) => `--add-port=${port}/udp`).join(' ');
+  return `by default, run on both hosts \`${ufw}\` or \`firewall-cmd --permanent ${added}; firewall-cmd --reload\``;
+}
+const openTunnelPorts = openPorts(51_830, 51_831);
+
 const remedies = {
   ok: 'frames of all sizes arrive',
   damaged: 'frames arrive damaged: check checksum offloading on the path',
   small:
     'only small frames arrive: the MTU of the underlay is lower than configured; set a lower one with `skein network update --mtu`',
-  none: 'no frames arrive: check the underlay and its firewalls for the VXLAN port (UDP)',
+  none: `no frames arrive: check the underlay and its firewalls for the VXLAN port (UDP); ${openPorts(4_789)}`,
 };
 
 interface ProbedPath {
@@ -20,7 +28,7 @@ interface ProbedPath {
 
 const silentTunnel = {
   encrypted:
-    'no frames arrive through the tunnel: check the firewalls for its two ports (UDP); hosts behind NAT may need a relay: `skein host relay HOST`',
+    `no frames arrive through the tunnel: check the firewalls for its two ports (UDP); ${openTunnelPorts}; hosts behind NAT may need a relay: \`skein host relay HOST\``,
   relayed: 'no frames arrive through the relay: both hosts must reach its two tunnel ports (UDP)',
 };
 
