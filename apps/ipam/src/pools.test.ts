@@ -22,7 +22,7 @@ it.each([
   const pools = { pools: poolsOf(config), excluded: [] };
   const catalog = new NetworkCatalog(store, pools, systemTime, () => 'a1');
   await store.put(keys.host('h1'), JSON.stringify({ name: 'h1', routes }));
-  const context = { requestId: 'r1', deadline: Deadline.after(60_000) } as RequestContext;
+  const context: RequestContext = { requestId: 'r1', deadline: Deadline.after(60_000), subject: 's' };
   const { network } = await catalog.create(
     createNetworkContract.request.parse({ name: 'web' }),
     context,
