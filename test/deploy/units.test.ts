@@ -102,6 +102,13 @@ describe('the units', () => {
     );
   });
 
+  it.each(['skein-agent.service', 'skein@.service'])(
+    "start %s before Podman's containers, and stop it after them",
+    (unit) => {
+      expect(readFileSync(join(units, unit), 'utf8')).toMatch(/^Before=podman-restart.service$/m);
+    },
+  );
+
   it('use only directives of the oldest supported systemd', () => {
     const releases = new Map(
       Object.entries(directives).flatMap(([release, names]) =>

@@ -7,6 +7,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   rmSync,
   utimesSync,
   writeFileSync,
@@ -147,6 +148,18 @@ it('reports that nobody has read the answer', async () => {
   await asked;
   while (unread.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
   while (readdirSync(path).length > 0) await new Promise((resolve) => setTimeout(resolve, 5));
+});
+
+it('leaves a detach for the next boot if nobody answers during a shutdown', async () => {
+  const programs = join(path, '..');
+  const timeouts = join(programs, 'timeouts');
+  writeFileSync(join(programs, 'systemctl'), '#!/bin/sh\necho stopping', { mode: 0o755 });
+  writeFileSync(join(programs, 'timeout'), `#!/bin/sh\necho $1 >>${timeouts}`, { mode: 0o755 });
+  const env = { PATH: `${programs}:${process.env['PATH']}`, SKEIN_CNI_DIR: path };
+  const program = spawn(script, ['teardown', '/run/netns/a'], { env, stdio: 'ignore' });
+  expect(await once(program, 'exit')).toEqual([0, null]);
+  expect(readFileSync(timeouts, 'utf8')).toBe('1\n');
+  expect(readdirSync(path)).toEqual([expect.stringMatching(/\.call$/)]);
 });
 
 it('answers VERSION without an agent, and says what to do about other calls', async () => {
