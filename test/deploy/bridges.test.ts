@@ -44,7 +44,10 @@ beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'skein-bridges-'));
   const script = 'deploy/skein-bridges';
   put(`/opt/skein/${script}`, readFileSync(join(home, script), 'utf8'));
-  put('/bin/modprobe', `#!/bin/sh\nmkdir -p /proc/sys/net/bridge; echo 1 | tee ${switches.join(' ')}`);
+  put(
+    '/bin/modprobe',
+    `#!/bin/sh\nmkdir -p /proc/sys/net/bridge; echo 1 | tee ${switches.join(' ')}`,
+  );
   put('/bin/systemctl', '#!/bin/sh\ncat /etc/docker.service');
   put('/lib/systemd/systemd-sysctl', '#!/bin/sh');
 });

@@ -13,6 +13,7 @@ import { InterruptedCalls, type Calls } from './interrupted-calls';
 import { killDuringAttach, killDuringJoinAndLeave, killUnreported } from './leftovers';
 import { killDuringCheckAndGc, killDuringNetworkCreation } from './network-calls';
 import { openInternet, reachOutsideWithOneNetwork } from './outside';
+import { getNetworks } from './podman-networks';
 import { keepAddressWhileStopped } from './restarts';
 import { restoreBackup, takeBackup, untilMerged } from './restore';
 import { forEach, soon, unawaited } from './runtime-steps';
@@ -288,6 +289,12 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       await killDuringCheckAndGc(docker);
       await expectReleased();
     },
+    timeoutMs,
+  );
+
+  it(
+    'podman: need no command for a new network',
+    () => getNetworks(docker, runtimes.podmanClient),
     timeoutMs,
   );
 

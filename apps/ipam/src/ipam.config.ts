@@ -20,20 +20,20 @@ const cidrList = (fallback: string) =>
 
 /** `10.0.0.0/8:24`: a prefix, and the length of the subnets into which it is divided. */
 const poolList = commaList().transform((list, context) =>
-    list.flatMap((text) => {
-      const [, prefix = '', length = ''] = /^(.+\/\d+):(\d+)$/.exec(text) ?? [];
-      const result = parseCidr(prefix);
-      const prefixLength = Number(length);
-      if (result.ok && subnetCount(result.value, prefixLength) > 0n) {
-        return [{ cidr: result.value, prefixLength }];
-      }
-      context.addIssue({
-        code: 'custom',
-        message: `'${text}' is not a pool: expected a value such as 10.0.0.0/8:24`,
-      });
-      return [];
-    }),
-  );
+  list.flatMap((text) => {
+    const [, prefix = '', length = ''] = /^(.+\/\d+):(\d+)$/.exec(text) ?? [];
+    const result = parseCidr(prefix);
+    const prefixLength = Number(length);
+    if (result.ok && subnetCount(result.value, prefixLength) > 0n) {
+      return [{ cidr: result.value, prefixLength }];
+    }
+    context.addIssue({
+      code: 'custom',
+      message: `'${text}' is not a pool: expected a value such as 10.0.0.0/8:24`,
+    });
+    return [];
+  }),
+);
 
 export const ipamConfigSchema = z.object({
   replicaId: idSchema,

@@ -21,8 +21,12 @@ it.each([
   const config = ipamConfigSchema.parse({ replicaId: 'i1', ...settings });
   const pools = { pools: poolsOf(config), excluded: [] };
   const catalog = new NetworkCatalog(store, pools, systemTime, () => 'a1');
-  await store.put(keys.host('h1'), JSON.stringify({ name: 'h1', routes }));
-  const context: RequestContext = { requestId: 'r1', deadline: Deadline.after(60_000), subject: 's' };
+  await store.put({ key: keys.host('h1'), value: JSON.stringify({ name: 'h1', routes }) });
+  const context: RequestContext = {
+    requestId: 'r1',
+    deadline: Deadline.after(60_000),
+    subject: 's',
+  };
   const { network } = await catalog.create(
     createNetworkContract.request.parse({ name: 'web' }),
     context,

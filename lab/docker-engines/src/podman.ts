@@ -8,6 +8,7 @@ import { makeRootFolder } from './image';
 export class Podman {
   /** Where `skein cni install` puts the plugin and the configuration. */
   readonly installOptions: readonly string[];
+  readonly networkFolder: string;
 
   constructor(private readonly host: CniHost) {
     const files = (name: string): string => join(host.folder, name);
@@ -28,7 +29,8 @@ export class Podman {
       `tmp_dir="${files('tmp')}"`,
     ];
     writeFileSync(files('containers.conf'), `${settings.join('\n')}\n`);
-    this.installOptions = ['--bin-dir', files('plugins'), '--conf-dir', files('networks')];
+    this.networkFolder = files('networks');
+    this.installOptions = ['--bin-dir', files('plugins'), '--conf-dir', this.networkFolder];
   }
 
   run(...args: readonly string[]): Promise<ProgramAnswer> {

@@ -90,7 +90,10 @@ export function managerFiles(
       SKEIN_VOTERS: asked?.join(','),
       SKEIN_JOIN: asked === undefined ? 'true' : undefined,
     },
-    'ipam.env': { SKEIN_REPLICA_ID: `ipam-${hostId}`, ...(firstPool !== undefined && { SKEIN_IPAM_FIRST_POOL: firstPool }) },
+    'ipam.env': {
+      SKEIN_REPLICA_ID: `ipam-${hostId}`,
+      ...(firstPool !== undefined && { SKEIN_IPAM_FIRST_POOL: firstPool }),
+    },
     'registry.env': {
       ...registrySettings(keys, voters ?? []),
       SKEIN_REPLICA_ID: `registry-${hostId}`,

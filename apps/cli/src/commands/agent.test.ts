@@ -209,7 +209,7 @@ describe('agent uninstall', () => {
   it('removes exactly what was installed', async () => {
     await installed();
     const { removed, left } = uninstalled();
-    expect(removed).toHaveLength(7);
+    expect(removed).toHaveLength(8);
     expect(left).toEqual([]);
     expect(everything()).toEqual([]);
     expect(existsSync(join(root, 'etc/skein'))).toBe(false);

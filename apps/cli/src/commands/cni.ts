@@ -2,6 +2,7 @@
 
 import { chmodSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { cniConfigurationOf } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/machine';
 import { plainValue } from '@skein/basics';
@@ -20,10 +21,6 @@ export interface CniOptions {
   readonly json?: boolean | undefined;
 }
 
-/** The newest version that runtimes of 2022 know, and those that others may choose instead. */
-const cniVersion = '1.0.0';
-const cniVersions = ['0.4.0', '1.0.0', '1.1.0'];
-
 export function installCni(options: CniOptions): void {
   const { home, binDir, confDir, netavarkDir, calls, dryRun = false, json = false } = options;
   const network = plainValue(options.network);
@@ -37,26 +34,13 @@ export function installCni(options: CniOptions): void {
   if (!/^\/[\w./-]+$/.test(calls)) throw invalidField('calls', 'must be an absolute path');
   const template = readOwnFile(join(home, 'deploy/cni/skein'));
   const script = { mode: 0o755, text: template.replace('/var/lib/skein-agent/cni', calls) };
-  const plugins = [
-    {
-      type: 'skein',
-      network,
-      capabilities: {
-        ips: true,
-        mac: true,
-        aliases: true,
-        portMappings: true,
-        'io.kubernetes.cri.pod-annotations': true,
-      },
-    },
-  ];
   const files = [
     { ...script, path: join(binDir, 'skein') },
     ...(netavarkDir === undefined ? [] : [{ ...script, path: join(netavarkDir, 'skein') }]),
     {
       path: join(confDir, `10-skein-${name}.conflist`),
       mode: 0o644,
-      text: `${JSON.stringify({ cniVersion, cniVersions, name, plugins }, null, 2)}\n`,
+      text: `${JSON.stringify(cniConfigurationOf(name, network), null, 2)}\n`,
     },
   ];
   const steps = files.map(({ path, text }) => {

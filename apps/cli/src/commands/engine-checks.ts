@@ -4,7 +4,7 @@
 import { execFile } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { swarmDriver } from '@skein/contracts';
+import { podmanSetupName, swarmDriver } from '@skein/contracts';
 import { readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
@@ -146,8 +146,10 @@ function pluginConfiguration(list: string): string {
 }
 
 /** Podman 4.5 and newer. Its plugin is the same script, so it answers CNI calls too. */
-async function netavark({ netavarkPlugins }: EnginePlaces): Promise<Finding[]> {
-  const program = fileIn(netavarkPlugins, 'skein');
+async function netavark({ agent, netavarkPlugins, cniPlugins }: EnginePlaces): Promise<Finding[]> {
+  // Podman with CNI has no configuration of Skein until the cluster has a network.
+  const isConnected = existsSync(join(agent, podmanSetupName));
+  const program = fileIn([...netavarkPlugins, ...(isConnected ? cniPlugins : [])], 'skein');
   if (program === undefined) return [];
   return checkPlugin('Podman', program, JSON.stringify({ cniVersion: '1.1.0', name: 'doctor' }));
 }

@@ -69,7 +69,10 @@ const uplinkFault = /^(firewall|host_access)_/;
 /** A fault of the host or of its network that explains the broken path. */
 function causeAt(host: NamedHost | undefined, network: string): string | undefined {
   const fault = host?.faults?.find(
-    (each) => !uplinkFault.test(each.code) && each.endpoint === undefined && [undefined, network].includes(each.network),
+    (each) =>
+      !uplinkFault.test(each.code) &&
+      each.endpoint === undefined &&
+      [undefined, network].includes(each.network),
   );
   return fault && `${host?.name} reports: ${fault.message}`;
 }

@@ -188,6 +188,8 @@ const maxRoutes = 256;
 export async function routedPrefixes(): Promise<string[]> {
   const tables = await Promise.all(['-4', '-6'].map((family) => outputOf('ip', family, 'route')));
   const prefixes = tables.join('\n').match(/^[0-9a-f.:]+\/\d+(?= )/gm) ?? [];
-  const own = prefixes.filter((prefix) => !/^(fe80:|169\.254\.)/.test(prefix) && !isCatchAll(cidr(prefix)));
+  const own = prefixes.filter(
+    (prefix) => !/^(fe80:|169\.254\.)/.test(prefix) && !isCatchAll(cidr(prefix)),
+  );
   return [...new Set(own)].slice(0, maxRoutes);
 }

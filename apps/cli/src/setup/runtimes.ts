@@ -1,9 +1,10 @@
 // Connects the container runtimes of this machine to its agent. None is restarted, and none of their settings change.
 
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { podmanSetupName, type PodmanSetup } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { dockerSocket, putFile, systemctl } from '@skein/install';
+import { dockerSocket, putFile, stateDir, systemctl } from '@skein/install';
 import { homeFolder, readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
@@ -74,9 +75,28 @@ async function connectPodman(): Promise<string> {
   // The agent reads the health of containers there.
   await systemctl('enable', '--now', 'podman.socket').catch(() => undefined);
   const backend = await outputOf('podman', 'info', '--format', '{{.Host.NetworkBackend}}');
-  if (backend?.trim() !== 'netavark') return installPlugin(cniFolders(), forEachNetwork);
-  const usage = 'for each network, podman network create -d skein NAME';
-  return installPlugin(['/usr/local/libexec/netavark'], usage);
+  const isCni = backend?.trim() !== 'netavark';
+  const plugins = isCni ? cniFolders() : ['/usr/local/libexec/netavark'];
+  const usage = installPlugin(plugins, 'podman run --network NAME …');
+  const setup: PodmanSetup = isCni
+    ? { backend: 'cni', folder: configuredFolder() ?? '/etc/cni/net.d' }
+    : { backend: 'netavark', folder: configuredFolder() ?? '/etc/containers/networks' };
+  // From now on, the agent gives Podman the networks.
+  putFile(stateDir, { path: podmanSetupName, mode: 0o600, text: `${JSON.stringify(setup)}\n` });
+  return usage;
+}
+
+/** Podman does not tell where it keeps its networks. Of its settings, the last file counts. */
+function configuredFolder(): string | undefined {
+  const more = '/etc/containers/containers.conf.d';
+  const names = existsSync(more) ? readdirSync(more).filter((name) => name.endsWith('.conf')) : [];
+  return ['/usr/share/containers/containers.conf', '/etc/containers/containers.conf']
+    .concat(names.toSorted().map((name) => join(more, name)))
+    .filter(existsSync)
+    .flatMap(
+      (path) => /^\s*network_config_dir\s*=\s*["'](.+?)["']/m.exec(readOwnFile(path))?.[1] ?? [],
+    )
+    .at(-1);
 }
 
 function installPlugin(folders: readonly string[], usage: string): string {

@@ -5,6 +5,8 @@ import { asksForRetry, SkeinError, type EnrolledNetwork } from '@skein/contracts
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { interfacesOf } from '@skein/netlink';
+import { passingCodes } from '../docker/failed-starts';
+import type { Declaration } from '../docker/plugin-core';
 import type { HostAgentConfig } from '../host-agent.config';
 import { NameserversFile } from '../names/nameservers-file';
 import type { HostEndpoints, TimeLimit } from '../runtimes/host-endpoints';
@@ -18,12 +20,15 @@ import {
   type InterfaceSpec,
 } from './container-interfaces';
 import { LeftoverSweep } from './leftover-sweep';
-import { createdNetwork, readContainer, statusOf } from './netavark-call';
+import { createdNetwork, declarationOfCall, readContainer, statusOf } from './netavark-call';
+import { PodmanNetworks } from './podman-networks';
+import { PodmanRestarts } from './podman-restarts';
 import { interfaceFault } from './sandbox-checks';
 
 export interface CniPluginOptions extends ContainerInterfacesOptions {
   /** The folder through which the plugin's script calls. */
   readonly path: string;
+  readonly stateDir: string;
 }
 
 /** Below the time that the plugin's script waits for STATUS and `create`. */
@@ -33,7 +38,7 @@ const netavarkCommands: ReadonlySet<string> = new Set(['create', 'setup', 'teard
 
 /** Undefined if the agent has no folder for the calls. */
 export function openCniPlugin(
-  { hostId, cniDir: path, resolvConf, podmanSocket }: HostAgentConfig,
+  { hostId, cniDir: path, resolvConf, podmanSocket, stateDir }: HostAgentConfig,
   endpoints: HostEndpoints,
   logger: Logger,
 ): CniPlugin | undefined {
@@ -46,6 +51,7 @@ export function openCniPlugin(
     endpoints,
     searchDomains,
     podmanSocket,
+    stateDir,
     logger,
     time: systemTime,
   });
@@ -58,16 +64,25 @@ export class CniPlugin implements RuntimePlugin {
   readonly #folder: CallFolder;
   readonly #interfaces: ContainerInterfaces;
   readonly #sweep: LeftoverSweep;
+  readonly #networks: PodmanNetworks;
+  readonly #restarts: PodmanRestarts;
 
   constructor(options: CniPluginOptions) {
-    const { path, logger, time } = options;
+    const { path, endpoints, logger, time } = options;
     this.#options = options;
     this.#interfaces = new ContainerInterfaces(options);
     this.#sweep = new LeftoverSweep(options);
+    this.#networks = new PodmanNetworks(options);
+    const isClusterUp = (): boolean => endpoints.isConnected && endpoints.untilOutageMs > 0;
+    this.#restarts = new PodmanRestarts({ ...options, isClusterUp });
     this.#folder = new CallFolder({
       ...{ path, logger, time },
       answer: (call) => this.#answer(call),
     });
+  }
+
+  get enrolmentMark(): string | undefined {
+    return this.#networks.enrolmentMark;
   }
 
   start(): void {
@@ -77,10 +92,25 @@ export class CniPlugin implements RuntimePlugin {
   stop(): void {
     this.#folder.stop();
     this.#sweep.stop();
+    this.#networks.stop();
+    this.#restarts.stop();
   }
 
   connect(side: ClusterSide): void {
     this.#sweep.start(side);
+    this.#networks.connect(side);
+  }
+
+  followEnrolment(): void {
+    this.#networks.followEnrolment();
+  }
+
+  sendAgain(): void {
+    this.#networks.sendAgain();
+  }
+
+  awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
+    return this.#networks.awaitNetwork(networkId, limit);
   }
 
   #answer(call: FolderCall): Promise<Answered> {
@@ -150,7 +180,8 @@ export class CniPlugin implements RuntimePlugin {
         return { exitCode: 0, body: await createdNetwork(text, find) };
       }
       const container = readContainer(text, netns, command === 'setup');
-      if (command === 'setup') return await this.#attach(container, asked, statusOf);
+      if (command === 'setup')
+        return await this.#attach(container, asked, statusOf, declarationOfCall(text));
       await this.#interfaces.detach(container);
       return { exitCode: 0 };
     } catch (thrown) {
@@ -164,12 +195,26 @@ export class CniPlugin implements RuntimePlugin {
     spec: Spec,
     { id, isAwaited }: FolderCall,
     describe: (spec: Spec, attached: Parameters<typeof resultOf>[1]) => object,
+    declaration?: Declaration,
   ): Promise<Answered> {
-    const attached = await this.#interfaces.attach(spec, id, isAwaited);
-    if (attached === undefined) return { exitCode: 0 };
-    // A runtime that has given up may not detach the container.
-    const onUnread = () => this.#interfaces.detach(spec, id);
-    return { exitCode: 0, body: describe(spec, attached), onUnread };
+    const startLater = (): void => void this.#restarts.failed(spec.containerId);
+    try {
+      if (declaration !== undefined && isAwaited())
+        await this.#networks.declare(declaration, {
+          remainingMs: () => (isAwaited() ? lookupMs : 0),
+        });
+      const attached = await this.#interfaces.attach(spec, id, isAwaited);
+      if (attached === undefined) {
+        startLater();
+        return { exitCode: 0 };
+      }
+      // A runtime that has given up may not detach the container.
+      const onUnread = () => this.#interfaces.detach(spec, id).then(startLater);
+      return { exitCode: 0, body: describe(spec, attached), onUnread };
+    } catch (thrown) {
+      if (passingCodes.has(SkeinError.from(thrown).code)) startLater();
+      throw thrown;
+    }
   }
 
   #refused({ id }: FolderCall, fault: string): void {

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { createdNetwork, readContainer, statusOf } from './netavark-call';
+import { createdNetwork, declarationOfCall, readContainer, statusOf } from './netavark-call';
 
 const network = {
   ...{ name: 'web', id: 'a1', driver: 'skein', network_interface: '', dns_enabled: true },
@@ -34,13 +34,40 @@ it.each([
   [{ subnets: [{ subnet, gateway: '10.1.0.9' }] }, 'gateway 10.1.0.1, not 10.1.0.9'],
   [{ subnets: [{ subnet, lease_range: { start_ip: '10.1.0.9' } }] }, '--ip-range is not'],
   [{ routes: [{ destination: '10.3.0.0/24', gateway: '10.1.0.9' }] }, '--route is not'],
-  [{ options: { network: 'pods', mtu: '1400' } }, '-o mtu is not'],
+  [{ options: { network: 'pods', metric: '9' } }, 'unsupported option -o metric'],
+  [{ options: { mtu: 'big' } }, 'invalid option -o mtu=big'],
   [{ ipam_options: { driver: 'dhcp' } }, '--ipam-driver dhcp is not'],
   [{ ipam_options: { other: '1' } }, 'IPAM option other is not'],
   [{ network_dns_servers: ['192.0.2.53'] }, '--dns is not'],
   [{ network_interface: 'br7' }, '--interface-name is not'],
 ])('refuses to create a network with %j', async (options, message) => {
   await expect(create(options)).rejects.toThrow(message);
+});
+
+const labels = { 'com.docker.compose.project': 'shop' };
+const ofCompose = { name: 'shop-default', labels: { 'skein.docker-network': 'shop_default' } };
+
+it.each([
+  [{ labels }, { ...ofCompose, internal: false }],
+  [
+    { labels, options: { encrypted: 'true' }, internal: true, subnets: [{ subnet }] },
+    { ...ofCompose, encrypted: true, internal: true, subnets: [{ cidr: subnet }] },
+  ],
+  [
+    { labels, ipv6_enabled: true },
+    { ...ofCompose, internal: false, families: ['ipv4', 'ipv6'] },
+  ],
+  [{ options: { network: 'pods', mtu: '1400' } }, { name: 'pods', internal: false, mtu: 1_400 }],
+  [{ labels, options: { network: 'pods' } }, undefined],
+  [{}, undefined],
+])('a container in a network created with %j declares %j', async (given, declaration) => {
+  const created = await create({ name: 'shop_default', options: null, ...given });
+  const call = JSON.stringify({
+    ...{ container_id: 'c1', container_name: 'db', network: { ...created, labels: undefined } },
+    network_options: { interface_name: 'eth0' },
+  });
+  expect(declarationOfCall(call)).toEqual(declaration);
+  if (declaration) expect(readContainer(call, '/n', true).network).toBe(declaration.name);
 });
 
 it('refuses to attach a container with an unknown option, but detaches it', () => {

@@ -1,8 +1,9 @@
 // A call of Podman 5 and later to its network plugin
 // (https://github.com/containers/netavark/blob/main/plugin-API.md).
 
-import { SkeinError, type EnrolledNetwork } from '@skein/contracts';
+import { dockerNetworkLabel, SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import * as z from 'zod';
+import { declarationOf, networkNameOf, readOptions, type Declaration } from '../docker/plugin-core';
 import type { PublishedPort } from '../runtimes/published-ports';
 import type { AttachedInterface, InterfaceSpec } from './container-interfaces';
 
@@ -10,15 +11,8 @@ const networkSchema = z.looseObject({
   name: z.string(),
   options: z.record(z.string(), z.string()).nullish(),
   ipam_options: z.record(z.string(), z.string()).nullish(),
-});
-
-/** The options of `podman network create`. Programs in Go write addresses in their canonical form, as Skein does. */
-const newNetworkSchema = networkSchema.extend({
   internal: z.boolean().nullish(),
   ipv6_enabled: z.boolean().nullish(),
-  network_interface: z.string().nullish(),
-  network_dns_servers: z.array(z.string()).nullish(),
-  routes: z.array(z.unknown()).nullish(),
   subnets: z
     .array(
       z.looseObject({
@@ -28,6 +22,19 @@ const newNetworkSchema = networkSchema.extend({
       }),
     )
     .nullish(),
+});
+type Network = z.output<typeof networkSchema>;
+
+/** Marks a network whose first container creates the Skein network. An option, since netavark 1 passes no labels with a container. */
+const declaresOption = 'io.skein.declares';
+const composeLabel = 'com.docker.compose.project';
+
+/** The options of `podman network create`. Programs in Go write addresses in their canonical form, as Skein does. */
+const newNetworkSchema = networkSchema.extend({
+  network_interface: z.string().nullish(),
+  network_dns_servers: z.array(z.string()).nullish(),
+  routes: z.array(z.unknown()).nullish(),
+  labels: z.record(z.string(), z.string()).nullish(),
 });
 type NewNetwork = z.output<typeof newNetworkSchema>;
 
@@ -62,20 +69,61 @@ export async function createdNetwork(
 ): Promise<object> {
   const network = parsed(newNetworkSchema, text);
   refuseUnsupported(network);
+  // Podman would otherwise choose addresses itself, separately on each host.
+  const stored = { ...network, ipam_options: { driver: 'none' } };
+  if (declares(network)) {
+    const marked = { ...stored, options: { ...network.options, [declaresOption]: 'true' } };
+    // Refuses wrong options now.
+    declarationIn(marked);
+    return marked;
+  }
   if (network.internal || network.ipv6_enabled || network.subnets?.length) {
     refuseDifferent(network, await find(skeinNetworkOf(network)));
   }
-  // Podman would otherwise choose addresses itself, separately on each host.
-  return { ...network, ipam_options: { driver: 'none' } };
+  return stored;
 }
 
-function skeinNetworkOf({ name, options }: z.output<typeof networkSchema>): string {
-  return options?.['network'] ?? name;
+/** Whether it describes a network, instead of naming one that `skein network create` makes. */
+function declares({ labels, options }: NewNetwork): boolean {
+  const { network, ...others } = options ?? {};
+  if (Object.keys(others).length > 0) return true;
+  return network === undefined && composeLabel in (labels ?? {});
+}
+
+export function skeinNetworkOf({ name, options }: Pick<Network, 'name' | 'options'>): string {
+  const { network, net = network, [declaresOption]: isDeclared } = options ?? {};
+  return net ?? (isDeclared === undefined ? name : networkNameOf(name));
+}
+
+/** Undefined if the network must exist already. As with Docker, it goes with its last user unless an option names it. */
+function declarationIn(network: Network): Declaration | undefined {
+  const {
+    network: named,
+    net = named,
+    [declaresOption]: isDeclared,
+    ...given
+  } = network.options ?? {};
+  if (isDeclared === undefined) return undefined;
+  const read = readOptions(given);
+  if ('kind' in read) throw new SkeinError(read.code, read.message);
+  const declaration = declarationOf(skeinNetworkOf(network), read.options, {
+    internal: network.internal === true,
+    subnets: (network.subnets ?? []).map(({ subnet, gateway }) => ({
+      cidr: subnet,
+      gateway: gateway ?? undefined,
+    })),
+    ...(network.ipv6_enabled === true && { isIpv4: !network.subnets?.length, isIpv6: true }),
+  });
+  if (net !== undefined) return declaration;
+  return { ...declaration, labels: { ...declaration.labels, [dockerNetworkLabel]: network.name } };
+}
+
+/** The network that the container of this call needs, if its engine creates it. */
+export function declarationOfCall(text: string): Declaration | undefined {
+  return declarationIn(parsed(containerSchema, text).network);
 }
 
 function refuseUnsupported(network: NewNetwork): void {
-  const option = Object.keys(network.options ?? {}).find((name) => name !== 'network');
-  if (option !== undefined) throw unsupported(`-o ${option}`, 'the only option is network');
   const { driver = '', ...ipamOptions } = network.ipam_options ?? {};
   const [ipamOption] = Object.keys(ipamOptions);
   const allocates = 'Skein allocates the addresses';

@@ -89,7 +89,7 @@ export class FailedStarts {
 }
 
 /** The host is down for a moment when the cluster returns. */
-const passingCodes: ReadonlySet<string> = new Set([
+export const passingCodes: ReadonlySet<string> = new Set([
   ...Object.entries(errorCodes).flatMap(([code, { retryable }]) => (retryable ? code : [])),
   ...['deadline_exceeded', 'unknown_outcome', 'host_not_up'],
 ]);

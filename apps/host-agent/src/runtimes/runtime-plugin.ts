@@ -17,7 +17,7 @@ export interface RuntimePlugin {
   /** Called after a restore of the store, which may lack what the plugin has sent. */
   sendAgain?(): void;
   /** For a plugin that lists the networks that this host may attach to. The mark identifies its list, and is sent with heartbeats. */
-  readonly enrolmentMark?: string;
+  readonly enrolmentMark?: string | undefined;
   /** Called when that list is outdated. */
   followEnrolment?(): void;
   /** Resolves when containers of this runtime can use the network, or at once if the runtime is not running. Rejects with the reason if the limit ends first. */

@@ -68,7 +68,8 @@ export function reservedPrefixes(prefixes: readonly string[]): string[] {
   const common = ofEveryHost.map(cidr);
   return [...new Set(prefixes)]
     .filter(
-      (prefix) => !isCatchAll(cidr(prefix)) && !common.some((one) => containsCidr(one, cidr(prefix))),
+      (prefix) =>
+        !isCatchAll(cidr(prefix)) && !common.some((one) => containsCidr(one, cidr(prefix))),
     )
     .sort()
     .slice(0, maxHostRoutes);

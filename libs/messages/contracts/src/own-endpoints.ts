@@ -168,12 +168,15 @@ export const detachOwnContract = defineContract({
   timeoutMs: 8_000,
 });
 
+/** Absent: Docker. Each engine of a host has its own list of the networks that it uses. */
+const engine = z.literal('podman').optional();
+
 export const declareNetworkContract = defineContract({
   service,
   verb: 'declare-network',
   description:
     'Creates a network for the container engine of the requesting host. Returns an existing network with the same name and subnets.',
-  request: z.strictObject({ host: idSchema, network: createNetworkContract.request }),
+  request: z.strictObject({ host: idSchema, engine, network: createNetworkContract.request }),
   speaker,
   reply: z.object({ network: networkRecordSchema }),
   idempotent: true,
@@ -191,7 +194,7 @@ export const useNetworksContract = defineContract({
   verb: 'use-networks',
   description:
     'Lists the networks with the label skein.docker-network that the engine of the requesting host has. Those that no host has are deleted.',
-  request: z.strictObject({ host: idSchema, networks: z.array(idSchema).max(4_096) }),
+  request: z.strictObject({ host: idSchema, engine, networks: z.array(idSchema).max(4_096) }),
   speaker,
   reply: z.object({}),
   idempotent: true,

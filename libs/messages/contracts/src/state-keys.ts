@@ -61,7 +61,8 @@ export const keys = {
   managers: `${stateRoot}managers`,
   backupSchedule: `${stateRoot}backup-schedule`,
   /** The ids of the networks of Compose that a host's engine has. */
-  usedNetworks: (hostId: string) => `${stateRoot}used-networks/${hostId}`,
+  usedNetworks: (hostId: string, engine?: 'podman') =>
+    `${stateRoot}used-networks/${hostId}${engine === undefined ? '' : `/${engine}`}`,
   allUsedNetworks: `${stateRoot}used-networks/`,
   hostIdentity: (hostId: string) => `${stateRoot}host-identity/${hostId}`,
   removedHost: (hostId: string) => `${stateRoot}removed-host/${hostId}`,

@@ -27,8 +27,7 @@ interface ProbedPath {
 }
 
 const silentTunnel = {
-  encrypted:
-    `no frames arrive through the tunnel: check the firewalls for its two ports (UDP); ${openTunnelPorts}; hosts behind NAT may need a relay: \`skein host relay HOST\``,
+  encrypted: `no frames arrive through the tunnel: check the firewalls for its two ports (UDP); ${openTunnelPorts}; hosts behind NAT may need a relay: \`skein host relay HOST\``,
   relayed: 'no frames arrive through the relay: both hosts must reach its two tunnel ports (UDP)',
 };
 

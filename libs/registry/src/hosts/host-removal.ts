@@ -76,6 +76,7 @@ export class HostRemoval {
           { type: 'delete', key: keys.host(host.id) },
           { type: 'delete', key: keys.hostIdentity(host.id) },
           { type: 'delete', key: keys.usedNetworks(host.id) },
+          { type: 'delete', key: keys.usedNetworks(host.id, 'podman') },
         ],
       },
       { context },

@@ -61,6 +61,15 @@ it('a host that declares a network while its last user leaves gets one that stay
   expect(world.view.state.networks()).toMatchObject([{ id }]);
 });
 
+it('Docker and Podman of one host each keep a network', async () => {
+  const network = networkSpecSchema.parse(shop);
+  await networks.declare({ host: 'h1', engine: 'podman', network }, context());
+  await use('h1');
+  expect(names()).toEqual(['shop-default']);
+  await networks.use({ host: 'h1', engine: 'podman', networks: [] }, context());
+  expect(names()).toEqual([]);
+});
+
 it('a network without the label stays', async () => {
   await declare('h1', { name: 'shop-default' });
   await declare('h2');

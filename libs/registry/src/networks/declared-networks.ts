@@ -1,4 +1,4 @@
-// Networks that container engines declare. One with the label `skein.docker-network` belongs to the hosts that use it: each host has a
+// Networks that container engines declare. One with the label `skein.docker-network` belongs to the hosts that use it: each engine has a
 // list of those in the store, and a network that is on no list is deleted. A host that is down keeps its list until it is removed.
 
 import { every, type Time } from '@skein/basics';
@@ -61,7 +61,7 @@ export class DeclaredNetworks {
 
   /** Creates the network, or returns the existing one if it is as declared. Only creating needs the permission. */
   async declare(
-    { host: hostId, network: spec }: ParsedRequestOf<typeof declareNetworkContract>,
+    { host: hostId, engine, network: spec }: ParsedRequestOf<typeof declareNetworkContract>,
     context: RequestContext,
   ): Promise<{ network: NetworkRecord }> {
     const { view, store } = this.#options;
@@ -72,19 +72,20 @@ export class DeclaredNetworks {
       demandEnrolled(network, host);
       demandAsDeclared(network, spec);
       if (!goesWithLastUser(network)) return { network };
-      const list = await store.get(keys.usedNetworks(host.id), { context });
+      const key = keys.usedNetworks(host.id, engine);
+      const list = await store.get(key, { context });
       const used = list === undefined ? [] : parseValue<string[]>(list);
-      if (!used.includes(network.id)) await this.#write(host.id, [...used, network.id], context);
+      if (!used.includes(network.id)) await this.#write(key, [...used, network.id], context);
       return { network };
     });
   }
 
-  /** Replaces the host's list. */
+  /** Replaces the engine's list. */
   async use(
-    { host, networks }: ParsedRequestOf<typeof useNetworksContract>,
+    { host, engine, networks }: ParsedRequestOf<typeof useNetworksContract>,
     context: RequestContext,
   ): Promise<Record<string, never>> {
-    await this.#mutex.pass(() => this.#write(host, networks, context));
+    await this.#mutex.pass(() => this.#write(keys.usedNetworks(host, engine), networks, context));
     this.#settledRevision = undefined;
     await this.deleteUnused();
     return {};
@@ -118,9 +119,8 @@ export class DeclaredNetworks {
     }
   }
 
-  async #write(host: string, ids: readonly string[], context: RequestContext): Promise<void> {
+  async #write(key: string, ids: readonly string[], context: RequestContext): Promise<void> {
     const { store, fence } = this.#options;
-    const key = keys.usedNetworks(host);
     const change =
       ids.length === 0
         ? ({ type: 'delete', key } as const)

@@ -20,6 +20,13 @@ export {
   type SwarmObject,
   type WantedNetwork,
 } from './network-objects';
-export { declarationFor, isPlaceholder, replacementOf } from './placeholders';
+export {
+  declarationFor,
+  declarationOf,
+  isPlaceholder,
+  networkNameOf,
+  replacementOf,
+} from './placeholders';
 export { planSwarmObjects, type SwarmEngine } from './swarm-objects';
 export { OrphanWatch, type Inventory, type Orphans } from './orphans';
+export { readOptions } from './network-options';

@@ -1,0 +1,117 @@
+// The folder in which Podman keeps a file for each of its networks. Podman reads it again when it has changed. The files are written
+// directly, because Podman with CNI can't create a network of a plugin, and Podman's API waits while a container waits for this agent.
+
+import { createHash } from 'node:crypto';
+import {
+  chmodSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { cniConfigurationOf, type PodmanSetup } from '@skein/contracts';
+import { readOwnFile } from '@skein/machine';
+import * as z from 'zod';
+import { keptLabel } from '../docker/plugin-core';
+import { skeinNetworkOf } from './netavark-call';
+
+export interface PodmanNetwork {
+  readonly name: string;
+  /** Name or id of the Skein network. Undefined for other drivers. */
+  readonly network: string | undefined;
+  /** The agent has written its file. */
+  readonly isKept: boolean;
+}
+
+const labelsSchema = z.record(z.string(), z.string()).nullish();
+/** The fields of both formats. */
+const fileSchema = z.object({
+  name: z.string(),
+  driver: z.string().optional(),
+  options: labelsSchema,
+  labels: labelsSchema,
+  plugins: z.array(z.object({ type: z.string(), network: z.unknown().optional() })).optional(),
+  args: z.object({ podman_labels: labelsSchema }).nullish(),
+});
+
+/** It has no file. */
+const defaultNetwork: PodmanNetwork = { name: 'podman', network: undefined, isKept: false };
+
+export class PodmanFolder {
+  constructor(private readonly setup: PodmanSetup) {}
+
+  get exists(): boolean {
+    return existsSync(this.setup.folder);
+  }
+
+  list(): PodmanNetwork[] {
+    const files = this.exists ? readdirSync(this.setup.folder) : [];
+    const found = files.filter((file) => /\.(json|conflist|conf)$/.test(file));
+    return [defaultNetwork, ...found.flatMap((file) => this.#read(file) ?? [])];
+  }
+
+  /** Throws if the file exists. Podman never sees half of it. */
+  add(name: string, nowMs: number): void {
+    const path = this.#pathOf(name);
+    const partial = `${path}.skein`;
+    mkdirSync(this.setup.folder, { recursive: true });
+    try {
+      const text = `${JSON.stringify(this.#contentOf(name, nowMs), null, 2)}\n`;
+      writeFileSync(partial, text, { flush: true });
+      chmodSync(partial, 0o644);
+      linkSync(partial, path);
+    } finally {
+      rmSync(partial, { force: true });
+    }
+  }
+
+  remove(name: string): void {
+    rmSync(this.#pathOf(name), { force: true });
+  }
+
+  /** containerd shares the folder of CNI, and uses its first file. So these come last. */
+  #pathOf(name: string): string {
+    const { backend, folder } = this.setup;
+    return join(folder, backend === 'cni' ? `zz-skein-${name}.conflist` : `${name}.json`);
+  }
+
+  /** `deploy/skein-cleanup` looks for the label too. */
+  #contentOf(name: string, nowMs: number): object {
+    const labels = { [keptLabel]: name };
+    if (this.setup.backend === 'cni')
+      return { ...cniConfigurationOf(name, name), args: { podman_labels: labels } };
+    return {
+      name,
+      // Stopped containers still find a network that was deleted and created again.
+      id: createHash('sha256').update(`skein/${name}`).digest('hex'),
+      driver: 'skein',
+      created: new Date(nowMs).toISOString(),
+      ...{ ipv6_enabled: false, internal: false, dns_enabled: false },
+      labels,
+      ipam_options: { driver: 'none' },
+    };
+  }
+
+  /** Undefined if it is no network, or was removed just now. */
+  #read(file: string): PodmanNetwork | undefined {
+    const path = join(this.setup.folder, file);
+    let content: z.output<typeof fileSchema>;
+    try {
+      content = fileSchema.parse(JSON.parse(readOwnFile(path)));
+    } catch {
+      return undefined;
+    }
+    const { name, driver, plugins, labels = content.args?.podman_labels } = content;
+    const plugin = plugins?.find(({ type }) => type === 'skein');
+    const ofPlugin = plugin && String(plugin.network ?? name);
+    return {
+      name,
+      network: driver === 'skein' ? skeinNetworkOf(content) : ofPlugin,
+      // A copy under another name is the user's.
+      isKept: labels?.[keptLabel] === name && path === this.#pathOf(name),
+    };
+  }
+}

@@ -1,0 +1,33 @@
+// Podman gets the cluster's networks without a command, once `skein init` or `skein join` has told the agent where it keeps them.
+
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from '@jest/globals';
+import { podmanSetupName } from '@skein/contracts';
+import type { Podman } from '@skein/docker-engines';
+import { identityDir } from '@skein/local-cluster';
+import type { DockerStack } from './docker-stack';
+import { soon } from './runtime-steps';
+import { output } from './runtimes';
+
+/** Podman runs on h2, and has `web` from `skein cni install`. */
+export async function getNetworks(docker: DockerStack, podman: Podman): Promise<void> {
+  const setup = join(identityDir(docker.stack.cluster.record.dataDir, 'h2'), podmanSetupName);
+  const listed = async (): Promise<string[]> =>
+    (await output(podman.run('network', 'ls', '--quiet'))).split('\n');
+  writeFileSync(setup, JSON.stringify({ backend: 'cni', folder: podman.networkFolder }));
+  try {
+    await docker.network('given', '10.85.7.0/24');
+    await soon(async () => expect(await listed()).toContain('given'));
+    await output(podman.start('given-podman', ['--network', 'given']));
+    expect(await docker.endpoints('given')).toMatchObject([{ name: 'given-podman' }]);
+    await output(podman.run('rm', '--force', '--time', '0', 'given-podman'));
+    await soon(async () =>
+      expect((await docker.stack.call('DELETE', '/v1/networks/given')).status).toBe(200),
+    );
+    await soon(async () => expect(await listed()).not.toContain('given'));
+    expect(await listed()).toContain('web');
+  } finally {
+    rmSync(setup);
+  }
+}
