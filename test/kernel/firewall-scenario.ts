@@ -104,12 +104,15 @@ keep(web);
 const chainsBefore = chains().length;
 for (const each of [...agents, a, b, net]) each.stop();
 sh('ip -n a link del eth0; ip -n t link del eth0; mkdir /run/cleanup');
-inside(
+// As after a reload of the firewall: one jump is gone, and another is there twice.
+inside('h1', 'iptables-nft -F FORWARD; iptables-legacy -A FORWARD -j SKEIN-FORWARD');
+const printed = inside(
   'h1',
   `{ sed '/^command=/,$d' ${process.env['CLEANUP']}; echo 'folder=/run/cleanup; command=sweep; cancel() { :; }; rm() { case $2 in /run/*) command rm "$@" ;; esac; }; sweep'; } >/run/cleanup/script
-  echo SKEIN_NETNS_PREFIX=sk-h1- >/run/cleanup/settings; sh /run/cleanup/script`,
+  echo SKEIN_NETNS_PREFIX=sk-h1- >/run/cleanup/settings; sh /run/cleanup/script 2>&1`,
 );
 observed['cleanup'] = {
+  printed,
   chains: [chainsBefore, chains().length],
   left: inside(
     'h1',
