@@ -1,6 +1,6 @@
 // Runs the plugin's script, as a container runtime does.
 
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
   existsSync,
@@ -160,6 +160,13 @@ it('leaves a detach for the next boot if nobody answers during a shutdown', asyn
   expect(await once(program, 'exit')).toEqual([0, null]);
   expect(readFileSync(timeouts, 'utf8')).toBe('1\n');
   expect(readdirSync(path)).toEqual([expect.stringMatching(/\.call$/)]);
+});
+
+it('reads a call of netavark before it refuses it, so that the reason is shown', () => {
+  const env = { PATH: process.env['PATH'], SKEIN_CNI_DIR: path };
+  const { error, stdout } = spawnSync(script, ['setup'], { env, input: ' '.repeat(1 << 20) });
+  expect(error).toBeUndefined();
+  expect(String(stdout)).toContain('The Skein agent is not running');
 });
 
 it('answers VERSION without an agent, and says what to do about other calls', async () => {
