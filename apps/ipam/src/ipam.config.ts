@@ -37,7 +37,7 @@ const poolList = commaList().transform((list, context) =>
 
 export const ipamConfigSchema = z.object({
   replicaId: idSchema,
-  ipamPools: poolList,
+  ipamPools: poolList.transform((pools) => (pools.length === 0 ? defaultPools.pools : pools)),
   /** Comes before the built-in pools. `skein init` sets it, so that `ipamPools` is left to the operator. */
   ipamFirstPool: poolList,
   /** Prefixes of the site that no network may use. */
@@ -50,5 +50,5 @@ export const ipamConfigSchema = z.object({
 export type IpamConfig = Readonly<z.output<typeof ipamConfigSchema>>;
 
 export function poolsOf({ ipamPools, ipamFirstPool }: IpamConfig): SubnetPools['pools'] {
-  return ipamPools.length > 0 ? ipamPools : [...ipamFirstPool, ...defaultPools.pools];
+  return ipamPools === defaultPools.pools ? [...ipamFirstPool, ...ipamPools] : ipamPools;
 }

@@ -2,10 +2,9 @@
 
 import { chmodSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { cniConfigurationOf } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/machine';
-import { plainValue } from '@skein/basics';
+import { cniConfigurationOf, plainValue } from '@skein/basics';
 import { Output } from '@skein/cli-output';
 import { invalidField } from '../invalid-field';
 

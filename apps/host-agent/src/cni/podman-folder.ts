@@ -12,7 +12,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { cniConfigurationOf, type PodmanSetup } from '@skein/contracts';
+import { cniConfigurationOf } from '@skein/basics';
+import type { PodmanSetup } from '@skein/contracts';
 import { readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { keptLabel } from '../docker/plugin-core';

@@ -12,8 +12,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import type { Time } from '@skein/basics';
-import { cniConfigurationOf, SkeinError } from '@skein/contracts';
+import { cniConfigurationOf, type Time } from '@skein/basics';
+import { SkeinError } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { HostEndpoints, noLimit } from '../runtimes/host-endpoints';

@@ -49,4 +49,4 @@ export * from './managers';
 export * from './enrolment';
 export * from './cluster-token';
 export * from './events';
-export * from './runtime-files';
+export * from './podman-setup';

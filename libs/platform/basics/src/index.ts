@@ -5,3 +5,4 @@ export * from './search';
 export * from './store-address';
 export * from './text';
 export * from './time';
+export { cniConfigurationOf } from './cni-configuration';

@@ -1,16 +1,4 @@
-// The files for container runtimes that both the command line and the agent know.
-
-import * as z from 'zod';
-
-/** In the agent's state folder. `skein init` and `skein join` write it if the host has Podman. */
-export const podmanSetupName = 'podman.json';
-
-export const podmanSetupSchema = z.object({
-  backend: z.enum(['cni', 'netavark']),
-  /** Where Podman keeps its networks. */
-  folder: z.string(),
-});
-export type PodmanSetup = z.output<typeof podmanSetupSchema>;
+// The file with which a CNI runtime finds a Skein network. `skein cni install` and the agent write it.
 
 /** The CNI configuration `name` for a Skein network. */
 export function cniConfigurationOf(name: string, network: string): object {
