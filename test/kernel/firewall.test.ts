@@ -74,6 +74,11 @@ describeWherePossible(lacking, "uplinks beside the host's firewall", () => {
   });
 
   it('are removed by the clean-up after an uninstall, with their chains and forwarding', () => {
-    expect(seen['cleanup']).toEqual({ printed: '', chains: [4, 0], left: '', forwarding: ['0', '0', '0'] });
+    expect(seen['cleanup']).toEqual({
+      printed: '',
+      chains: [4, 0],
+      left: '',
+      forwarding: ['0', '0', '0'],
+    });
   });
 });

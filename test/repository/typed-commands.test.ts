@@ -43,7 +43,11 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'ssh ': 'apps/cli/src/commands/context.test.ts',
     'skein context use': 'apps/cli/src/commands/context.test.ts',
   },
-  'docs/cni.md': { 'skein cni install': 'test/docker/runtimes.test.ts' },
+  'docs/cni.md': {
+    'skein cni install': 'test/docker/runtimes.test.ts',
+    'skein network create': 'test/docker/podman-networks.ts',
+    'podman run': 'test/docker/podman-networks.ts',
+  },
   'docs/test-cluster.md': { '': 'test/deploy/compose.test.ts' },
   'docs/docker.md': {
     'skein network create': 'test/docs/documents.test.ts',
