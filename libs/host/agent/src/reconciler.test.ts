@@ -3,7 +3,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { Time } from '@skein/basics';
 import type { Share } from '@skein/contracts';
-import { hostNetns, keyOf, type Kernel } from '@skein/kernel';
+import { hostNetns, keyOf, type Change, type Kernel } from '@skein/kernel';
 import { silentLogger } from '@skein/messaging';
 import { changeByHand, Random, SimulatedKernel } from '@skein/simulation';
 import { vethName, type OverlayEndpoint, type OverlayShare } from '@skein/vxlan';

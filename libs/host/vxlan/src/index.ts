@@ -30,7 +30,13 @@ export { tunnelNetns } from '@skein/kernel';
 export { hasClearDevice, mainDevice } from './paths';
 export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './row-text';
-export { sampleSettings, sampleShare, sampleTables, sampleTunnel } from './sample-host';
+export {
+  sampleSettings,
+  sampleShare,
+  sampleTables,
+  sampleTunnel,
+  type SampleTable,
+} from './sample-host';
 export type { OverlayEndpoint, OverlayService, OverlaySettings, OverlayShare } from './share';
 export { bigTcpBytes, trialsOf } from './trials';
 export type { OwnKey, PeerKey, PlannedPeer, Slot, TunnelPlan } from './tunnel-plan';
