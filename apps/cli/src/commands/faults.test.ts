@@ -35,17 +35,20 @@ describe('a fault of a host', () => {
     }
   });
 
-  it.each(['firewall_blocks', 'firewall_opened', 'host_access_overlaps'])(
-    'does not explain a broken path if it is %s',
-    (code) => {
-      const pair = { from: 'i1', to: 'i2', network: 'web', state: 'none' as const };
-      const hosts = [{ id: 'i2', name: 'h2', faults: [{ code, message: 'about the uplinks' }] }];
-      expect(sentence(pair, hosts)).toContain('--add-port=4789/udp;');
-      expect(sentence({ ...pair, path: 'encrypted' }, hosts)).toContain(
-        `--add-port=${defaultTunnelPort}/udp`,
-      );
-    },
-  );
+  it.each([
+    'firewall_blocks',
+    'firewall_opened',
+    'host_access_overlaps',
+    'port_in_use',
+    'attach_failed',
+  ])('does not explain a broken path if it is %s', (code) => {
+    const pair = { from: 'i1', to: 'i2', network: 'web', state: 'none' as const };
+    const hosts = [{ id: 'i2', name: 'h2', faults: [{ code, message: 'about the uplinks' }] }];
+    expect(sentence(pair, hosts)).toContain('--add-port=4789/udp;');
+    expect(sentence({ ...pair, path: 'encrypted' }, hosts)).toContain(
+      `--add-port=${defaultTunnelPort}/udp`,
+    );
+  });
 });
 
 describe('the verdict of explain', () => {

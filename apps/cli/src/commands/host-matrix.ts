@@ -63,14 +63,14 @@ export function sentence(pair: Pair, hosts: readonly NamedHost[]): string {
   return `${head}: ${own ?? pathRemedy(pair)}`;
 }
 
-/** These concern the traffic between a network and the outside, which takes no path between hosts. */
-const uplinkFault = /^(firewall|host_access)_/;
+/** These concern no path between hosts, but the traffic between a network and the outside, or an endpoint that is gone. */
+const unrelatedFault = /^(firewall|host_access|port|attach)_/;
 
 /** A fault of the host or of its network that explains the broken path. */
 function causeAt(host: NamedHost | undefined, network: string): string | undefined {
   const fault = host?.faults?.find(
     (each) =>
-      !uplinkFault.test(each.code) &&
+      !unrelatedFault.test(each.code) &&
       each.endpoint === undefined &&
       [undefined, network].includes(each.network),
   );
