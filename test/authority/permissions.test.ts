@@ -219,6 +219,7 @@ describe('a service', () => {
     ['registry', 'send', 'skein.v1.watch.registry-1.1'],
     ['gateway', 'receive', 'skein.v1.registry.join'],
     ['gateway', 'send', 'skein.v1.host-agent.h1.program'],
+    ['gateway', 'send', 'skein.v1.host-agent.h1.probe-test'],
     ['gateway', 'send', 'skein.v1.registry.h1.heartbeat'],
     ['gateway', 'send', 'skein.v1.event.host.down'],
     ['consensus', 'receive', 'skein.v1.registry.join'],

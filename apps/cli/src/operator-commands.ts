@@ -3,7 +3,7 @@
 import { commandName, homeFolder } from '@skein/machine';
 import { Argument, Option } from 'commander';
 import type { RestoreOptions } from './commands/restore-target';
-import { count, repeat, seconds, type Options } from './command-options';
+import { commas, count, repeat, seconds, type Options } from './command-options';
 import { withNetworkOptions } from './network-options';
 import type { SkeinCommand } from './skein-command';
 
@@ -30,6 +30,17 @@ function cluster(program: SkeinCommand): void {
       'skein cluster status --local m1,m2,m3',
     )
     .runs(load, 'status');
+  group
+    .command('test')
+    .description('send real traffic between the hosts, in temporary networks; needs no containers')
+    .option(
+      '--hosts <names>',
+      'test only these hosts, separated by commas',
+      (text, earlier: string[] = []) => [...earlier, ...commas(text).filter(Boolean)],
+    )
+    .option('--outside <host:port>', 'also test outbound traffic, by connecting to this TCP server')
+    .examples('skein cluster test', 'skein cluster test --hosts h1,h2 --outside example.com:443')
+    .runs(() => import('./commands/cluster-test'), 'test');
   group
     .command('rotate-secrets')
     .description('replace the admin token of all managers; run it on one of them')

@@ -5,6 +5,8 @@ import { Programmer, Tunnel } from '@skein/agent';
 import { METER } from '@skein/service-boot';
 import type { Meter } from '@skein/telemetry';
 import { measureAgent } from './agent-metrics';
+import { AgentTestController } from './cluster-test/cluster-test.controller';
+import { TestSandboxes } from './cluster-test/test-sandboxes';
 import { HostAgent } from './host-agent';
 import { RuntimesController } from './runtimes.controller';
 import { ShareController } from './share.controller';
@@ -12,9 +14,16 @@ import { AgentStatusController } from './status.controller';
 import { TunnelController } from './tunnel.controller';
 
 @Module({
-  controllers: [ShareController, AgentStatusController, TunnelController, RuntimesController],
+  controllers: [
+    ShareController,
+    AgentStatusController,
+    TunnelController,
+    RuntimesController,
+    AgentTestController,
+  ],
   providers: [
     HostAgent,
+    TestSandboxes,
     {
       provide: Programmer,
       inject: [HostAgent],

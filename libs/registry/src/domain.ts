@@ -4,6 +4,7 @@
 import type { Logger, Messenger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
+import { ClusterTests } from './cluster-test/cluster-tests';
 import { CommandFence } from './command-fence';
 import { AddressRelease } from './endpoints/address-release';
 import { Allowances } from './endpoints/allowances';
@@ -160,6 +161,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const { serviceKeepMs: keepMs = defaultKeepMs } = config;
   const flows = new FlowQuery({ view, messenger });
   const services = new ServiceCatalog({ ports, store, view, time, send, keepMs });
+  const policies = new PolicyService({ store, view, feeds, flows, time, fence, restore });
   return {
     view,
     feeds,
@@ -210,7 +212,11 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     services,
     ports,
     portLabels,
-    policies: new PolicyService({ store, view, feeds, flows, time, fence, restore }),
+    policies,
+    clusterTests: new ClusterTests({
+      ...{ view, messenger, attachments, policies, ports },
+      ...{ send, isActive, ids, time, logger },
+    }),
     serviceUpkeep: new ServiceUpkeep({ view, send, keepMs, time, logger }),
     explainer: new Explainer({ store, view, feeds, services, messenger }),
     liveness: new LivenessLoop({
@@ -244,6 +250,7 @@ export function startDomain({
   stages,
   keyRotation,
   flows,
+  clusterTests,
 }: Domain): () => void {
   feeds.start();
   const stopFlows = flows.start();
@@ -258,6 +265,7 @@ export function startDomain({
   declaredNetworks.start();
   stages.start();
   keyRotation.start();
+  clusterTests.start();
   return () => {
     restore.stop();
     fencing.stop();
@@ -270,6 +278,7 @@ export function startDomain({
     declaredNetworks.stop();
     stages.stop();
     keyRotation.stop();
+    clusterTests.stop();
     stopFlows();
     commands.stop();
     feeds.stop();

@@ -109,6 +109,7 @@ export async function init(given: InitOptions): Promise<void> {
       `  ${colors.bold(`skein join ${token}`)}`,
       '',
       `The token is valid for 24 hours and ${firstToken.uses} hosts. For another: skein host token create`,
+      'Test the hosts and the paths between them with: skein cluster test',
       'Create a network with: skein network create web',
       ...((existing?.host.managers.length ?? 1) < 3
         ? [

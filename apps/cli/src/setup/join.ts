@@ -77,7 +77,7 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   }
   steps.out.show({ ...result, runtimes, warnings }, () =>
     result.isNew
-      ? `\nHost ${hostId} has joined the cluster.`
+      ? `\nHost ${hostId} has joined the cluster.\nTo test it with real traffic, run on a manager: skein cluster test`
       : `\nHost ${hostId} is already in the cluster.`,
   );
 }

@@ -4,6 +4,7 @@ import type { TaggedRoute } from '../http/route';
 import { routesOf } from '../http/route.decorator';
 import { AddressesController } from './addresses.controller';
 import { BackupScheduleController } from './backup-schedule.controller';
+import { ClusterTestsController } from './cluster-tests.controller';
 import { ClusterController } from './cluster.controller';
 import { EndpointsController } from './endpoints.controller';
 import { EnrolmentsController } from './enrolments.controller';
@@ -45,6 +46,7 @@ export const apiControllers = [
   TokensController,
   HistoryController,
   ClusterController,
+  ClusterTestsController,
   ReplicasController,
   KvController,
   LeasesController,

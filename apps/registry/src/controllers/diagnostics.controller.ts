@@ -1,12 +1,14 @@
-// Explanations, paths and traffic for operators, and the state in memory for audits.
+// Explanations, paths, traffic and tests for operators, and the state in memory for audits.
 
 import { Controller, Inject, UseGuards } from '@nestjs/common';
 import {
   explainContract,
   flowsContract,
+  getTestContract,
   reachabilityContract,
   registryViewContract,
   reloadViewContract,
+  startTestContract,
   suggestPolicyContract,
   trafficContract,
   type ParsedRequestOf,
@@ -33,6 +35,16 @@ export class DiagnosticsController {
   @Serve(reachabilityContract, { role: 'active' })
   reachability() {
     return this.current.domain.matrix.pairs();
+  }
+
+  @Serve(startTestContract, { role: 'active' })
+  startTest(request: ParsedRequestOf<typeof startTestContract>, context: RequestContext) {
+    return this.current.domain.clusterTests.begin(request, context);
+  }
+
+  @Serve(getTestContract, { role: 'active' })
+  getTest({ test }: ParsedRequestOf<typeof getTestContract>) {
+    return this.current.domain.clusterTests.report(test);
   }
 
   @Serve(trafficContract, { role: 'active' })

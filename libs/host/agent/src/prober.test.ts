@@ -137,6 +137,15 @@ describe('prober', () => {
     expect(here.measuredMtu).toBeNull();
   });
 
+  it('does not lower the MTU of its host for the network of a cluster test', async () => {
+    const ofTest = share(['h1', 'h2'], undefined, ['skein-test-abcd1234-clear']);
+    for (const prober of [here, there]) prober.follow(ofTest);
+    overlay.fate = (frame) => (frame.length > 1_352 ? null : frame);
+    await overlay.pass(48);
+    expect(here.report()).toMatchObject([{ state: 'small', mtu: expect.any(Number) }]);
+    expect(here.measuredMtu).toBeNull();
+  });
+
   it('measures again if the MTU drops further', async () => {
     overlay.fate = (frame) => (frame.length > 1_352 ? null : frame);
     await overlay.pass(48);

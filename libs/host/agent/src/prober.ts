@@ -1,7 +1,14 @@
 // Measures the paths in the overlay: regularly sends probes to each live host with which this host shares a network,
 // both as large as the overlay allows and small ones. It only measures and changes nothing.
 
-import type { PathFacts, Reachability, Share, ShareNetwork, TriedWay } from '@skein/contracts';
+import {
+  hasTestName,
+  type PathFacts,
+  type Reachability,
+  type Share,
+  type ShareNetwork,
+  type TriedWay,
+} from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import type { Time } from '@skein/basics';
 import { probeOf } from '@skein/vxlan';
@@ -179,10 +186,11 @@ export class Prober {
 
   /**
    * The largest MTU that all paths of this host support, if some support less than their network's MTU. Otherwise
-   * null.
+   * null. The networks of a cluster test don't count, since a test must not change the MTU of the others.
    */
   get measuredMtu(): number | null {
-    const sizes = [...this.#places.values()].flatMap(({ paths }) =>
+    const places = [...this.#places.values()].filter(({ network }) => !hasTestName(network.name));
+    const sizes = places.flatMap(({ paths }) =>
       [...paths.values()].flatMap(({ size }) => size?.settled ?? []),
     );
     return sizes.length === 0 ? null : Math.min(...sizes) + headersBytes;

@@ -9,8 +9,16 @@ export {
   interfacesOf,
   type SandboxInterface,
 } from './inspect';
-export { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from './libc';
-export { isNamespace, type KernelSettings } from './namespace-files';
+export {
+  check,
+  enableOption,
+  inNamespace,
+  loadLibc,
+  openSocket,
+  ownNamespace,
+  type Libc,
+} from './libc';
+export { isNamespace, NamespaceFiles, type KernelSettings } from './namespace-files';
 export { NetlinkKernel } from './netlink-kernel';
 export { NETLINK, NetlinkSocket } from './netlink-socket';
 export { NFNL_SUBSYS_NFTABLES, nftRequest } from './nftables-messages';

@@ -19,10 +19,14 @@ export class NamespaceFiles {
   readonly #directory: string;
   readonly #pattern: RegExp;
 
-  constructor({ netnsDir, netnsPrefix: prefix }: KernelSettings) {
+  /** `names`: a pattern for what follows the prefix. */
+  constructor(
+    { netnsDir, netnsPrefix: prefix }: KernelSettings,
+    names = `[0-9]{1,8}|${tunnelNetns('')}`,
+  ) {
     if (!/^[a-z][a-z0-9-]{0,31}$/.test(prefix)) throw new Error(`'${prefix}' is not a prefix`);
     this.#directory = netnsDir;
-    this.#pattern = new RegExp(`^${prefix}([0-9]{1,8}|${tunnelNetns('')})$`);
+    this.#pattern = new RegExp(`^${prefix}(${names})$`);
   }
 
   pathOf(name: string): string {

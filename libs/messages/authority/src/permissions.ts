@@ -142,8 +142,10 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
         of('host-agent'),
         anyInbox,
       ],
-      // The gateway may ask hosts for their status, but only the registry may program them.
-      deny: [`${subjectPrefix}.host-agent.*.program`],
+      // The gateway may ask hosts for their status, but only the registry may program them, or make them send traffic.
+      deny: ['program', 'open-test', 'probe-test', 'close-test'].map(
+        (verb) => `${subjectPrefix}.host-agent.*.${verb}`,
+      ),
     },
     subscribe: {
       allow: [

@@ -63,6 +63,7 @@ import type {
   ServiceView,
   settingsContract,
   suggestPolicyContract,
+  TestReport,
   Traffic,
   transactionContract,
   transferLeadershipContract,
@@ -88,6 +89,7 @@ type Members = Pick<ClusterStatus, 'leaderId' | 'configuration' | 'members'>;
 
 export interface GetReplies {
   '/healthz': unknown;
+  '/v1/cluster/tests/{test}': TestReport;
   '/readyz': { readonly leaderId: string; readonly revision: number };
   '/v1/addresses/{address}': ReplyOf<typeof addressHistoryContract>;
   '/v1/cluster': ClusterStatus;
@@ -149,6 +151,7 @@ export interface PostReplies {
   '/v1/hosts/{host}:undrain': ReplyOf<typeof drainHostContract>;
   '/v1/join-tokens': ReplyOf<typeof createJoinTokenContract> & { readonly clusterToken?: string };
   '/v1/kv/txn': ReplyOf<typeof transactionContract>;
+  '/v1/cluster/tests': TestReport;
   '/v1/kv:compact': ReplyOf<typeof compactContract>;
   '/v1/leases': ReplyOf<typeof grantLeaseContract>;
   '/v1/leases/{lease}:keepalive': ReplyOf<typeof keepAliveContract>;

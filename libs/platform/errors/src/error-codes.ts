@@ -96,6 +96,7 @@ export const errorCodes = {
   subnet_excluded: entry(409, 'conflict', 'Subnet overlaps with an excluded prefix'),
   subnet_routed: entry(409, 'conflict', 'Subnet overlaps with a route of a host'),
   endpoint_attached: entry(409, 'conflict', 'Endpoint is still attached'),
+  test_not_found: entry(404, 'notFound', 'Test not found'),
   exclusion_not_found: entry(404, 'notFound', 'Exclusion not found'),
   pool_exhausted: entry(409, 'conflict', 'No free addresses left in the pool'),
   limit_reached: entry(409, 'conflict', 'Limit reached'),

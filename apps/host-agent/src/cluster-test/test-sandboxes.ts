@@ -1,0 +1,95 @@
+// Creates and deletes the sandboxes of cluster tests on this host. The registry attaches them like any other namespace.
+
+import { Inject, Injectable, type OnModuleDestroy, type OnModuleInit } from '@nestjs/common';
+import { Programmer } from '@skein/agent';
+import { SkeinError, type ProbeResult, type TestProbe } from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import { loadLibc, NamespaceFiles, ownNamespace } from '@skein/netlink';
+import { CONFIG, LOGGER } from '@skein/service-boot';
+import type { HostAgentConfig } from '../host-agent.config';
+import { connect, TestSandbox } from './test-sandbox';
+
+interface OpenTest {
+  readonly sandboxes: Map<string, TestSandbox>;
+  readonly timer: NodeJS.Timeout;
+}
+
+/** If the request to close a test is lost, its sandboxes go at one of these checks, once no endpoint uses them. */
+const unusedCheckMs = 60_000;
+
+@Injectable()
+export class TestSandboxes implements OnModuleInit, OnModuleDestroy {
+  readonly #files: NamespaceFiles;
+  readonly #tests = new Map<string, OpenTest>();
+
+  constructor(
+    @Inject(CONFIG) private readonly config: HostAgentConfig,
+    @Inject(Programmer) private readonly programmer: Programmer,
+    @Inject(LOGGER) private readonly logger: Logger,
+  ) {
+    this.#files = new NamespaceFiles(config, 'test-[a-z0-9]{8}-[a-z]+-[0-9]+');
+  }
+
+  /** The sandboxes of an agent that was killed have lost their sockets, so no test can use them. */
+  onModuleInit(): Promise<void> {
+    return this.close();
+  }
+
+  onModuleDestroy(): Promise<void> {
+    return this.close();
+  }
+
+  async open(test: string, names: readonly string[]) {
+    const libc = await loadLibc();
+    const open: OpenTest = this.#tests.get(test) ?? {
+      sandboxes: new Map(),
+      timer: setInterval(() => this.#closeIfUnused(test), unusedCheckMs),
+    };
+    this.#tests.set(test, open);
+    for (const name of names.filter((each) => !open.sandboxes.has(each))) {
+      const file = `${this.config.netnsPrefix}test-${test}-${name}`;
+      const sandbox = new TestSandbox(libc, this.#files.pathOf(file));
+      open.sandboxes.set(name, sandbox);
+      try {
+        this.#files.create(libc, file);
+        sandbox.listen();
+      } catch (thrown) {
+        throw new SkeinError('program_failed', `Failed to create a sandbox: ${String(thrown)}`);
+      }
+    }
+    const paths = Object.fromEntries([...open.sandboxes].map(([name, { netns }]) => [name, netns]));
+    return { paths, vxlanPort: this.config.vxlanPort };
+  }
+
+  async probe(test: string, probe: TestProbe): Promise<ProbeResult> {
+    const sandboxes = this.#tests.get(test)?.sandboxes;
+    if (sandboxes !== undefined && probe.kind === 'request' && probe.from === undefined)
+      return connect(ownNamespace, 'http', probe);
+    const sandbox = sandboxes?.get(probe.from ?? '');
+    if (sandbox !== undefined) return sandbox.run(probe);
+    throw new SkeinError('sandbox_not_found', 'The agent has restarted during the test');
+  }
+
+  /** Without `test`: all of them. Never rejects. */
+  async close(test?: string): Promise<void> {
+    for (const [id, { sandboxes, timer }] of this.#tests) {
+      if (id !== (test ?? id)) continue;
+      clearInterval(timer);
+      for (const sandbox of sandboxes.values()) sandbox.close();
+      this.#tests.delete(id);
+    }
+    try {
+      const start = `${this.config.netnsPrefix}test-${test ?? ''}`;
+      for (const file of this.#files.names())
+        if (file.startsWith(start)) this.#files.remove(await loadLibc(), file);
+    } catch (thrown) {
+      this.logger.warn({ fault: String(thrown) }, 'failed to delete the sandboxes of a test');
+    }
+  }
+
+  #closeIfUnused(test: string): void {
+    const used = new Set(this.programmer.share.endpoints.map(({ sandbox }) => sandbox?.netns));
+    const own = [...(this.#tests.get(test)?.sandboxes.values() ?? [])];
+    if (!own.some(({ netns }) => used.has(netns))) void this.close(test);
+  }
+}

@@ -1,0 +1,81 @@
+// The agents during one test of the cluster: opens their sandboxes, sends them probes, and remembers which have dropped out.
+
+import {
+  agentStatusContract,
+  openTestContract,
+  probeTestContract,
+  SkeinError,
+  type ProbeResult,
+  type ReplyOf,
+  type TestProbe,
+} from '@skein/contracts';
+import type { Messenger } from '@skein/messaging';
+import type { Member, TestHost } from './test-plan';
+import type { Outcome } from './verdicts';
+
+export class TestAgents {
+  /** By the id of the host. */
+  readonly opened = new Map<string, ReplyOf<typeof openTestContract>>();
+  /** Why a host takes no further part, by its id. */
+  readonly lost = new Map<string, Required<Pick<Outcome, 'result' | 'detail'>>>();
+
+  constructor(
+    private readonly test: string,
+    private readonly messenger: Pick<Messenger, 'request'>,
+  ) {}
+
+  async open(members: readonly Member[]): Promise<void> {
+    const { test, messenger } = this;
+    const opening = [...byHost(members)].map(async ([instance, own]) => {
+      const request = { test, sandboxes: own.map(({ name }) => name) };
+      try {
+        this.opened.set(instance, await messenger.request(openTestContract, request, { instance }));
+      } catch (thrown) {
+        if (await this.#isOlder(instance, thrown)) {
+          const detail = 'the agent is of a release without this test: upgrade it';
+          this.lost.set(instance, { result: 'skipped', detail });
+        } else this.#lose(instance, thrown);
+      }
+    });
+    await Promise.all(opening);
+  }
+
+  /** Each host runs its probes at once. Those of a host that drops out are missing in the answer. */
+  async probe<Item extends { readonly host: TestHost; readonly probe: TestProbe }>(
+    items: readonly Item[],
+  ): Promise<(Item & ProbeResult)[]> {
+    const { test, messenger } = this;
+    const asking = [...byHost(items)].map(async ([instance, own]) => {
+      if (this.lost.has(instance)) return [];
+      const request = { test, probes: own.map(({ probe }) => probe) };
+      try {
+        const { results } = await messenger.request(probeTestContract, request, { instance });
+        return own.map((item, at) => ({ ...item, ...(results[at] ?? { fault: 'no result' }) }));
+      } catch (thrown) {
+        this.#lose(instance, thrown);
+        return [];
+      }
+    });
+    return (await Promise.all(asking)).flat();
+  }
+
+  /** Nothing serves the subject of the test, but the agent answers on another. */
+  async #isOlder(instance: string, thrown: unknown): Promise<boolean> {
+    if (SkeinError.from(thrown).code !== 'unavailable') return false;
+    const status = this.messenger.request(agentStatusContract, {}, { instance });
+    return (await status.catch(() => undefined)) !== undefined;
+  }
+
+  #lose(host: string, thrown: unknown): void {
+    const { code, message } = SkeinError.from(thrown);
+    const isSilent = code === 'unavailable' || code === 'deadline_exceeded';
+    const detail = `${isSilent ? 'the agent does not answer' : message}: see \`journalctl -u skein-agent\` there`;
+    this.lost.set(host, { result: 'failed', detail });
+  }
+}
+
+function byHost<Item extends { readonly host: TestHost }>(items: readonly Item[]) {
+  const groups = new Map<string, Item[]>();
+  for (const item of items) groups.set(item.host.id, [...(groups.get(item.host.id) ?? []), item]);
+  return groups;
+}
