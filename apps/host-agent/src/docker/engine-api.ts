@@ -110,6 +110,8 @@ const attachmentsSchema = z
 
 const containerSummarySchema = z.object({
   Id: z.string(),
+  /** Each begins with a slash. */
+  Names: z.array(z.string()).nullish(),
   State: z.string().default(''),
   Labels: textMap,
   NetworkSettings: z.object({ Networks: attachmentsSchema }).nullish(),

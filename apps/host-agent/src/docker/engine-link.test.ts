@@ -33,7 +33,7 @@ let state: string;
 let labels: Record<string, string>;
 /** Ids of the endpoints that were released. */
 let released: string[];
-/** The engine's endpoints that the network `vault` lists. Undefined: the engine fails to tell. */
+/** The containers for which the network `vault` lists its endpoint. Undefined: the engine fails to tell. */
 let members: string[] | undefined;
 let nowMs: number;
 
@@ -73,9 +73,11 @@ beforeEach(async () => {
       '/networks': [object('vault'), object('open')],
       '/networks/open': { Containers: {} },
       '/networks/vault': members && {
-        Containers: Object.fromEntries(members.map((id) => [id, { Name: 'db', EndpointID: id }])),
+        Containers: Object.fromEntries(
+          members.map((Name) => [Name, { Name, EndpointID: 'e-vault' }]),
+        ),
       },
-      '/containers/json': [{ ...container(), State: state, Labels: labels }],
+      '/containers/json': [{ ...container(), Names: ['/My_db'], State: state, Labels: labels }],
       '/containers/c1/json': container(),
     };
     response.end(JSON.stringify(answers[path ?? '']));
@@ -234,7 +236,8 @@ it('releases the endpoints of an ended task of Docker Swarm, but not those of a 
 });
 
 it.each([
-  ['keeps the endpoint of a container whose start takes minutes', ['e-vault'], []],
+  ['keeps the endpoint of a container whose start takes minutes', ['My_db'], []],
+  ['releases an endpoint that its network lists for a removed container', ['gone'], ['own-vault']],
   ['keeps an endpoint while the engine does not tell whether it has it', undefined, []],
   ['releases an endpoint that neither a container nor its network has', [], ['own-vault']],
 ])('%s', async (_, listed, expected) => {

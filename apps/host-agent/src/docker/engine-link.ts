@@ -262,7 +262,7 @@ export class EngineLink {
     const orphans = this.#orphans.find({
       pluginState,
       committed: new Map(committed.map((each) => [each.id, each.networkId])),
-      engineIds: await this.#withStarting(idsOf(containers), objects),
+      engineIds: await this.#withStarting(idsOf(containers), containers, objects),
       endedIds: idsOf(containers.filter(isEndedTask)),
       isAttaching,
       nowMs: time.monotonicMs(),
@@ -278,6 +278,7 @@ export class EngineLink {
   /** The list of containers shows an endpoint only when its start has ended. Its network shows it at once. Null if the engine does not answer. */
   async #withStarting(
     listed: Set<string>,
+    containers: readonly ContainerSummary[],
     objects: readonly EngineNetwork[],
   ): Promise<Set<string> | null> {
     const { holds, bindings } = this.#options.pluginState;
@@ -287,10 +288,12 @@ export class EngineLink {
     const mayHaveOne = ({ id, configOnly }: EngineNetwork): boolean =>
       !configOnly &&
       unlisted.some(({ network }) => network === (bindings.get(id)?.network ?? network));
+    // After an engine was killed, a network may keep an endpoint whose container is gone.
+    const names = new Set(containers.flatMap(({ Names }) => Names ?? []));
     try {
       for (const { id } of objects.filter(mayHaveOne))
-        for (const engineId of (await this.#promptApi.containerNamesOn(id)).keys())
-          listed.add(engineId);
+        for (const [engineId, name] of await this.#promptApi.containerNamesOn(id))
+          if (names.has(`/${name}`)) listed.add(engineId);
       return listed;
     } catch (thrown) {
       this.#fault('endpoints', thrown);
