@@ -8,7 +8,7 @@ import { measureAgent } from './agent-metrics';
 import { AgentTestController } from './cluster-test/cluster-test.controller';
 import { TestSandboxes } from './cluster-test/test-sandboxes';
 import { HostAgent } from './host-agent';
-import { RuntimesController } from './runtimes.controller';
+import { AgentRuntimesController } from './runtimes.controller';
 import { ShareController } from './share.controller';
 import { AgentStatusController } from './status.controller';
 import { TunnelController } from './tunnel.controller';
@@ -18,7 +18,7 @@ import { TunnelController } from './tunnel.controller';
     ShareController,
     AgentStatusController,
     TunnelController,
-    RuntimesController,
+    AgentRuntimesController,
     AgentTestController,
   ],
   providers: [

@@ -7,7 +7,7 @@ import { Serve } from '@skein/service-boot';
 import { Runtimes } from './runtimes/runtimes';
 
 @Controller()
-export class RuntimesController {
+export class AgentRuntimesController {
   constructor(@Inject(Runtimes) private readonly runtimes: Runtimes) {}
 
   @Serve(awaitNetworkContract)

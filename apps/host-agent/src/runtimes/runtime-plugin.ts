@@ -3,8 +3,7 @@
 
 import type { ShareChanges } from '@skein/agent';
 import type { AgentFault, Share, ShareEndpoint } from '@skein/contracts';
-import type { Messenger } from '@skein/messaging';
-import type { TimeLimit } from './host-endpoints';
+import type { Deadline, Messenger } from '@skein/messaging';
 
 export interface RuntimePlugin {
   /** Called once, when the registry has registered or refused this boot of the host. */
@@ -21,7 +20,7 @@ export interface RuntimePlugin {
   /** Called when that list is outdated. */
   followEnrolment?(): void;
   /** Resolves when containers of this runtime can use the network, or at once if the runtime is not running. Rejects with the reason if the limit ends first. */
-  awaitNetwork?(networkId: string, limit: TimeLimit): Promise<void>;
+  awaitNetwork?(networkId: string, limit: Pick<Deadline, 'remainingMs'>): Promise<void>;
 }
 
 /** What plugins need from the agent once the cluster is reached. */
