@@ -64,6 +64,12 @@ it('names the receiver of two hosts, and does not pass the other', () => {
   ]);
 });
 
+it('names both ends of a single path with a small MTU', () => {
+  const { findings } = judge(3, (...ends) => (ends.includes('h2') ? {} : { carriedMtu: 1_400 }));
+  const detail = expect.stringContaining('on h1 and h3');
+  expect(findings).toMatchObject([{ hosts: ['h1', 'h3'], detail }]);
+});
+
 it('passes no host if all paths are lost', () => {
   const { hosts } = judge(200, () => ({ isLost: true }));
   expect(hosts.filter(({ checks }) => checks.clear === 'passed')).toEqual([]);

@@ -78,14 +78,18 @@ function blame(faulty: readonly Path[]): { host: string; detail: string }[] {
     }
     const [host] = [...scores].reduce((most, each) => (each[1] > most[1] ? each : most));
     const own = left.filter((path) => endsOf(path).includes(host));
-    failures.push({ host, detail: pathFault(host, own) });
+    // With one pair that fails in both directions, nothing tells which end is at fault.
+    const ends = [...new Set(own.flatMap(endsOf))];
+    const suspects = ends.length === 2 && own.length === 2 ? ends : [host];
+    const detail = pathFault(host, own, suspects.join(' and '));
+    failures.push(...suspects.map((suspect) => ({ host: suspect, detail })));
     left = left.filter((path) => !endsOf(path).includes(host));
   }
   return failures;
 }
 
 /** The paths all have this host at one end, and the same kind of fault. */
-function pathFault(host: string, paths: readonly Path[]): string {
+function pathFault(host: string, paths: readonly Path[], suspects: string): string {
   const ends = paths.flatMap(({ from, to }) => [from, to]);
   const own = ends.find(({ name }) => name === host) as PathEnd;
   const others = [...new Set(ends)].filter(({ name }) => name !== host);
@@ -95,7 +99,7 @@ function pathFault(host: string, paths: readonly Path[]): string {
   const [{ isLost, via }] = paths as [Path];
   if (!isLost) {
     const mtu = Math.min(...paths.map(({ carriedMtu = Infinity }) => carriedMtu));
-    return `only small packets pass between ${host} and ${peers}: the path has an MTU of ${mtu}, but Skein assumes ${own.underlayMtu}; raise it, or set SKEIN_UNDERLAY_MTU=${mtu} in /etc/skein/agent.env on ${host} and restart its agent`;
+    return `only small packets pass between ${host} and ${peers}: the path has an MTU of ${mtu}, but Skein assumes ${own.underlayMtu}; raise it, or set SKEIN_UNDERLAY_MTU=${mtu} in /etc/skein/agent.env on ${suspects}, and restart the agent`;
   }
   const ports =
     via === 'vxlan'
