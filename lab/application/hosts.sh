@@ -22,16 +22,27 @@ in_world() {
   return $code
 }
 
-# boot HOST SYSTEM ADDRESS [ROUTER [BRIDGE]]: SYSTEM is a folder that debootstrap has made. A host that has booted before keeps its disk.
-boot() {
+# make_disk HOST SYSTEM [NAME_SERVER]: mounts a new machine's files at $world/HOST/root.
+make_disk() {
   local host=$world/$1
+  mkdir -p "$host"/{changes,work,root}
+  mount -t overlay -o "lowerdir=$2,upperdir=$host/changes,workdir=$host/work" overlay "$host/root"
+  echo "$1" >"$host/root/etc/hostname"
+  tr -d - </proc/sys/kernel/random/uuid >"$host/root/etc/machine-id"
+  echo "127.0.0.1 localhost $1" >"$host/root/etc/hosts"
+  echo "nameserver ${3:-127.0.0.1}" >"$host/root/etc/resolv.conf"
+}
+
+# boot HOST SYSTEM ADDRESS [ROUTER [BRIDGE]]: SYSTEM is a folder of systems.sh. A host that has booted before keeps its disk.
+boot() {
+  local host=$world/$1 unit
   if [ ! -e "$host" ]; then
-    mkdir -p "$host"/{changes,work,root,docker} "$groups/$1"
-    mount -t overlay -o "lowerdir=$2,upperdir=$host/changes,workdir=$host/work" overlay "$host/root"
-    echo "$1" >"$host/root/etc/hostname"
-    echo "127.0.0.1 localhost $1" >"$host/root/etc/hosts"
-    echo "nameserver ${4:-127.0.0.1}" >"$host/root/etc/resolv.conf"
-    mkdir -p "$host/root/var/lib/docker"
+    make_disk "$1" "$2" "${4:-}"
+    mkdir -p "$groups/$1" "$host"/{,root/var/lib/}{docker,containers} "$host/root/etc/containers/containers.conf.d"
+    # These would change the kernel that all hosts share with this machine.
+    for unit in sysctl binfmt modules-load; do ln -s /dev/null "$host/root/etc/systemd/system/systemd-$unit.service"; done
+    # The cgroup of a host may lack the controller for that limit.
+    printf '[containers]\npids_limit = 0\n' >"$host/root/etc/containers/containers.conf.d/lab.conf"
   fi
   cat /proc/sys/kernel/random/uuid >"$host/boot_id"
   rm -f "$host/wired"
@@ -42,8 +53,9 @@ boot() {
     exec unshare --mount --uts --ipc --net --pid --cgroup --fork --kill-child sh -ec '
       until [ -e "$1/wired" ]; do sleep 0.05; done
       cd "$1/root"
-      # Docker cannot put its overlay file systems on another one.
+      # The engines cannot put their overlay file systems on another one.
       mount --bind ../docker var/lib/docker
+      mount --bind ../containers var/lib/containers
       mount -t proc proc proc
       mount --bind ../boot_id proc/sys/kernel/random/boot_id
       mount -t sysfs sysfs sys
@@ -86,9 +98,20 @@ cut_power() {
   local host
   for host in "$@"; do ip link delete "to-$host"; done
   for host in "$@"; do kill -KILL "$(cat "$world/$host/pid")"; done
-  for host in "$@"; do
-    while grep -q 'populated 1' "$groups/$host/cgroup.events"; do sleep 0.1; done
-  done
+  for host in "$@"; do until_off "$host"; done
+}
+
+# shut_down HOST: systemd stops all units in their order.
+shut_down() {
+  # The command can be ended by the shutdown that it starts.
+  on "$1" systemctl poweroff || true
+  until_off "$1"
+  # The kernel deletes the link only when nothing holds the host's namespace.
+  ip link delete "to-$1" 2>/dev/null || true
+}
+
+until_off() {
+  while grep -q 'populated 1' "$groups/$1/cgroup.events"; do sleep 0.1; done
 }
 
 if [ "${BASH_SOURCE[0]}" = "$0" ]; then

@@ -1,31 +1,29 @@
 #!/bin/bash
-# The Debian package on three booted hosts, one of them with Debian 11: test/deploy/debian-hosts.sh PACKAGE FOLDER [managers|etcd]
+# The Debian package on three booted hosts, one of them with Debian 11: test/deploy/debian-hosts.sh PACKAGE [managers|etcd]
 #
 # Makes a cluster as docs/install.md says, connects containers, upgrades every host and moves to the other store while they talk
 # (docs/etcd-store.md), runs the demo, and purges one host. The last argument is the first store. CI leaves it out, as it takes minutes
 # and needs root, debootstrap, openssl and an etcd that runs on Debian 12.
-# FOLDER keeps the systems that debootstrap makes. The hosts run systemd in namespaces
-# of their own, with a bridge between them and their changes in memory: all of that ends with this script.
+# The hosts run systemd in namespaces of their own, with a bridge between them and their changes in memory: all of that ends with this script.
 set -euo pipefail
 package=$(realpath "$1")
-folder=$(realpath -m "$2")
-store=${3:-managers}
-export world=$folder/world
-. "$(dirname "$0")/../../lab/application/hosts.sh"
+store=${2:-managers}
+lab=$(dirname "$0")/../../lab/application
+. "$lab/hosts.sh"
 
 if [ -z "${SKEIN_HOSTS_WORLD:-}" ]; then
-  common=systemd,systemd-sysv,dbus,procps,iproute2,nftables,iputils-ping,libatomic1
-  [ -e "$folder/bullseye/bin/systemctl" ] || debootstrap --variant=minbase --include=$common bullseye "$folder/bullseye"
-  [ -e "$folder/bookworm/bin/systemctl" ] || debootstrap --variant=minbase --include=$common bookworm "$folder/bookworm"
+  bullseye=$("$lab/systems.sh" host bullseye)
+  bookworm=$("$lab/systems.sh" host bookworm)
+  world=$(mktemp -d)
   groups=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/skein-debian-hosts
-  export groups SKEIN_HOSTS_WORLD=1
-  in_world "$0" "$package" "$folder" "$store"
+  export bullseye bookworm world groups SKEIN_HOSTS_WORLD=1
+  in_world "$0" "$package" "$store"
   exit
 fi
 
 # start HOST RELEASE ADDRESS
 start() {
-  boot "$1" "$folder/$2" "$3"
+  boot "$1" "${!2}" "$3"
   cp "$package" "$world/$1/root/root/skein.deb"
 }
 skein() {

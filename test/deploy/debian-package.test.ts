@@ -1,11 +1,12 @@
 // The Debian package: its contents, and that a system is unchanged after installing and purging it. It is installed into a copy of this
-// machine's root that keeps changes in memory.
+// machine's root that keeps changes in memory, and on two booted hosts with Debian 13.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { addSmallHost, Hosts, joinCommandIn, lackingForHosts, system } from '@skein/application';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
@@ -47,6 +48,10 @@ const lacking = !root
     : ['node-26', 'nats-portable'].every(isProvided)
       ? null
       : 'Node 26 or nats-server is missing';
+
+const { signal } = new AbortController();
+const lackingToBoot =
+  (await lackingForHosts([], signal)).map((each) => `needs ${each}`).join(', ') || null;
 
 describeWherePossible(lacking, 'the Debian package', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-deb-'));
@@ -113,4 +118,25 @@ describeWherePossible(lacking, 'the Debian package', () => {
     );
     expect(left).toBe('');
   }, 60_000);
+
+  describeWherePossible(lackingToBoot, 'on two hosts with Debian 13', () => {
+    let hosts: Hosts | undefined;
+    afterAll(() => hosts?.stop(), 60_000);
+
+    // The time includes the download of Debian, which .ci/run has done before.
+    it('connects containers with the commands of the README', async () => {
+      const debian = await system('host', 'debian-13', { home, signal, step: () => undefined });
+      const both = (hosts = new Hosts({ home, system: debian, hasSites: false, signal }));
+      await both.start();
+      await Promise.all((['h1', 'h2'] as const).map((host) => addSmallHost(both, host, archive)));
+
+      await both.on('h2', joinCommandIn(await both.on('h1', 'skein init')));
+      await both.on('h1', 'skein network create web');
+      const server = "sh -c 'echo hello >index.html; httpd; exec sleep infinity'";
+      await both.on('h2', `docker run -d --name server --network web busybox ${server}`);
+      const client =
+        "sh -c 'ping -q -c 1 server >/dev/null && timeout 30 wget -qO- http://server/'";
+      expect(await both.on('h1', `docker run --rm --network web busybox ${client}`)).toBe('hello');
+    }, 900_000);
+  });
 });

@@ -8,10 +8,8 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 const root = new URL('../..', import.meta.url).pathname;
-/** Set by test/qemu/run: a program that runs its arguments on another kernel. */
-const guest = process.env['SKEIN_GUEST'];
-const scenarioTimeoutMs = guest === undefined ? 300_000 : 1_800_000;
-/** For a test or hook that runs a scenario, if it is to pass on an emulated processor too. */
+const scenarioTimeoutMs = 300_000;
+/** For a test or hook that runs a scenario. */
 export const testTimeoutMs = scenarioTimeoutMs + 30_000;
 
 /** Without root, a user namespace gives the rights that a network namespace needs. */
@@ -64,13 +62,9 @@ export async function runScenario<Observed>(
       ],
       { cwd: root },
     );
-    const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
-    const [program, ...words] =
-      guest === undefined ? ['unshare'] : [guest, 'env', ...variables, 'unshare'];
     const { stdout } = await run(
-      program as string,
+      'unshare',
       [
-        ...words,
         ...isolation,
         ...[environment['SKEIN_LOADER'] ?? []].flat(),
         process.execPath,

@@ -1,4 +1,4 @@
-// The adapter's WireGuard devices on the real kernel. test/qemu runs this on a kernel with the module.
+// The adapter's WireGuard devices on the real kernel. They use its module if it has one, and otherwise wireguard-go.
 
 import { beforeAll, expect, it } from '@jest/globals';
 import type { Peer } from '@skein/kernel';

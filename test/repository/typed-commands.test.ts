@@ -25,9 +25,9 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'README.md': {
     './skein demo': 'test/demo/demo.test.ts',
     './skein test': 'not tried: it would run itself',
-    'skein init': 'lab/application/src/install.ts',
-    'skein join': 'lab/application/src/install.ts',
-    'skein network create': 'test/docs/documents.test.ts',
+    'skein init': 'test/deploy/debian-package.test.ts',
+    'skein join': 'test/deploy/debian-package.test.ts',
+    'skein network create': 'test/deploy/debian-package.test.ts',
   },
   'CONTRIBUTING.md': {
     './skein setup': 'not tried: tests run in a clone that was set up',

@@ -30,6 +30,7 @@ export function registerProofCommands(program: SkeinCommand): void {
         'policy',
         'etcd-api',
         'application',
+        'kernels',
       ]),
     )
     .description('verify the promises on real processes, disks and kernels while faults occur')
@@ -40,7 +41,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--only <proofs>',
-      'consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps',
+      'consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; kernels: some of its checks',
       commas,
     )
     .option(
@@ -61,7 +62,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--package <file>',
-      'application: install this Debian package; default: one of this clone',
+      'application, kernels: install this Debian package; default: one of this clone',
     )
     .option('--swarm', 'application: on hosts that are already a Docker Swarm')
     .addOption(
@@ -77,11 +78,14 @@ export function registerProofCommands(program: SkeinCommand): void {
       ]),
     )
     .addOption(
-      new Option('--distribution <name>', 'application: of the hosts; default debian-12').choices([
-        'debian-12',
+      new Option('--distribution <name>', 'application: of the hosts; default debian-13').choices([
         'debian-11',
+        'debian-12',
+        'debian-13',
+        'debian-testing',
       ]),
     )
+    .option('--kernel <versions>', 'kernels: some of 5.10,6.1,6.12', commas)
     .outputOptions()
     .examples(
       'skein verify consensus',
@@ -91,6 +95,8 @@ export function registerProofCommands(program: SkeinCommand): void {
       'skein verify gateway --seconds 30 --seed 7',
       'skein verify etcd-api --requests 2000',
       'skein verify application --only restore,power-cut',
+      'skein verify application --distribution debian-11',
+      'skein verify kernels --kernel 5.10 --only encrypted,reboot',
     )
     .action(async (what: Verifiable, options: Omit<VerifyOptions, 'home' | 'path'>) => {
       const { verify } = await (await loadLab('verify')).verify();

@@ -56,7 +56,7 @@ export const stopAgent: Step = {
   },
   run: async (operator) => {
     const { hosts } = operator;
-    const cache = await operator.addressOf('h3', 'shop_redis_1', networks.back);
+    const cache = await operator.addressOf('h3', operator.containerOf('redis'), networks.back);
     const cases = [
       ['on-back', 'cache', cache],
       ['on-back', outsideName, internetAddress],

@@ -28,6 +28,9 @@ export function demandEqual(what: string, found: string, wanted: string): void {
   demand(found === wanted, `${what}: expected '${wanted}', found '${found}'`);
 }
 
+export const secondsSince = (startedAt: number): number =>
+  Math.round((performance.now() - startedAt) / 1_000);
+
 /** Runs the work. Returns a line with the time that it took, and throws if that was too long. */
 export async function within(
   limitSeconds: number,

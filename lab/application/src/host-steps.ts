@@ -64,7 +64,8 @@ export const uninstall: Step = {
   name: 'uninstall',
   title: 'uninstall: under a running container, before a reboot, and without containers',
   interrupts: true,
-  run: async ({ hosts, client }) => {
+  run: async (operator) => {
+    const { hosts, client } = operator;
     const demandClean = async (host: HostId): Promise<void> =>
       demandEqual(`left on ${host}`, await hosts.on(host, leftovers), '');
     const from = client.sent;
@@ -73,7 +74,7 @@ export const uninstall: Step = {
     const { failed } = await client.since(from);
     demandEqual('failed requests while nginx ran', JSON.stringify(failed), '{}');
     const removal = await within(commandWithinSeconds, 'docker rm ended', () =>
-      hosts.on('h1', 'docker rm -f shop_nginx_1 files'),
+      hosts.on('h1', `docker rm -f ${operator.containerOf('nginx')} files`),
     );
     await soon(() => demandClean('h1'));
     await hosts.on('h3', 'apt-get -qq purge skein');

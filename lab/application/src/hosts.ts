@@ -1,4 +1,4 @@
-// Booted hosts and their internet, in namespaces that end with this process. hosts.sh does the work.
+// Booted hosts and their internet, in namespaces that end with this process. hosts.sh and guest.sh do the work.
 
 import { spawn, type ChildProcess, type ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,7 +19,6 @@ export const privateAddressOf = (host: HostId): string => `192.168.1.${host.slic
 
 export interface HostsOptions {
   readonly home: string;
-  readonly folder: string;
   /** Root file system of the hosts. */
   readonly system: string;
   readonly hasSites: boolean;
@@ -29,6 +28,7 @@ export interface HostsOptions {
 export class Hosts {
   readonly #options: HostsOptions;
   readonly #script: string;
+  readonly #guests = new Set<HostId>();
   #env: NodeJS.ProcessEnv = process.env;
   #world: ChildProcess | undefined;
   /** Runs a command in the world. */
@@ -40,12 +40,12 @@ export class Hosts {
   }
 
   async start(): Promise<void> {
-    const { folder, signal } = this.#options;
+    const { home, signal } = this.#options;
     const output = async (...command: string[]): Promise<string> =>
       succeeded(await execute(command, { signal })).split('\n')[0] ?? '';
     const cgroups = await output('findmnt', '-no', 'TARGET', '-t', 'cgroup2');
     const name = `skein-application-${process.pid}`;
-    this.#env = { ...process.env, world: join(folder, name), groups: join(cgroups, name) };
+    this.#env = { ...process.env, world: join(home, '.skein', name), groups: join(cgroups, name) };
     // The world's first process ends when its input is closed, also if this process is killed.
     const world = spawn(this.#script, ['in_world', 'bash', '-c', 'echo ready; cat; exit'], {
       ...{ env: this.#env, detached: true },
@@ -93,9 +93,22 @@ export class Hosts {
         : [addressOf(host), internetAddress];
     succeeded(await this.#inWorld(this.#script, 'boot', host, system, ...place));
     if (!hasSites) return;
-    const prepare =
-      'cd "$world/$1/root"; cp "$(command -v wireguard-go)" usr/bin/; echo "nameserver $2" >etc/resolv.conf';
-    await this.outside(prepare, host, internetAddress);
+    await this.outside(
+      'echo "nameserver $2" >"$world/$1/root/etc/resolv.conf"',
+      host,
+      internetAddress,
+    );
+  }
+
+  /** Starts a QEMU guest with the kernel of its system, and with the package installed. Resolves before it has booted. */
+  async startGuest(host: HostId, system: string, debianPackage: string): Promise<void> {
+    const args = [host, system, addressOf(host), internetAddress, debianPackage];
+    succeeded(await this.#inWorld(this.#file('guest.sh'), 'boot', ...args));
+    this.#guests.add(host);
+  }
+
+  async shutDown(host: HostId): Promise<void> {
+    succeeded(await this.#inWorld(this.#script, 'shut_down', host));
   }
 
   async cutPower(...hosts: readonly HostId[]): Promise<void> {
@@ -110,7 +123,8 @@ export class Hosts {
 
   /** Runs a shell script as root. */
   try(host: HostId, script: string): Promise<Outcome> {
-    return this.#inWorld(this.#script, 'on', host, 'sh', '-ec', script);
+    const runner = this.#guests.has(host) ? this.#file('guest.sh') : this.#script;
+    return this.#inWorld(runner, 'on', host, 'sh', '-ec', script);
   }
 
   /** Returns the output. Throws if the script fails. */
@@ -131,6 +145,12 @@ export class Hosts {
   startOutside(command: readonly string[]): ChildProcessByStdio<Writable, Readable, null> {
     const [program = '', ...args] = [...this.#enter, ...command];
     return spawn(program, args, { env: this.#env, stdio: ['pipe', 'pipe', 'inherit'] });
+  }
+
+  /** Starts a web server in the internet, which answers with the address of its client. */
+  serveOutside(): void {
+    const server = `http.createServer((request, reply) => reply.end(request.socket.remoteAddress)).listen(80, '${internetAddress}')`;
+    this.startOutside([process.execPath, '--eval', server]);
   }
 
   #inWorld(...command: readonly string[]): Promise<Outcome> {

@@ -1,9 +1,13 @@
-// An ordinary application on booted hosts with systemd, Docker and the Debian package, through restarts, a restore and a power cut.
+// Booted hosts with systemd, Docker and the Debian package: an ordinary application through restarts, a restore and a power cut, and a
+// worker on each of Debian's kernels.
 
+export { addSmallHost, joinCommandIn } from './host-setup';
+export { Hosts } from './hosts';
+export { checkNames, kernels, runKernels, type Kernel, type KernelsReport } from './kernels/run';
 export {
   runApplication,
   stepNamesOf,
   type ApplicationOptions,
   type ApplicationReport,
 } from './run';
-export type { Distribution } from './systems';
+export { lackingForHosts, system, type Distribution } from './systems';

@@ -1,7 +1,8 @@
 // Boots the hosts, and installs Skein and the application as docs/install.md and examples/shop say.
 
 import { demand, demandEqual, soon } from './checks';
-import { addressOf, hostIds } from './hosts';
+import { joinCommandIn, versionsOf } from './host-setup';
+import { addressOf, hostIds, type HostId } from './hosts';
 import { dockerPort, networks, type Operator } from './step';
 import { createSwarm } from './swarm';
 
@@ -26,17 +27,25 @@ export async function install(
   await Promise.all(hostIds.map((host) => operator.installPackage(host)));
   const installation = await (variant.adopt ? copyKeys(operator) : initAndJoin(operator));
   say('start the application');
+  await createBothNetworks(operator, 'h3');
   await operator.compose('h3', 'up -d redis');
   await operator.compose('h2', 'up -d --scale web=2 web');
   await startFirstHost(operator);
   await client.untilServed();
   await operator.untilHealthy();
   await hosts.onAll('! pgrep -a nats-server | grep -v /run/skein-nats/');
-  return installation;
+  return { ...installation, seen: [await versionsOf(hosts, 'h1'), ...installation.seen] };
+}
+
+/** Steps use both networks on each host, but Compose 2.40 creates only those of the services that it starts. */
+async function createBothNetworks(operator: Operator, host: HostId): Promise<void> {
+  await operator.compose(host, 'up --no-start web');
+  await operator.compose(host, 'rm --force web');
 }
 
 /** The containers of h1. */
 export async function startFirstHost(operator: Operator): Promise<void> {
+  await createBothNetworks(operator, 'h1');
   await operator.compose('h1', 'up -d nginx');
   await operator.hosts.on(
     'h1',
@@ -45,17 +54,11 @@ export async function startFirstHost(operator: Operator): Promise<void> {
 }
 
 /** A container with only a network of Skein leaves through its host, and reaches a port of `docker run -p` on another one. */
-export async function reachDockerPort({ hosts }: Operator): Promise<void> {
+export async function reachDockerPort(operator: Operator): Promise<void> {
+  const { hosts } = operator;
   const url = `http://${addressOf('h1')}:${dockerPort}/`;
-  await hosts.on('h3', `docker exec shop_redis_1 curl -fsS -m 5 ${url}`);
+  await hosts.on('h3', `docker exec ${operator.containerOf('redis')} curl -fsS -m 5 ${url}`);
   await hosts.on('h1', `docker port files | grep :${dockerPort}`);
-}
-
-/** The command that `skein init` or `skein host token create` tells to run on a new host. */
-export function joinCommandIn(printed: string): string {
-  const [command] = /skein join( --manager)? skein1-\S+( --manager)?/.exec(printed) ?? [];
-  demand(command !== undefined, `no command to join in: ${printed}`);
-  return command;
 }
 
 /** One command a host. Nothing waits or tries again: a command that has ended must have done its work. */

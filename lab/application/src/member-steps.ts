@@ -3,7 +3,8 @@
 import { demand, demandEqual, soon, within } from './checks';
 import { leftovers } from './host-steps';
 import { hostIds, type HostId } from './hosts';
-import { joinCommandIn, startFirstHost } from './install';
+import { startFirstHost } from './install';
+import { joinCommandIn } from './host-setup';
 import { scale, untilServing } from './service-steps';
 import type { Operator, Step } from './step';
 import { joinSwarm } from './swarm';
@@ -110,7 +111,10 @@ export const removeWorker: Step = {
     await scale(operator, 'h4', 1);
     await untilServing(operator, 'web', 'h2', 'h2', 'h4');
     await client.untilServed();
-    await hosts.on('h4', 'docker logs shop_web_1 | grep through; skein status; skein doctor');
+    await hosts.on(
+      'h4',
+      `docker logs ${operator.containerOf('web')} | grep through; skein status; skein doctor`,
+    );
     const secrets = "ls /etc/skein | grep -vxE 'host.json|ca.pem|join.creds|(agent|common).env'";
     demandEqual("a manager's files on h4", (await hosts.try('h4', secrets)).stdout, '');
     await operator.compose('h4', 'down');

@@ -9,7 +9,7 @@ import { nameInSkein, networks, type Operator, type Step } from './step';
 
 const both = [networks.front, networks.back].map(nameInSkein);
 const [front = '', back = ''] = both;
-const database = 'shop_redis_1';
+const databaseOf = (operator: Operator): string => operator.containerOf('redis');
 
 async function setPolicy(operator: Operator, policy: string): Promise<void> {
   for (const network of both) await operator.skein(`network update ${network} --policy ${policy}`);
@@ -17,16 +17,16 @@ async function setPolicy(operator: Operator, policy: string): Promise<void> {
 
 /** Tells whether the database answers nginx. */
 async function reachesDatabase(operator: Operator): Promise<boolean> {
-  const address = await operator.addressOf('h3', database, networks.front);
-  const ping = `docker exec shop_nginx_1 timeout 5 redis-cli -h ${address} ping`;
+  const address = await operator.addressOf('h3', databaseOf(operator), networks.front);
+  const ping = `docker exec ${operator.containerOf('nginx')} timeout 5 redis-cli -h ${address} ping`;
   return (await operator.hosts.try('h1', ping)).stdout.trim() === 'PONG';
 }
 
 /** The numbers that Redis has given the connections of the replicas. */
-function pooledConnections({ hosts }: Operator): Promise<string> {
-  return hosts.on(
+function pooledConnections(operator: Operator): Promise<string> {
+  return operator.hosts.on(
     'h3',
-    `docker exec ${database} redis-cli client list | grep cmd=incr | cut -d ' ' -f 1`,
+    `docker exec ${databaseOf(operator)} redis-cli client list | grep cmd=incr | cut -d ' ' -f 1`,
   );
 }
 
@@ -42,7 +42,10 @@ export const policy: Step = {
   title: 'audit, suggest, apply, deny',
   rate: rates.busy,
   prepare: async (operator) => {
-    await operator.hosts.on('h3', `docker network connect ${networks.front} ${database}`);
+    await operator.hosts.on(
+      'h3',
+      `docker network connect ${networks.front} ${databaseOf(operator)}`,
+    );
     demand(await reachesDatabase(operator), 'nginx does not reach the database without a policy');
   },
   run: async (operator) => {
@@ -78,6 +81,9 @@ export const policy: Step = {
   // The other steps start containers that these rules do not know.
   tidy: async (operator) => {
     await setPolicy(operator, 'allow');
-    await operator.hosts.on('h3', `docker network disconnect ${networks.front} ${database}`);
+    await operator.hosts.on(
+      'h3',
+      `docker network disconnect ${networks.front} ${databaseOf(operator)}`,
+    );
   },
 };

@@ -1,15 +1,17 @@
 // Installs the application, runs the steps one after the other, and counts the failed requests of each.
 
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import { firstPing, fullDisk, restartAgents, restartAll, stopAgent, upgrade } from './agent-steps';
+import { secondsSince } from './checks';
 import { Client, rates, type Requests } from './client';
-import { execute, succeeded } from './execute';
+import { clusterTest } from './cluster-test-step';
+import { warningsOf } from './host-setup';
 import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
 import { install, reachDockerPort } from './install';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
+import { podman } from './podman-step';
 import { policy } from './policy-step';
 import { restore } from './restore-step';
 import {
@@ -24,7 +26,7 @@ import {
 import { newAddress, punchHole, relay, slowLinks } from './site-steps';
 import { Operator, type Step, type Variant } from './step';
 import { besideSwarm } from './swarm';
-import { system, type Distribution } from './systems';
+import { demandMachine, system, withPackage, type RunOptions } from './systems';
 
 /** The last one leaves no cluster. */
 const steps = [
@@ -48,6 +50,8 @@ const steps = [
   firstPing,
   restore,
   fullDisk,
+  clusterTest,
+  podman,
   powerCut,
   uninstall,
 ];
@@ -64,17 +68,8 @@ const siteSteps = [
 export const stepNamesOf = ({ sites }: Pick<Variant, 'sites'>): string[] =>
   (sites ? siteSteps : steps).map(({ name }) => name);
 
-export interface ApplicationOptions {
-  readonly home: string;
+export interface ApplicationOptions extends RunOptions {
   readonly variant: Variant;
-  readonly distribution: Distribution;
-  /** Names of steps. Default: all. */
-  readonly only?: readonly string[] | undefined;
-  /** Default: a package of this clone. */
-  readonly debianPackage?: string | undefined;
-  readonly signal: AbortSignal;
-  readonly step: (text: string) => void;
-  readonly detail: (text: string) => void;
 }
 
 export interface StepReport extends Requests {
@@ -91,31 +86,19 @@ export interface ApplicationReport {
   readonly steps: readonly StepReport[];
 }
 
-const logLines = 10;
-
-const secondsSince = (startedAt: number): number =>
-  Math.round((performance.now() - startedAt) / 1_000);
-
 export async function runApplication(options: ApplicationOptions): Promise<ApplicationReport> {
-  const { home, variant, distribution, only, signal, step: say, detail } = options;
-  const folder = join(home, '.skein', 'application');
-  await demandMachine(variant, signal);
-  mkdirSync(folder, { recursive: true });
-  const onSlow = (): void =>
-    say('make a Debian system with debootstrap; this takes some minutes, once');
-  const hostSystem = await system('host', distribution, { folder, signal, onSlow });
-  const image = await system('image', 'debian-12', { folder, signal, onSlow });
-  const work = mkdtempSync(join(folder, 'package-'));
-  const hosts = new Hosts({ home, folder, system: hostSystem, hasSites: variant.sites, signal });
-  try {
-    const build = [process.execPath, join(home, 'tools/debian-package.mjs'), '--quick', work];
-    const debianPackage = options.debianPackage ?? succeeded(await execute(build, { signal }));
+  const { home, variant, only, signal, step: say, detail } = options;
+  await demandMachine('application', variant.sites ? ['tcpdump'] : [], signal);
+  const hostSystem = await system('host', variant.distribution, options);
+  const image = await system('image', 'debian-12', options);
+  const hosts = new Hosts({ home, system: hostSystem, hasSites: variant.sites, signal });
+  return withPackage(options, async (debianPackage) => {
     await hosts.start();
     const sources = { debianPackage, image, example: join(home, 'examples/shop') };
     const operator = new Operator(hosts, new Client(hosts, home), variant, sources);
     const startedAt = performance.now();
     const { seen, problems } = await install(operator, say).catch(async (thrown: unknown) => {
-      for (const line of await logsOf(hosts)) detail(line);
+      for (const line of await logsOf(operator)) detail(line);
       throw thrown;
     });
     const reports: StepReport[] = [
@@ -131,17 +114,14 @@ export async function runApplication(options: ApplicationOptions): Promise<Appli
       say(step.title);
       const report = await runStep(step, operator);
       signal.throwIfAborted();
-      for (const line of report.passed ? [] : [...report.problems, ...(await logsOf(hosts))])
+      for (const line of report.passed ? [] : [...report.problems, ...(await logsOf(operator))])
         detail(line);
       reports.push(report);
       // The other steps need three managers.
       if ([promote, adopt, replaceFirst].includes(step) && report.seen.length === 0) break;
     }
     return { passed: reports.every(({ passed }) => passed), steps: reports };
-  } finally {
-    await hosts.stop();
-    rmSync(work, { recursive: true, force: true });
-  }
+  }).finally(() => hosts.stop());
 }
 
 async function runStep(step: Step, operator: Operator): Promise<StepReport> {
@@ -188,28 +168,10 @@ function problemsOf({ failed, outageMs, slowestMs }: Requests, { interrupts }: S
   return problems;
 }
 
-async function logsOf(hosts: Hosts): Promise<string[]> {
-  const warnings = `grep -E '"level":"(warn|error|fatal)"|level=error|Failed' | grep -vE 'registry.heartbeat|kernel parameter|default vlan|/archive|GOMAXPROCS'`;
-  const script = `journalctl --no-pager -q -u 'skein*' -u docker --since -3min | ${warnings} | tail -n ${logLines} | cut -c -400`;
-  const ofNginx = 'docker logs --since 3m shop_nginx_1 2>&1 | grep -F [error] | tail -n 3';
-  const logs = await Promise.all([
-    ...hostIds.map((host) => hosts.try(host, script)),
-    hosts.try('h1', ofNginx),
-  ]);
-  return logs.flatMap(({ stdout }) => stdout.split('\n')).filter((line) => line !== '');
-}
-
-async function demandMachine({ sites }: Variant, signal: AbortSignal): Promise<void> {
-  const has = async (...command: string[]): Promise<boolean> =>
-    (await execute(command, { signal })).code === 0;
-  const lacking = [
-    ...(process.getuid?.() === 0 ? [] : ['root']),
-    ...((await has('debootstrap', '--version')) ? [] : ['debootstrap (apt install debootstrap)']),
-    ...((await has('findmnt', '-t', 'cgroup2')) ? [] : ['a mounted cgroup2 file system']),
-  ];
-  for (const program of sites ? ['wireguard-go', 'tcpdump'] : []) {
-    if (!(await has('sh', '-c', `command -v ${program}`))) lacking.push(program);
-  }
-  if (lacking.length > 0)
-    throw new SkeinError('unavailable', `verify application needs ${lacking.join(' and ')}`);
+async function logsOf(operator: Operator): Promise<string[]> {
+  const { hosts } = operator;
+  const ofNginx = `docker logs --since 3m ${operator.containerOf('nginx')} 2>&1 | grep -F [error] | tail -n 3`;
+  const warnings = await Promise.all(hostIds.map((host) => warningsOf(hosts, host)));
+  const { stdout } = await hosts.try('h1', ofNginx);
+  return [...warnings.flat(), ...stdout.split('\n').filter((line) => line !== '')];
 }

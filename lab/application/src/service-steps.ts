@@ -7,7 +7,6 @@ import { hostIds, internetAddress, type HostId } from './hosts';
 import { nameInSkein, networks, type Operator, type Step } from './step';
 
 const rate = rates.busy;
-const nginx = 'shop_nginx_1';
 const redeployRequests = 10_000;
 /** Compose starts the replicas, and they pass their first health check. */
 const startSeconds = 20;
@@ -52,6 +51,7 @@ export const clientAddress: Step = {
   rate,
   run: async (operator) => {
     const { hosts, client } = operator;
+    const nginx = operator.containerOf('nginx');
     demandEqual("nginx's hosts", await servingHosts(operator, 'nginx'), 'h1');
     const upstreams = await hosts.on(
       'h1',
@@ -93,7 +93,7 @@ export const redeploy: Step = {
 async function startAgain(operator: Operator, host: HostId): Promise<string[]> {
   const { hosts, client } = operator;
   const nginxStart = (): Promise<string> =>
-    hosts.on('h1', `docker inspect -f '{{.State.StartedAt}}' ${nginx}`);
+    hosts.on('h1', `docker inspect -f '{{.State.StartedAt}}' ${operator.containerOf('nginx')}`);
   const before = await nginxStart();
   const from = client.sent;
   await operator.compose('h2', 'down');

@@ -70,7 +70,10 @@ export const newAddress: Step = {
 async function ping(operator: Operator, options: string): Promise<string> {
   const [replica] = await operator.replicas('h2');
   const address = await operator.addressOf('h2', replica, networks.back);
-  return operator.hosts.on('h3', `docker exec shop_redis_1 ping -q ${options} ${address}`);
+  return operator.hosts.on(
+    'h3',
+    `docker exec ${operator.containerOf('redis')} ping -q ${options} ${address}`,
+  );
 }
 
 async function demandDirectPings(operator: Operator): Promise<void> {

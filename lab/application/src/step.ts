@@ -4,6 +4,7 @@ import { demand, soon } from './checks';
 import type { Client, Requests } from './client';
 import { succeeded, type Outcome } from './execute';
 import { hostIds, type HostId, type Hosts } from './hosts';
+import { distributions, type Distribution } from './systems';
 
 /** The application's networks, as Compose names them in each engine. */
 export const networks = { front: 'shop_front', back: 'shop_back' } as const;
@@ -20,6 +21,7 @@ export const networkSettings = `{
 } | grep -vE 'docker0|docker_gwbridge|veth[0-9a-f]{7}'`;
 
 export interface Variant {
+  readonly distribution: Distribution;
   /** The hosts are a Docker Swarm before Skein is installed. */
   readonly swarm: boolean;
   /** The cluster is set up as in release 0.1.0, and then adopted. */
@@ -136,9 +138,15 @@ export class Operator {
     return this.hosts.on(host, `cd /root/shop; docker-compose -f compose.yml ${args}`);
   }
 
+  /** The name that Compose gives the first container of a service. */
+  containerOf(service: string): string {
+    const { compose } = distributions[this.variant.distribution];
+    return ['shop', service, 1].join(compose === 1 ? '_' : '-');
+  }
+
   /** The names of the running replicas of `web` on a host, the oldest first. */
   async replicas(host: HostId): Promise<[string, ...string[]]> {
-    const list = "docker ps --filter name=shop_web --format '{{.Names}}' | tac";
+    const list = "docker ps --filter name=shop.web --format '{{.Names}}' | tac";
     const [oldest = '', ...others] = (await this.hosts.on(host, list)).split('\n');
     demand(oldest !== '', `no replica runs on ${host}`);
     return [oldest, ...others];

@@ -1,38 +1,93 @@
-// The root file systems of the hosts and of the application's image. debootstrap makes them once, which takes some minutes.
+// What a run needs before its first host boots: programs of this machine, root file systems, and the Debian package.
 
-import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { SkeinError } from '@skein/contracts';
 import { execute, succeeded } from './execute';
 
-const packages = {
-  host: 'systemd,systemd-sysv,dbus,procps,iproute2,nftables,iputils-ping,libatomic1,docker.io,docker-compose,iptables',
-  // As in examples/shop/Dockerfile, which needs a registry.
-  image: 'nginx-light,redis-server,python3,python3-redis,curl,iputils-ping',
+/** `compose` is the major version of Docker Compose. */
+export const distributions = {
+  'debian-11': { suite: 'bullseye', compose: 1, hasPodman5: false },
+  'debian-12': { suite: 'bookworm', compose: 1, hasPodman5: false },
+  'debian-13': { suite: 'trixie', compose: 2, hasPodman5: true },
+  'debian-testing': { suite: 'testing', compose: 2, hasPodman5: true },
 } as const;
-
-/** The hosts' distributions with their suites. The last is the oldest that Skein supports. */
-export const distributions = { 'debian-12': 'bookworm', 'debian-11': 'bullseye' } as const;
 export type Distribution = keyof typeof distributions;
 
-/** Returns the system's folder. `onSlow` is called if it must be made. */
+export interface RunOptions {
+  readonly home: string;
+  /** Names of steps. Default: all. */
+  readonly only?: readonly string[] | undefined;
+  /** Default: a package of this clone. */
+  readonly debianPackage?: string | undefined;
+  readonly signal: AbortSignal;
+  readonly step: (text: string) => void;
+  readonly detail: (text: string) => void;
+}
+
+const downloadTimeoutMs = 1_800_000;
+
+/** Returns the folder of a root file system of systems.sh. */
 export async function system(
-  kind: keyof typeof packages,
+  kind: 'host' | 'guest' | 'image',
   distribution: Distribution,
-  { folder, signal, onSlow }: { folder: string; signal: AbortSignal; onSlow: () => void },
+  { home, signal, step }: Pick<RunOptions, 'home' | 'signal' | 'step'>,
 ): Promise<string> {
-  const digest = createHash('sha256').update(packages[kind]).digest('hex').slice(0, 8);
-  const path = join(folder, `${kind}-${distribution}-${digest}`);
-  if (existsSync(`${path}.done`)) return path;
-  onSlow();
-  rmSync(path, { recursive: true, force: true });
-  mkdirSync(path, { recursive: true });
-  // debootstrap mounts /proc and /sys, which must not stay if it is interrupted.
-  const apart = ['unshare', '--mount', '--pid', '--fork', '--kill-child'];
-  const options = ['--variant=minbase', `--include=${packages[kind]}`];
-  const command = [...apart, 'debootstrap', ...options, distributions[distribution], path];
-  succeeded(await execute(command, { signal, timeoutMs: 1_800_000 }));
-  rmSync(join(path, 'var/cache/apt/archives'), { recursive: true, force: true });
-  writeFileSync(`${path}.done`, '');
-  return path;
+  step(`prepare the ${kind} system of ${distribution}; the first time takes some minutes`);
+  const command = [
+    join(home, 'lab/application/systems.sh'),
+    kind,
+    distributions[distribution].suite,
+  ];
+  return succeeded(await execute(command, { signal, timeoutMs: downloadTimeoutMs }));
+}
+
+/** Runs the work with the given package, or with a temporary one of this clone. */
+export async function withPackage<Result>(
+  { home, signal, debianPackage }: RunOptions,
+  work: (debianPackage: string) => Promise<Result>,
+): Promise<Result> {
+  if (debianPackage !== undefined) return work(debianPackage);
+  const folder = mkdtempSync(join(tmpdir(), 'skein-package-'));
+  try {
+    const build = [process.execPath, join(home, 'tools/debian-package.mjs'), '--quick', folder];
+    return await work(succeeded(await execute(build, { signal })));
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** Debian's packages, for the programs that have another name. */
+const packageOf: Readonly<Record<string, string>> = {
+  'qemu-system-x86_64': 'qemu-system-x86',
+  'mkfs.ext4': 'e2fsprogs',
+};
+
+/** What this machine lacks to boot hosts, and to run these further programs. */
+export async function lackingForHosts(
+  programs: readonly string[],
+  signal: AbortSignal,
+): Promise<string[]> {
+  const has = async (script: string): Promise<boolean> =>
+    (await execute(['sh', '-c', script], { signal })).code === 0;
+  const lacking = [
+    ...(process.getuid?.() === 0 ? [] : ['root']),
+    ...((await has('findmnt -t cgroup2')) ? [] : ['a mounted cgroup2 file system']),
+  ];
+  for (const program of ['debootstrap', ...programs]) {
+    if (await has(`command -v ${program}`)) continue;
+    lacking.push(`${program} (apt install ${packageOf[program] ?? program})`);
+  }
+  return lacking;
+}
+
+export async function demandMachine(
+  what: string,
+  programs: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const lacking = await lackingForHosts(programs, signal);
+  if (lacking.length > 0)
+    throw new SkeinError('unavailable', `verify ${what} needs ${lacking.join(' and ')}`);
 }

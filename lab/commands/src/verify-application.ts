@@ -1,6 +1,7 @@
 // skein verify application: runs an application on booted hosts, and prints the failed requests of each step. The implementation is in
 // lab/application.
 
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import {
   runApplication,
@@ -21,17 +22,33 @@ export interface ApplicationChoices {
   readonly package?: string | undefined;
 }
 
+export const mark = (isGood: boolean): string => (isGood ? colors.green('✔') : colors.red('✘'));
+
+/** Throws `invalid_request` if the option `field` names something that is not known. */
+export function demandKnown(
+  noun: string,
+  field: string,
+  given: readonly string[] | undefined,
+  known: readonly string[],
+): void {
+  const unknown = given?.find((name) => !known.includes(name));
+  if (unknown === undefined) return;
+  const message = `${noun} '${unknown}' not found: the ${noun.toLowerCase()}s are ${known.join(', ')}`;
+  throw new SkeinError('invalid_request', message, { field });
+}
+
+export function packagePathOf({ package: file }: ApplicationChoices): string | undefined {
+  if (file === undefined) return undefined;
+  if (existsSync(file)) return resolve(file);
+  throw new SkeinError('invalid_request', `File '${file}' not found`, { field: 'package' });
+}
+
 export async function verifyApplication(
   options: Omit<ProofOptions, 'seconds'> & ApplicationChoices,
 ): Promise<void> {
-  const { only, swarm = false, adopt = false, sites = false, distribution = 'debian-12' } = options;
-  const stepNames = stepNamesOf({ sites });
-  const unknown = only?.find((name) => !stepNames.includes(name));
-  if (unknown !== undefined) {
-    const message = `Step '${unknown}' not found: the steps are ${stepNames.join(', ')}`;
-    throw new SkeinError('invalid_request', message, { field: 'only' });
-  }
-  const debianPackage = options.package === undefined ? undefined : resolve(options.package);
+  const { only, swarm = false, adopt = false, sites = false, distribution = 'debian-13' } = options;
+  demandKnown('Step', 'only', only, stepNamesOf({ sites }));
+  const debianPackage = packagePathOf(options);
   return runProof(
     'steps',
     { ...options, seconds: 0 },
@@ -40,15 +57,13 @@ export async function verifyApplication(
         ...run,
         only,
         debianPackage,
-        distribution,
-        variant: { swarm, adopt, sites },
+        variant: { distribution, swarm, adopt, sites },
       }),
     reportText,
   );
 }
 
 function reportText(out: Output, { passed, steps }: ApplicationReport): string {
-  const mark = (isGood: boolean): string => (isGood ? colors.green('✔') : colors.red('✘'));
   const rows = steps.map(({ name, seconds, sent, failed, outageMs, slowestMs }) => [
     name,
     `${seconds} s`,

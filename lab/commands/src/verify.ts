@@ -10,6 +10,7 @@ import { stderr } from '@skein/machine';
 import { colors, Output } from '@skein/cli-output';
 import { provided } from './provided';
 import type { ApplicationChoices } from './verify-application';
+import type { KernelChoices } from './verify-kernels';
 
 /** The available checks with their test files. */
 const proofs = {
@@ -34,7 +35,7 @@ export function proofsOf(given: readonly string[] | undefined): readonly Proof[]
   return names.filter((name) => given?.includes(name) ?? true);
 }
 
-export interface VerifyOptions extends ApplicationChoices {
+export interface VerifyOptions extends ApplicationChoices, Pick<KernelChoices, 'kernel'> {
   readonly home: string;
   readonly path: string;
   readonly seconds?: number;
@@ -55,7 +56,14 @@ const policySeconds = 60;
 
 /** The parts that can be verified. */
 export type Verifiable =
-  'consensus' | 'system' | 'encryption' | 'gateway' | 'policy' | 'etcd-api' | 'application';
+  | 'consensus'
+  | 'system'
+  | 'encryption'
+  | 'gateway'
+  | 'policy'
+  | 'etcd-api'
+  | 'application'
+  | 'kernels';
 
 const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> = {
   consensus: ['seconds', 'only'],
@@ -65,6 +73,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   policy: ['seconds', 'seed'],
   'etcd-api': ['requests', 'seed'],
   application: ['only', 'package', 'swarm', 'adopt', 'sites', 'distribution'],
+  kernels: ['only', 'package', 'kernel'],
 };
 
 /** Throws `invalid_request` for an option that belongs to another part. */
@@ -89,6 +98,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
   if (what === 'application') {
     const { verifyApplication } = await import('./verify-application');
     return verifyApplication({ ...options, json });
+  }
+  if (what === 'kernels') {
+    const { verifyKernels } = await import('./verify-kernels');
+    return verifyKernels({ ...options, json });
   }
   if (what === 'system') {
     const { verifySystem } = await import('./verify-system');

@@ -1,0 +1,60 @@
+#!/bin/bash
+# Root file systems from Debian's packages: `systems.sh host|guest|image SUITE` prints the folder of one, and makes it first if need be.
+# That takes some minutes, so all clones on a machine share a cache. Delete the cache to get newer packages.
+set -euo pipefail
+kind=$1 suite=$2
+cache=${XDG_CACHE_HOME:-~/.cache}/skein/systems
+
+case $kind in
+host)
+  packages='systemd systemd-sysv dbus procps iproute2 nftables iptables iputils-ping libatomic1 busybox-static docker.io docker-compose'
+  case $suite in
+  bullseye) ;;
+  bookworm) packages+=' wireguard-go' ;;
+  *) packages+=' wireguard-go docker-cli podman netavark aardvark-dns catatonit podman-compose' ;;
+  esac
+  ;;
+# A host with the distribution's own kernel, for QEMU.
+guest) base=$("$0" host "$suite") packages='udev kmod initramfs-tools linux-image-amd64' ;;
+# As in examples/shop/Dockerfile, which needs a registry.
+image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
+esac
+root=$cache/$kind-$suite-$(echo "${base:+${base##*/} }$packages" | sha256sum | cut -c -8)
+
+make_system() {
+  set -euo pipefail
+  rm -rf "$root"
+  if [ -n "${base:-}" ]; then
+    cp -a "$base" "$root"
+    # An initrd with all drivers is slow to start on an emulated processor.
+    mkdir -p "$root/etc/initramfs-tools/conf.d" "$root/usr/share/initramfs-tools/modules.d"
+    printf '%s\n' MODULES=list COMPRESS=gzip RESUME=none >"$root/etc/initramfs-tools/conf.d/guest"
+    printf '%s\n' virtio_pci virtio_blk virtio_net crc32c_generic ext4 >"$root/usr/share/initramfs-tools/modules.d/guest"
+  else
+    debootstrap --variant=minbase "$suite" "$root"
+  fi
+  # No service may start here.
+  printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$root/usr/sbin/policy-rc.d"
+  mount -t proc proc "$root/proc"
+  cp /etc/resolv.conf /etc/hosts "$root/etc/"
+  # apt downloads with this machine's settings, such as those for a proxy or a mirror.
+  { apt-config dump Acquire || true; } | sed /IndexTargets/d >"$root/etc/apt/apt.conf.d/machine"
+  chroot "$root" env DEBIAN_FRONTEND=noninteractive LC_ALL=C sh -ec "
+    apt-get -q -o Acquire::Retries=3 -o Acquire::Languages=none update
+    apt-get -qy -o Acquire::Retries=3 -o Dpkg::Options::=--force-unsafe-io install --no-install-recommends $packages
+    apt-get clean
+    rm -r /usr/sbin/policy-rc.d /etc/apt/apt.conf.d/machine /var/lib/apt/lists/*"
+  touch "$root.done"
+}
+
+if [ ! -e "$root.done" ]; then
+  mkdir -p "$cache"
+  exec 9>"$root.lock"
+  flock 9
+  export -f make_system
+  export root base packages suite
+  # In namespaces, so that no mount or process stays if this is interrupted.
+  [ -e "$root.done" ] || setpriv --pdeathsig KILL unshare --mount --pid --fork --kill-child bash -c make_system >"$root.log" 2>&1 ||
+    { tail -n 20 "$root.log" >&2 && exit 1; }
+fi
+echo "$root"
