@@ -1,6 +1,8 @@
+import { stripVTControlCharacters } from 'node:util';
 import { expect, it } from '@jest/globals';
 import { Output } from '@skein/cli-output';
 import { startTestContract, type TestReport } from '@skein/contracts';
+import { forTerminal } from '@skein/machine';
 import { reportText, serverOf } from './cluster-test';
 
 const isAccepted = (text: string): boolean =>
@@ -30,7 +32,8 @@ it('shows only the hosts with a problem in a large cluster', () => {
     ...{ elapsedMs: 12_340, pairs: { tested: 1_000, total: 19_900 }, leftovers: [] },
     findings: [{ result: 'failed', hosts: ['h7'], checks: ['clear'], detail: 'open the port' }],
   };
-  expect(reportText(report, new Output(false)).split('\n')).toEqual([
+  const text = stripVTControlCharacters(forTerminal(reportText(report, new Output(false))));
+  expect(text.split('\n')).toEqual([
     'HOST  CLEAR',
     'h7    failed',
     '',

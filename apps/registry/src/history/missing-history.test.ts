@@ -148,12 +148,15 @@ describe('limits', () => {
 
   it('keep the file at its size, with the newest history', async () => {
     const maxBytes = 2 ** 20;
-    await start({ maxBytes, maxAgeMs: Infinity });
+    // Without the limit at first: on a busy machine, the trimmer's timer would fire before the file is full.
+    await start({ maxAgeMs: Infinity });
     await churn(1, 10_000);
     await written();
     // More holders have followed than an answer lists.
     expect(await holderOn(5)).toBe('e5');
     expect(await replica.history.bytes()).toBeGreaterThan(4 * maxBytes);
+    await replica.close();
+    await start({ maxBytes, maxAgeMs: Infinity });
     await replica.trimmer.trim();
     expect([await holderOn(5), await holderOn(9_500)]).toEqual(['revision_compacted', 'e9500']);
     await replica.close();
