@@ -40,7 +40,7 @@ function cluster(program: SkeinCommand): void {
     )
     .option('--outside <host:port>', 'also test outbound traffic, by connecting to this TCP server')
     .examples('skein cluster test', 'skein cluster test --hosts h1,h2 --outside example.com:443')
-    .runs(() => import('./commands/cluster-test'), 'test');
+    .runs(() => import('./commands/cluster-checks'), 'test');
   group
     .command('rotate-secrets')
     .description('replace the admin token of all managers; run it on one of them')

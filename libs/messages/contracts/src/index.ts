@@ -47,7 +47,7 @@ export * from './access';
 export * from './joining';
 export * from './managers';
 export * from './enrolment';
-export * from './cluster-test';
+export * from './cluster-checks';
 export * from './cluster-token';
 export * from './events';
 export * from './podman-setup';
