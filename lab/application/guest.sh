@@ -24,7 +24,7 @@ END
   cat >"$root/etc/systemd/system/commands.service" <<END
 [Service]
 ExecStart=busybox nc -ll -p $port -e /usr/local/bin/run-command
-Environment=HOME=/root
+Environment=HOME=/root PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 [Install]
 WantedBy=multi-user.target
 END
