@@ -1,6 +1,7 @@
 """Counts visits in Redis. Each request resolves the name of the cache, so it follows a cache that has moved."""
 
 import functools
+import select
 import signal
 import socket
 import threading
@@ -48,3 +49,6 @@ class Server(ThreadingHTTPServer):
 with Server(("", 8000), Shop) as server:
     signal.signal(signal.SIGTERM, lambda *_: threading.Timer(DRAIN_SECONDS, server.shutdown).start())
     server.serve_forever()
+    # On a busy machine, connections still wait in the socket's queue. Closing the socket would reset them.
+    while select.select([server], [], [], 0)[0]:
+        server.handle_request()
