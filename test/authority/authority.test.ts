@@ -8,6 +8,7 @@ import { createHostKey, hostInboxPrefix, inboxPrefixOf } from '@skein/authority'
 import * as contracts from '@skein/contracts';
 import { credentialsFile, identityDir } from '@skein/local-cluster';
 import { parseCredentials } from '@skein/messaging';
+import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 import { PermissionClient } from './permission-client';
 
@@ -50,14 +51,6 @@ function openJoinClient(): Promise<PermissionClient> {
   return openAs(parseCredentials(readFileSync(file, 'utf8')), inboxPrefixOf('join'));
 }
 
-async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-  const limit = Date.now() + 60_000;
-  while (!(await holds())) {
-    if (Date.now() > limit) throw new Error(`timed out waiting for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
-
 async function created(path: string, body: unknown, status = 201): Promise<Record<string, string>> {
   const answer = await stack.call('POST', path, body);
   expect(answer).toMatchObject({ status });
@@ -82,9 +75,9 @@ describe('services and agents', () => {
     const folder = identityDir(stack.cluster.record.dataDir, 'h1');
     const read = () => readFileSync(join(folder, 'host.jwt'), 'utf8');
     const first = read();
-    await until('a renewal', () => read() !== first);
+    await eventually(() => expect(read()).not.toBe(first), 60_000);
     const second = read();
-    await until('another renewal', () => read() !== second);
+    await eventually(() => expect(read()).not.toBe(second), 60_000);
     expect(await Promise.all(['h1', 'h2', 'h3'].map(stateOf))).toEqual(['up', 'up', 'up']);
   });
 });
@@ -115,10 +108,10 @@ describe('a host without endpoints on a network', () => {
     const heard = () => spy.received.map((message) => message.string()).join('\n');
     for (const trace of traces) expect(heard()).not.toContain(trace);
     const { id: own } = await created(path, { host: 'h1', name: 'own-name' });
-    await until('its share', () => heard().includes('secret-name'));
+    await eventually(() => expect(heard()).toContain('secret-name'), 60_000);
     spy.received.length = 0;
     expect((await stack.call('DELETE', `${path}/${own}`)).status).toBe(200);
-    await until('the end of its share', () => heard().includes(String(network)));
+    await eventually(() => expect(heard()).toContain(String(network)), 60_000);
     spy.received.length = 0;
     await created(path, { host: 'h3', name: 'later-name' });
     expect(heard()).not.toContain('later-name');
@@ -217,7 +210,7 @@ describe('a removed host', () => {
     }
     // An agent that announces its stop keeps the host up for longer than the credential lasts.
     await control.call('kill', { process: 'agent-h3' });
-    await until('h3 to be down', async () => (await stateOf('h3')) === 'down');
+    await eventually(async () => expect(await stateOf('h3')).toBe('down'), 60_000);
     expect((await stack.call('DELETE', '/v1/hosts/h3')).status).toBe(200);
     const publicKey = publicKeyOf('h3');
     const register = { id: 'h3', name: 'h3', vtep: '192.0.2.3', gossip: '192.0.2.3:7946' };
@@ -232,14 +225,12 @@ describe('a removed host', () => {
     expect(String(await ended)).toMatch(/expired/i);
     // The agent may have left a credential that ends later, by half of its lifetime.
     const refused = () => openHost('h3').then(() => '', String);
-    await until('its last credential to end', async () =>
-      /authoriz|expired/i.test(await refused()),
-    );
+    await eventually(async () => /authoriz|expired/i.test(await refused()), 60_000);
     const { token } = await created('/v1/join-tokens', { host: 'h3' });
     writeFileSync(join(identityDir(record.dataDir, 'h3'), 'join-token'), `${token}\n`);
     await created('/v1/hosts/h3:readmit', {}, 200);
     await control.call('start', { process: 'agent-h3' });
-    await until('h3 to be up', async () => (await stateOf('h3')) === 'up');
+    await eventually(async () => expect(await stateOf('h3')).toBe('up'), 60_000);
   });
 });
 

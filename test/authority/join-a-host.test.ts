@@ -12,6 +12,7 @@ import { promisify } from 'node:util';
 import { createHostKey, signText } from '@skein/authority';
 import { parseClusterToken, secretsRequestText } from '@skein/contracts';
 import { createCluster, defaultPorts, managerCertificate } from '@skein/install';
+import { eventually } from '@skein/waiting';
 import { Api } from '../../apps/cli/src/client/api';
 import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
 import { waitUntilUp } from '../../apps/cli/src/commands/agent-start';
@@ -311,35 +312,20 @@ async function stopLast(): Promise<void> {
 }
 
 async function tokenFor(host: string): Promise<string> {
-  const limit = Date.now() + 60_000;
-  for (;;) {
-    try {
-      const made = await skein('host', 'token', 'create', '--host', host, '--json');
-      return (JSON.parse(made) as { token: string }).token;
-    } catch (thrown) {
-      // The registry becomes active a moment after it is ready.
-      if (Date.now() > limit) throw thrown;
-    }
-  }
+  // The registry becomes active a moment after it is ready.
+  const create = () => skein('host', 'token', 'create', '--host', host, '--json');
+  return (JSON.parse(await eventually(create, 60_000)) as { token: string }).token;
 }
 
 /** Waits until the last program logs that it was refused with this code. */
-async function refusedWith(code: string): Promise<void> {
-  const limit = Date.now() + 60_000;
-  while (!said.join('').includes(`"code":"${code}"`)) {
-    if (Date.now() > limit) throw new Error(`was not refused with ${code}:\n${said.join('')}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
+const refusedWith = (code: string): Promise<void> =>
+  eventually(() => expect(said.join('')).toContain(`"code":"${code}"`), 60_000);
 
 async function upWithin(host: string): Promise<void> {
-  const limit = Date.now() + 60_000;
-  for (;;) {
-    const shown = await skein('host', 'list', '--json').catch(() => '{"hosts":[]}');
-    const { hosts } = JSON.parse(shown) as { hosts: { id: string; state: string }[] };
-    if (hosts.some(({ id, state }) => id === host && state === 'up')) return;
-    if (Date.now() > limit) throw new Error(`${host} did not come up: ${shown}\n${said.join('')}`);
-  }
+  await eventually(async () => {
+    const { hosts } = JSON.parse(await skein('host', 'list', '--json'));
+    expect(hosts).toContainEqual(expect.objectContaining({ id: host, state: 'up' }));
+  }, 60_000).catch((cause: unknown) => Promise.reject(new Error(said.join(''), { cause })));
 }
 
 async function freePort(): Promise<number> {

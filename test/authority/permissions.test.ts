@@ -16,6 +16,7 @@ import {
 import * as contracts from '@skein/contracts';
 import type { Contract, EventContract } from '@skein/contracts';
 import { parseCredentials, type NatsCredentials } from '@skein/messaging';
+import { eventually } from '@skein/waiting';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { PermissionClient } from './permission-client';
 
@@ -149,11 +150,11 @@ describe('the credential of a host', () => {
     expect(await h2.canSubscribe(subject)).toBe(true);
     registry.connection.publish(subject, '{}', { reply: inbox });
     await registry.connection.flush();
-    await until(() => h2.received.length > 0);
+    await eventually(() => expect(h2.received.length).toBeGreaterThan(0));
     expect(await h1.canPublish(inbox, 'forged')).toBe(false);
     expect(await h2.canPublish(inbox, 'true')).toBe(true);
     expect(await h2.canPublish(inbox, 'again')).toBe(false);
-    await until(() => registry.received.length > 0);
+    await eventually(() => expect(registry.received.length).toBeGreaterThan(0));
     expect(registry.received.map((message) => message.string())).toEqual(['"true"']);
     expect(h1.received).toEqual([]);
   });
@@ -241,12 +242,4 @@ function userOf(name: UserName): Promise<PermissionClient> {
 
 function nameOf({ service, verb, perInstance }: Contract): string {
   return `${service}.${perInstance === true ? '<instance>.' : ''}${verb}`;
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  const limit = Date.now() + 5_000;
-  while (!holds()) {
-    if (Date.now() > limit) throw new Error('the condition did not become true in time');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
 }

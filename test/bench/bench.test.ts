@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import { home, skein, SkeinCommand } from '../support/skein-command';
 
 const folder = join(home, '.skein', 'bench');
@@ -72,11 +73,7 @@ describe('skein bench store', () => {
       expect([folders(), processes()]).not.toEqual([[], []]);
       command.child.kill('SIGKILL');
       await command.finished;
-      const limit = performance.now() + 20_000;
-      while ((folders().length > 0 || processes().length > 0) && performance.now() < limit) {
-        await new Promise((resolve) => setTimeout(resolve, 50));
-      }
-      expect([folders(), processes()]).toEqual([[], []]);
+      await eventually(() => expect([folders(), processes()]).toEqual([[], []]));
     },
     timeoutMs,
   );

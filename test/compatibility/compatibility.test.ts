@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import { commandLines, interfaceOf } from './interface';
 import { RunningBuild, type Json } from './running-build';
 
@@ -118,9 +119,8 @@ describe('a program that uses plain JSON over NATS', () => {
       'endpoint.detached',
       'network.deleted',
     ];
-    while (!expected.every((name) => heard.includes(`skein.v1.event.${name}`))) {
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
+    const subjects = expected.map((name) => `skein.v1.event.${name}`);
+    await eventually(() => expect(heard).toEqual(expect.arrayContaining(subjects)));
     events.unsubscribe();
   }, 60_000);
 

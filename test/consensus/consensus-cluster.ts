@@ -16,12 +16,12 @@ import {
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
 import { StoreClient } from '@skein/store-client';
+import { eventually } from '@skein/waiting';
 import { builtProgram } from '../support/built-program';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { Links } from './links';
 import { ReplicaDisk } from './replica-disk';
 import { ReplicaProcess, type Ended } from './replica-process';
-import { wait } from './waiting';
 
 export const replicaIds = ['r1', 'r2', 'r3'] as const;
 export const clusterId = 'test';
@@ -161,17 +161,10 @@ export class ConsensusCluster {
 
   /** Waits for a current leader other than this one. */
   async leaderOtherThan(id: string | null, limitMs = 10_000): Promise<ClusterStatus> {
-    for (const limit = performance.now() + limitMs; ;) {
-      const answer = await this.messenger
-        .request(clusterStatusContract, {}, { timeoutMs: 500 })
-        .catch(() => null);
-      if (answer !== null && answer.role === 'leader' && answer.replicaId !== id) return answer;
-      if (performance.now() > limit)
-        throw new Error(
-          id === null ? 'there is no leader' : `no replica except ${id} became the leader`,
-        );
-      await wait(5);
-    }
+    return eventually(async () => {
+      const answer = await this.messenger.request(clusterStatusContract, {}, { timeoutMs: 500 });
+      return answer.role === 'leader' && answer.replicaId !== id && answer;
+    }, limitMs);
   }
 
   /** Transfers leadership to this replica; resolves when the transfer has succeeded or failed. */
@@ -182,16 +175,11 @@ export class ConsensusCluster {
   /** Repeats the change while the leader answers that it is not possible yet. */
   async changeMembers(change: RequestOf<typeof changeMembersContract>): Promise<void> {
     const waiting = new Set(['learner_behind', 'term_not_opened', 'change_in_progress']);
-    for (const limit = performance.now() + 15_000; ;) {
-      try {
-        await this.messenger.request(changeMembersContract, change, { retryUnavailable: true });
-        return;
-      } catch (thrown) {
-        const { code } = SkeinError.from(thrown);
-        if (!waiting.has(code) || performance.now() > limit) throw thrown;
-        await wait(100);
-      }
-    }
+    await eventually(
+      () => this.messenger.request(changeMembersContract, change, { retryUnavailable: true }),
+      15_000,
+      (thrown) => !waiting.has(SkeinError.from(thrown).code),
+    );
   }
 
   /** Whether these replicas have exactly the same state. */

@@ -7,6 +7,7 @@ import { statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { leaderChangedEvent, putContract, transferLeadershipContract } from '@skein/contracts';
 import { Activation, type RevisionEvents, type StoreClient } from '@skein/store-client';
+import { eventually } from '@skein/waiting';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 
 let cluster: ConsensusCluster;
@@ -26,14 +27,6 @@ async function replaceLeader(): Promise<string> {
   expect(successor.replicaId).not.toBe(replicaId);
   await cluster.startReplica(replicaId);
   return successor.replicaId;
-}
-
-async function eventually(holds: () => boolean | Promise<boolean>): Promise<void> {
-  const limit = performance.now() + 8_000;
-  while (!(await holds())) {
-    if (performance.now() > limit) throw new Error('the condition did not become true in time');
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
 }
 
 describe('store', () => {
@@ -82,7 +75,7 @@ describe('store', () => {
       await store.keepAlive(lease);
     }
     expect(await store.get('lease/a')).toMatchObject({ lease });
-    await eventually(async () => (await store.get('lease/a')) === undefined);
+    await eventually(async () => expect(await store.get('lease/a')).toBeUndefined());
     await expect(store.keepAlive(lease)).rejects.toMatchObject({ code: 'lease_not_found' });
   });
 });
@@ -98,7 +91,7 @@ describe('leadership', () => {
     const reply = await cluster.messenger.request(transferLeadershipContract, { to });
     expect(reply).toMatchObject({ from: replicaId, to });
     expect(reply.term).toBeGreaterThan(term);
-    await eventually(() => heard.includes(to));
+    await eventually(() => expect(heard).toContain(to));
     events.unsubscribe();
     expect(await cluster.leader()).toMatchObject({ replicaId: to });
   });
@@ -135,7 +128,7 @@ describe('watch', () => {
     await replaceLeader();
     isWriting = false;
     await writing;
-    await eventually(() => seen.length >= written.length);
+    await eventually(() => expect(seen.length).toBeGreaterThanOrEqual(written.length));
     watch.close();
     expect(seen.map(({ revision }) => revision)).toEqual(written);
     const values = seen.flatMap(({ events }) => events.map(({ kv }) => kv.value));
@@ -146,7 +139,7 @@ describe('watch', () => {
       fromRevision: written[2] ?? 0,
       onEvents: (revisions) => replay.push(...revisions.map(({ revision }) => revision)),
     });
-    await eventually(() => replay.length >= written.length - 2);
+    await eventually(() => expect(replay.length).toBeGreaterThanOrEqual(written.length - 2));
     again.close();
     expect(replay).toEqual(written.slice(2));
   }, 30_000);
@@ -171,7 +164,7 @@ describe('a revision larger than a message', () => {
     for (let n = 0; n < 3; n += 1) await store.put({ key: `large/${n}`, value: 'x'.repeat(size) });
     const { replicaId, term } = await cluster.leader();
     expect(await store.delete({ key: 'large/', prefix: true })).toMatchObject({ deleted: 3 });
-    await eventually(() => seen.length >= 6);
+    await eventually(() => expect(seen.length).toBeGreaterThanOrEqual(6));
     watch.close();
     expect(seen.slice(3)).toEqual([0, 1, 2].map((n) => `delete large/${n} ${size}`));
     expect(await cluster.leader()).toMatchObject({ replicaId, term });
@@ -221,7 +214,7 @@ describe('durability', () => {
         );
       }
     });
-    await eventually(() => acknowledged.size > 200);
+    await eventually(() => expect(acknowledged.size).toBeGreaterThan(200));
     await Promise.all(replicaIds.map((id) => cluster.kill(id)));
     isWriting = false;
     await Promise.all(writers);

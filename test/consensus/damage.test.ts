@@ -5,6 +5,7 @@ import { rmSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
 import { recoverContract, replicaRepairedEvent, type ClusterStatus } from '@skein/contracts';
 import type { StoreClient } from '@skein/store-client';
+import { eventually } from '@skein/waiting';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 import {
   damageEntry,
@@ -14,7 +15,7 @@ import {
   flipBits,
   removeDatabase,
 } from './damage';
-import { eventually, wait } from './waiting';
+import { wait } from './waiting';
 
 const often = Number(process.env['SKEIN_ENDURANCE_S'] ?? 0) > 0;
 const damages: readonly (readonly [string, (directory: string) => void])[] = [
@@ -71,7 +72,7 @@ async function follower(): Promise<string> {
 
 /** Waits until the replica has recovered and has exactly the leader's state. */
 async function isWhole(id: string): Promise<void> {
-  await eventually(async () => !(await statusOf(id)).isRecovering, 10_000, 'the end of recovery');
+  await eventually(async () => !(await statusOf(id)).isRecovering);
   await eventually(async () => cluster.areEqual([id, (await cluster.leader()).replicaId]));
 }
 
@@ -102,7 +103,7 @@ describe('a replica', () => {
       expect(repair?.reason).toMatch(/./);
       expect(cluster.process(victim).output).toContain('the log is damaged');
       expect(cluster.process(victim).output).toContain('the log is complete again');
-      await eventually(() => repaired.slice(before).includes(victim));
+      await eventually(() => expect(repaired.slice(before)).toContain(victim));
       await nothingIsLost();
     },
     60_000,

@@ -3,11 +3,12 @@
 
 import { afterEach, expect, it } from '@jest/globals';
 import type { StoreClient } from '@skein/store-client';
+import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 import { printFigures } from './figures';
 import { whyNoDisks } from './replica-disk';
-import { eventually, wait } from './waiting';
+import { wait } from './waiting';
 
 const stallMs = 3_000;
 const stalls = Number(process.env['SKEIN_ENDURANCE_S'] ?? 0) > 0 ? 20 : 1;
@@ -89,18 +90,22 @@ describeWherePossible(await whyNoDisks(), 'the disk of a replica', () => {
           const newLeaderMs = performance.now() - frozenAt;
           // Each of the writers may still get one answer from before the stall.
           const next = writing.acknowledged.length + writers;
-          await eventually(() => writing.acknowledged.length > next);
+          await eventually(() => expect(writing.acknowledged.length).toBeGreaterThan(next));
           figures.push({
             newLeaderMs,
             firstWriteMs: (writing.acknowledged[next]?.at ?? NaN) - frozenAt,
           });
-          await eventually(async () => (await running.status('r1')).role !== 'leader');
+          await eventually(async () =>
+            expect((await running.status('r1')).role).not.toBe('leader'),
+          );
           await wait(Math.max(0, stallMs - (performance.now() - frozenAt)));
         } finally {
           await thaw();
         }
         const { lastIndex } = await running.leader();
-        await eventually(async () => (await running.status('r1')).commitIndex >= lastIndex);
+        await eventually(async () =>
+          expect((await running.status('r1')).commitIndex).toBeGreaterThanOrEqual(lastIndex),
+        );
       }
       await writing.stop();
       const worst = (name: string) =>
@@ -129,14 +134,16 @@ describeWherePossible(await whyNoDisks(), 'the disk of a replica', () => {
     expect(replica.output).toContain('"disk_full"');
     expect(replica.output).toContain('Free some space');
     const before = writing.acknowledged.length;
-    await eventually(() => writing.acknowledged.length > before + 50);
+    await eventually(() => expect(writing.acknowledged.length).toBeGreaterThan(before + 50));
     const again = await running.failingReplica('r2');
     expect(again).toContain('"disk_full"');
     await running.disk('r2').inside('rm "$0/ballast"');
     await running.startReplica('r2');
     await writing.stop();
     const { lastIndex } = await running.leader();
-    await eventually(async () => (await running.status('r2')).appliedIndex >= lastIndex);
+    await eventually(async () =>
+      expect((await running.status('r2')).appliedIndex).toBeGreaterThanOrEqual(lastIndex),
+    );
     // With the recovered replica, the two remaining ones are a quorum.
     await running.kill(replicaIds.find((id) => id !== 'r2') ?? '');
     expect(await writing.lost(store)).toEqual([]);

@@ -8,9 +8,10 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { rotateKeyContract, unlockContract, type RequestOf } from '@skein/contracts';
 import type { StoreClient } from '@skein/store-client';
+import { eventually } from '@skein/waiting';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 import { lostWrites } from './judge';
-import { eventually, wait } from './waiting';
+import { wait } from './waiting';
 import { Workload } from './workload';
 
 const plain = 'r3';
@@ -56,7 +57,9 @@ describe('an encrypted log', () => {
     await store.put({ key, value });
     for (let n = 0; n < 250; n += 1) await store.put({ key: `${key}/${n % 7}`, value });
     for (const id of replicaIds) {
-      await eventually(async () => ((await cluster.status(id)).snapshotIndex ?? 0) > 0);
+      await eventually(async () =>
+        expect((await cluster.status(id)).snapshotIndex ?? 0).toBeGreaterThan(0),
+      );
     }
     expect(readable(plain, secrets)).toEqual([...secrets]);
     for (const id of sealed) expect(readable(id, secrets)).toEqual([]);

@@ -2,6 +2,7 @@
 // valid, and acknowledged writes are stored. SKEIN_ENDURANCE_S sets the duration in seconds; the default is short.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import {
   checkAnswers,
   checkLeases,
@@ -17,7 +18,7 @@ import type { Recorded } from './history';
 import { everything, watchesCaughtUp } from './judge';
 import { CommittedLog } from './replica-log';
 import { replay, type Replay } from './replay';
-import { eventually, wait } from './waiting';
+import { wait } from './waiting';
 import { Workload } from './workload';
 
 const seconds = Number(process.env['SKEIN_ENDURANCE_S'] ?? 8);
@@ -73,16 +74,12 @@ async function written(): Promise<void> {
   const { operations, end } = workload.recorder;
   const isNewWrite = ({ call, once, ending }: Recorded): boolean =>
     call >= end && once !== null && ending.kind === 'answered';
-  await eventually(() => operations.some(isNewWrite), 30_000, 'a write with two of three replicas');
+  await eventually(() => operations.some(isNewWrite));
 }
 
 async function leasesExpired(): Promise<void> {
   const store = await cluster.client();
-  await eventually(
-    async () => (await store.leases()).leases.length === 0,
-    10_000,
-    'the end of the last lease',
-  );
+  await eventually(async () => expect((await store.leases()).leases).toHaveLength(0));
 }
 
 function printResults(log: CommittedLog): void {

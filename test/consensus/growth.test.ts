@@ -5,10 +5,11 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
 import { logFileName } from '@skein/raft-sqlite';
+import { eventually } from '@skein/waiting';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 import { printFigures } from './figures';
 import { lostWrites } from './judge';
-import { eventually, wait } from './waiting';
+import { wait } from './waiting';
 import { Workload } from './workload';
 
 const mebi = 1024 * 1024;
@@ -65,23 +66,18 @@ describe('a follower that was down while the log was compacted', () => {
     const { lastIndex } = await cluster.status(away);
     await cluster.kill(away);
     await eventually(
-      async () => (await firstIndexOf(leader)) > lastIndex + 1,
+      async () => expect(await firstIndexOf(leader)).toBeGreaterThan(lastIndex + 1),
       15_000,
-      'the compaction of the log',
     );
     await cluster.startReplica(away);
     await eventually(() =>
-      cluster.process(away).output.includes('installed a snapshot from the leader'),
+      expect(cluster.process(away).output).toContain('installed a snapshot from the leader'),
     );
     await wait(500);
     await load.stop();
     // When a remaining lease expires, it deletes its keys in a new revision.
     const store = await cluster.client();
-    await eventually(
-      async () => (await store.leases()).leases.length === 0,
-      15_000,
-      'the end of the last lease',
-    );
+    await eventually(async () => expect((await store.leases()).leases).toHaveLength(0), 15_000);
     await eventually(() => cluster.areEqual(replicaIds));
     const before = await cluster.leader();
     await cluster.killAll();

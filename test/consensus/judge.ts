@@ -1,6 +1,7 @@
 // Runs all checks on a run: stops the cluster, reads the committed log from the disks, and compares every answer, event and lease with it.
 
 import type { KeyValue } from '@skein/store';
+import { eventually } from '@skein/waiting';
 import {
   checkAnswers,
   checkLeases,
@@ -12,7 +13,6 @@ import {
 import type { ConsensusCluster } from './consensus-cluster';
 import type { CommittedLog } from './replica-log';
 import { replay } from './replay';
-import { eventually } from './waiting';
 import type { Workload } from './workload';
 
 /** Waits until every watch has received all writes. Clients must have stopped. */
@@ -23,7 +23,7 @@ export async function watchesCaughtUp(
   const store = await cluster.client();
   const { revision } = await store.put({ key: 'end', value: 'of the run' });
   const reached = () => watched.every(({ through }) => through >= revision);
-  await eventually(reached, 10_000, 'the last revision at every watch');
+  await eventually(reached);
 }
 
 /** Returns the first few faults of a run. Kills every replica; `log` may already contain earlier entries. */

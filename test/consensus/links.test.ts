@@ -6,8 +6,8 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import { Links } from './links';
-import { eventually } from './waiting';
 
 let folder: string;
 let server: Server;
@@ -41,7 +41,7 @@ it('forwards each byte once, whether the link was cut or not', async () => {
   const say = async (text: string): Promise<void> => {
     const expected = heard + text;
     socket.write(text);
-    await eventually(() => answered.length >= expected.length);
+    await eventually(() => expect(answered.length).toBeGreaterThanOrEqual(expected.length));
     expect([heard, answered]).toEqual([expected, expected]);
   };
   await say('first ');

@@ -5,8 +5,9 @@ import { rmSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { replicaRepairedEvent } from '@skein/contracts';
 import type { StoreClient } from '@skein/store-client';
+import { eventually } from '@skein/waiting';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
-import { eventually, wait } from './waiting';
+import { wait } from './waiting';
 
 /** Much longer than an election, and longer than an empty replica waits for answers. */
 const noLeaderMs = 3_500;
@@ -52,7 +53,7 @@ async function nothingIsLost(): Promise<void> {
 
 async function isWhole(id: string): Promise<void> {
   const holds = async () => (await cluster.status(id)).isRecovering === false;
-  await eventually(holds, 10_000, 'the end of recovery');
+  await eventually(holds);
   await eventually(async () => cluster.areEqual([id, (await cluster.leader()).replicaId]));
 }
 
@@ -73,12 +74,12 @@ describe('a replica that has lost its data directory', () => {
     await write(5);
     const before = repaired.length;
     await cluster.startReplica(victim);
-    await eventually(async () => (await cluster.status(victim)).repair !== undefined);
+    await eventually(async () => expect((await cluster.status(victim)).repair).toBeDefined());
     expect((await cluster.status(victim)).repair?.reason).toContain(lossReason);
     await isWhole(victim);
     const process = cluster.process(victim);
     expect(process.output).toContain(lossReason);
-    await eventually(() => process.output.includes('the log is complete again'));
+    await eventually(() => expect(process.output).toContain('the log is complete again'));
     await eventually(() => repaired.slice(before).some((reason) => reason?.includes(lossReason)));
     await nothingIsLost();
   }, 60_000);
@@ -106,7 +107,7 @@ describe('a replica that has lost its data directory', () => {
     removeDirectory(victim);
     // The leader can't complete the recovery alone, since the third voter has not answered.
     await cluster.startReplica(victim);
-    await eventually(async () => (await cluster.status(victim)).isRecovering === true);
+    await eventually(async () => expect((await cluster.status(victim)).isRecovering).toBe(true));
     await cluster.kill(leader);
     await cluster.kill(victim);
     cluster.links.set(lagging, 'whole', true);
@@ -131,7 +132,7 @@ describe('a new cluster', () => {
     await startEmpty(replicaIds);
     await Promise.all(
       replicaIds.map((id) =>
-        eventually(() => cluster.process(id).output.includes('starting a new cluster')),
+        eventually(() => expect(cluster.process(id).output).toContain('starting a new cluster')),
       ),
     );
     for (const id of replicaIds) {

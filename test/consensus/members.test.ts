@@ -3,10 +3,10 @@
 
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { transactionContract } from '@skein/contracts';
+import { eventually } from '@skein/waiting';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 import { judge, lostWrites } from './judge';
 import { CommittedLog } from './replica-log';
-import { eventually } from './waiting';
 import { Workload } from './workload';
 
 let cluster: ConsensusCluster | undefined;
@@ -44,14 +44,17 @@ describe('replacing every manager under load', () => {
     const log = new CommittedLog();
     const load = await startLoad(running);
     const newIds = replicaIds.map((id) => `new-${id}`);
-    await eventually(async () => ((await running.leader()).firstIndex ?? 0) > 1, 15_000);
+    await eventually(
+      async () => expect((await running.leader()).firstIndex ?? 0).toBeGreaterThan(1),
+      15_000,
+    );
     for (const [n, old] of replicaIds.entries()) {
       const id = newIds[n] ?? '';
       await running.startReplica(id, { SKEIN_JOIN: 'true', SKEIN_VOTERS: '' });
       await running.changeMembers({ id, action: 'add' });
       await running.changeMembers({ id, action: 'promote' });
       await running.changeMembers({ id: old, action: 'remove' });
-      await eventually(() => running.process(old).output.includes('no longer a member'));
+      await eventually(() => expect(running.process(old).output).toContain('no longer a member'));
       await running.kill(old);
       await log.gather(running, old);
     }
@@ -90,9 +93,9 @@ describe('two releases in one cluster', () => {
       await expect(askNested()).rejects.toMatchObject({ code: 'version_unsupported' });
       await running.terminate(id);
       await running.startReplica(id, newer);
-      await eventually(async () => (await running.status(id)).leaderId !== null);
+      await eventually(async () => expect((await running.status(id)).leaderId).not.toBe(null));
     }
-    await eventually(async () => (await running.leader()).protocolVersion === 2);
+    await eventually(async () => expect((await running.leader()).protocolVersion).toBe(2));
     expect(await askNested()).toMatchObject({ succeeded: true });
     await load.stop();
     expect(load.recorder.operations.filter(isFailure).slice(0, 3)).toEqual([]);

@@ -4,9 +4,10 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
 import { keepAliveContract, putContract, rangeContract, type Contract } from '@skein/contracts';
 import type { StoreClient } from '@skein/store-client';
+import { eventually } from '@skein/waiting';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 import { RawAsking, type RawAnswer } from './raw-asking';
-import { eventually, wait } from './waiting';
+import { wait } from './waiting';
 
 const rounds = Number(process.env['SKEIN_ENDURANCE_S'] ?? 0) > 0 ? 20 : 2;
 /** Consistency levels at which a read must never return outdated data. */
@@ -51,7 +52,7 @@ async function askWhileItWakes(old: string, ask: () => Promise<RawAnswer[]>) {
 }
 
 async function followed(old: string): Promise<void> {
-  await eventually(async () => (await cluster.status(old)).role === 'follower');
+  await eventually(async () => expect((await cluster.status(old)).role).toBe('follower'));
 }
 
 const asking = (contract: Contract, body: unknown) => () =>

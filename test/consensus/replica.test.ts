@@ -14,6 +14,7 @@ import {
 } from '@skein/contracts';
 import { Store } from '@skein/store';
 import type { StoreClient } from '@skein/store-client';
+import { eventually } from '@skein/waiting';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 
 let cluster: ConsensusCluster;
@@ -26,19 +27,6 @@ beforeAll(async () => {
   store = await cluster.client();
 }, 180_000);
 afterAll(() => cluster?.stop(), 20_000);
-
-async function eventually(holds: () => boolean | Promise<boolean>, limitMs = 10_000) {
-  const limit = performance.now() + limitMs;
-  for (;;) {
-    try {
-      if (await holds()) return;
-    } catch (thrown) {
-      if (performance.now() > limit) throw thrown;
-    }
-    if (performance.now() > limit) throw new Error('the condition did not become true in time');
-    await new Promise((resolve) => setTimeout(resolve, 25));
-  }
-}
 
 async function write(count: number, prefix: string): Promise<void> {
   for (let n = 0; n < count; n += 1) await store.put({ key: `${prefix}/${n}`, value: String(n) });
@@ -77,7 +65,9 @@ describe('snapshots', () => {
     const id = await follower();
     await cluster.kill(id);
     await write(350, 'missed');
-    await eventually(async () => ((await cluster.leader()).firstIndex ?? 0) > 350);
+    await eventually(async () =>
+      expect((await cluster.leader()).firstIndex ?? 0).toBeGreaterThan(350),
+    );
     await cluster.startReplica(id);
     await agree(replicaIds);
     expect(cluster.process(id).output).toContain('installed a snapshot from the leader');
@@ -155,7 +145,7 @@ describe('members', () => {
 
   it('join with an empty directory, can be promoted after they have caught up, and can be removed', async () => {
     await cluster.startReplica('r4', { SKEIN_VOTERS: '', SKEIN_JOIN: '1' });
-    await eventually(async () => (await cluster.status('r4')).lastIndex === 0);
+    await eventually(async () => expect((await cluster.status('r4')).lastIndex).toBe(0));
     expect(await cluster.status('r4')).toMatchObject({ lastIndex: 0, leaderId: null });
     const added = await change('r4', 'add');
     expect(added.configuration).toMatchObject({ voters: [...replicaIds], learners: ['r4'] });
@@ -163,11 +153,11 @@ describe('members', () => {
     const promoted = await change('r4', 'promote');
     expect(promoted.configuration).toMatchObject({ voters: [...replicaIds, 'r4'], learners: [] });
     await cluster.transfer('r4');
-    await eventually(async () => (await cluster.leader()).replicaId === 'r4');
+    await eventually(async () => expect((await cluster.leader()).replicaId).toBe('r4'));
     await store.put({ key: 'from', value: 'r4' });
     await change('r4', 'remove');
-    await eventually(async () => (await cluster.leader()).replicaId !== 'r4');
-    await eventually(() => cluster.process('r4').output.includes('no longer a member'));
+    await eventually(async () => expect((await cluster.leader()).replicaId).not.toBe('r4'));
+    await eventually(() => expect(cluster.process('r4').output).toContain('no longer a member'));
     const { term } = await cluster.leader();
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     expect((await cluster.leader()).term).toBe(term);
@@ -181,7 +171,7 @@ describe('a locked replica', () => {
     const key = randomBytes(32).toString('base64');
     const instance = 'r5';
     await cluster.startReplica(instance, env);
-    await eventually(async () => (await cluster.status(instance)).isLocked === true);
+    await eventually(async () => expect((await cluster.status(instance)).isLocked).toBe(true));
     const read = { key: 'a', consistency: 'stale' } as const;
     await expect(
       cluster.messenger.request(replicaRangeContract, read, { instance }),
@@ -194,7 +184,7 @@ describe('a locked replica', () => {
     await cluster.messenger.request(rotateKeyContract, turn, { instance });
     await cluster.kill(instance);
     await cluster.startReplica(instance, env);
-    await eventually(async () => (await cluster.status(instance)).isLocked === true);
+    await eventually(async () => expect((await cluster.status(instance)).isLocked).toBe(true));
     await expect(
       cluster.messenger.request(unlockContract, { key }, { instance }),
     ).rejects.toMatchObject({ code: 'wrong_key' });

@@ -2,11 +2,12 @@
 // and no request may fail apart from those that the client library repeats itself.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import { ConsensusCluster, replicaIds } from './consensus-cluster';
 import { printFigures } from './figures';
 import { judge } from './judge';
 import { CommittedLog } from './replica-log';
-import { eventually, wait } from './waiting';
+import { wait } from './waiting';
 import { Workload } from './workload';
 
 const turns = Number(process.env['SKEIN_ENDURANCE_S'] ?? 0) > 0 ? 5 : 1;
@@ -41,7 +42,7 @@ describe('a rolling restart under load', () => {
         await wait(400);
         ended.push(await cluster.terminate(id));
         await cluster.startReplica(id);
-        await eventually(async () => (await cluster.status(id)).leaderId !== null);
+        await eventually(async () => expect((await cluster.status(id)).leaderId).not.toBe(null));
       }
     }
     await wait(400);

@@ -1,7 +1,7 @@
 // The topology of applications with the names that Compose gives to containers. tools/pictures.mjs takes its screenshot for the docs.
 
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { eventually } from '../support/eventually';
+import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
@@ -70,10 +70,7 @@ describeWherePossible(
         .getByRole('combobox', { name: /^To/ })
         .selectOption({ label: 'shop-redis-1 · shop-back' });
       await page.getByText('The path is complete').waitFor();
-      await eventually(
-        () => inGraph(`cy.edges().every((edge) => edge.data('label') !== '')`),
-        30_000,
-      );
+      await eventually(() => inGraph(`cy.edges().every((edge) => edge.data('label') !== '')`));
       await browser.screenshot('page');
       const position = await inGraph<{ x: number; y: number }>(
         `cy.nodes('[label ^= "shop-nginx-1"]').renderedPosition()`,
@@ -91,7 +88,7 @@ describeWherePossible(
           project,
           services.flatMap((name) => containers(project, name, [3, 4, 2])),
         );
-      await eventually(async () => (await names()).length === 6 + 3 * 3 * services.length, 30_000);
+      await eventually(async () => expect(await names()).toHaveLength(6 + 3 * 3 * services.length));
       expect(await names()).toContain('warehouse-thumbnails ×4');
       const isReadable = `cy.nodes('.group').numericStyle('font-size') * cy.zoom() >= 10 && cy.elements().renderedBoundingBox().y2 <= cy.height()`;
       await eventually(() => inGraph(isReadable));

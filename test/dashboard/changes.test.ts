@@ -3,6 +3,7 @@
 
 import { afterAll, beforeAll, beforeEach, expect, it, jest } from '@jest/globals';
 import type { Locator } from 'playwright-core';
+import { eventually } from '@skein/waiting';
 import { startGateway, tokens, type GatewayProcess } from '../gateway/gateway-process';
 import { RegistryStack } from '../registry/registry-stack';
 import { describeWherePossible } from '../support/where-possible';
@@ -164,7 +165,7 @@ describeWherePossible(
           .click();
         await choose('Detach');
         await dialog().waitFor({ state: 'detached' });
-        await until(
+        await becomesTrue(
           `[...document.querySelectorAll('td button')].filter((each) => each.textContent.startsWith('Detach')).length === ${left - 1}`,
         );
       }
@@ -206,7 +207,7 @@ describeWherePossible(
         [360, 740],
       ] as const) {
         await page.setViewportSize({ width, height });
-        await until(`(() => {
+        await becomesTrue(`(() => {
         const cy = document.querySelector('.graph .canvas')?._cyreg?.cy;
         const box = cy?.elements().renderedBoundingBox();
         return cy?.nodes('.host').length === 2 && box.x1 >= 0 && box.y1 >= 0 && box.x2 <= cy.width() && box.y2 <= cy.height();
@@ -267,13 +268,8 @@ async function expectError(name: string, text: string | RegExp): Promise<void> {
 }
 
 /** Waits until an expression is true on the page. Playwright's own function is blocked by the page's security policy. */
-async function until(expression: string): Promise<void> {
-  for (let attemptsLeft = 400; attemptsLeft > 0; attemptsLeft -= 1) {
-    if (await browser.page.evaluate<boolean>(expression)) return;
-    await browser.page.waitForTimeout(50);
-  }
-  throw new Error(`timed out waiting for ${expression}`);
-}
+const becomesTrue = (expression: string): Promise<void> =>
+  eventually(async () => expect(await browser.page.evaluate(expression)).toBe(true));
 
 async function view(title: string): Promise<void> {
   const { page } = browser;

@@ -2,7 +2,7 @@
 // again.
 
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { eventually } from '../support/eventually';
+import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
@@ -64,12 +64,8 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
       page.evaluate<string[]>(
         `document.querySelector('.graph .canvas')._cyreg.cy.edges().map((edge) => edge.data('label'))`,
       );
-    const isRate = (label: string) => /^[1-9][0-9.]* k?bit.s$/.test(label);
-    for (let attemptsLeft = 300; !(await labels()).some(isRate); attemptsLeft -= 1) {
-      if (attemptsLeft === 0)
-        throw new Error(`no tunnel shows a rate: ${(await labels()).join(', ')}`);
-      await page.waitForTimeout(50);
-    }
+    const rate = expect.stringMatching(/^[1-9][0-9.]* k?bit.s$/);
+    await eventually(async () => expect(await labels()).toContainEqual(rate));
     // New endpoints appear without a reload.
     await stack.call('POST', '/v1/networks/db/endpoints', { host: 'h2', name: 'late' });
     await page.getByRole('row', { name: /^late db h2/ }).waitFor();
@@ -165,7 +161,7 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     await page.getByRole('searchbox').fill(' PG ');
     await page.getByRole('row', { name: /^x db h1/ }).waitFor();
     const labels = `document.querySelector('.graph .canvas')._cyreg.cy.nodes('.group').map((node) => node.data('label'))`;
-    await eventually(async () => (await page.evaluate<string[]>(labels)).includes('pg ×2'), 30_000);
+    await eventually(async () => expect(await page.evaluate<string[]>(labels)).toContain('pg ×2'));
   });
 
   it.each(['Topology', 'Services', 'Flows', 'Raft', 'Addresses', 'Hosts', 'Timeline'])(

@@ -2,6 +2,7 @@
 // responsive and accessible.
 
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import { tokens } from '../gateway/gateway-process';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
@@ -135,10 +136,8 @@ describeWherePossible(
 );
 
 async function expectSoon(isSo: (now: Seen) => boolean): Promise<void> {
-  for (let attemptsLeft = 100; ; attemptsLeft -= 1) {
+  await eventually(async () => {
     const now = await seen();
-    if (isSo(now)) return;
-    if (attemptsLeft === 0) throw new Error(`timed out with: ${JSON.stringify(now)}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+    if (!isSo(now)) throw new Error(`the page shows ${JSON.stringify(now)}`);
+  }, 5_000);
 }

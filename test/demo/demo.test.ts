@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { setTimeout as delay } from 'node:timers/promises';
+import { eventually } from '@skein/waiting';
 import { lacksEtcd } from '../support/etcd-cluster';
 import { machineSnapshot, type MachineSnapshot, NamespaceWatch } from '../support/machine-snapshot';
 import { home, skein, SkeinCommand } from '../support/skein-command';
@@ -23,10 +24,10 @@ beforeEach(() => {
 
 /** After the first process of a namespace has ended, the kernel needs a moment to end the others. */
 async function nothingIsLeft(): Promise<void> {
-  const left = () => machineSnapshot(home).processes.length + namespaces.leftOver().length;
-  for (let attempt = 0; attempt < 100 && left() > 0; attempt++) await delay(50);
-  expect(namespaces.leftOver()).toEqual([]);
-  expect(machineSnapshot(home)).toEqual(before);
+  await eventually(() => {
+    expect(namespaces.leftOver()).toEqual([]);
+    expect(machineSnapshot(home)).toEqual(before);
+  }, 5_000);
 }
 
 afterEach(async () => {

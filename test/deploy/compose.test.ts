@@ -2,8 +2,8 @@
 // killed, hosts are added, and nothing is left at the end.
 
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { until } from '@skein/chaos';
 import { lackingForEngines } from '@skein/docker-engines';
+import { eventually, lastingProblems } from '@skein/waiting';
 import { machineSnapshot, type MachineSnapshot } from '../support/machine-snapshot';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
@@ -50,7 +50,7 @@ describeWherePossible(lacking, 'docker-compose up', () => {
 
   it('starts all containers, which become healthy', async () => {
     await project.compose('up', '-d');
-    expect(await until(180_000, unhealthy)).toEqual([]);
+    await eventually(async () => expect(await unhealthy()).toEqual([]), 180_000);
     const services = (await project.containers()).map(({ service }) => service);
     expect(services.filter((name) => name === 'agent')).toHaveLength(3);
     expect(services).toHaveLength(15);
@@ -105,10 +105,10 @@ describeWherePossible(lacking, 'docker-compose up', () => {
     await attach(1, 'aa');
     await attach(2, 'bb');
     expect(await ping(1, 'aa', 'bb')).toContain(' 0% packet loss');
-    const matrix = until(60_000, async () => {
+    const matrix = lastingProblems(async () => {
       const { findings } = await json('doctor');
       return findings.filter(({ state }: { state: string }) => state !== 'ok');
-    });
+    }, 60_000);
     expect(await matrix).toEqual([]);
   });
 
@@ -121,7 +121,7 @@ describeWherePossible(lacking, 'docker-compose up', () => {
     expect(await ping(3, 'cc', 'aa')).toContain(' 0% packet loss');
     // Creates no new keys. A fourth host joins with the token of the first ones.
     await project.compose('up', '-d', '--scale', 'agent=4');
-    expect(await until(180_000, unhealthy)).toEqual([]);
+    await eventually(async () => expect(await unhealthy()).toEqual([]), 180_000);
     const { hosts } = await json('host', 'list');
     const up = hosts.filter(({ state }: { state: string }) => state === 'up');
     expect(up.map(({ name }: { name: string }) => name).sort()).toEqual([

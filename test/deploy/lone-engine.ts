@@ -15,7 +15,7 @@ import {
   Watchdog,
 } from '@skein/local-cluster';
 import { DockerClient } from '@skein/docker-engines';
-import { until } from '@skein/chaos';
+import { lastingProblems } from '@skein/waiting';
 
 const host = 'lone';
 /** Exits when its standard input is closed, which ends all other processes in the namespaces. */
@@ -47,7 +47,10 @@ export class LoneEngine {
     );
     janitor.letGo();
     const { socket } = enginePaths(folder, host);
-    const silent = await until(60_000, async () => ((await engineAnswers(socket)) ? [] : [socket]));
+    const silent = await lastingProblems(
+      async () => ((await engineAnswers(socket)) ? [] : [socket]),
+      60_000,
+    );
     const started = new LoneEngine(folder, new DockerClient(socket), world);
     if (silent.length === 0) return started;
     await started.stop();

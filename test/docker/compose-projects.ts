@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { imageName, type DockerAnswer } from '@skein/docker-engines';
+import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 import { hostIds, type DockerStack, type HostId } from './docker-stack';
-import { soon } from './runtime-steps';
 
 const timeoutMs = 180_000;
 const machines = (process.env['PATH'] ?? '').split(':').map((dir) => join(dir, 'docker-compose'));
@@ -35,7 +35,7 @@ export function describeComposeProjects(stack: () => DockerStack): void {
     answers.flatMap(({ code, stderr }) => (code === 0 && !/warn/i.test(stderr) ? [] : [stderr]));
   const networkOf = (name: string) => stack().stack.call('GET', `/v1/networks/${name}`);
   const isDeleted = (name: string) =>
-    soon(async () => expect((await networkOf(name)).status).toBe(404), 60_000);
+    eventually(async () => expect((await networkOf(name)).status).toBe(404), 60_000);
   const unreached = async (host: HostId, name: string) =>
     stack().unreached(host, await stack().engines[host].run('ps', '-ql'), name);
 
@@ -84,9 +84,13 @@ export function describeComposeProjects(stack: () => DockerStack): void {
         expect((await other.up('h3')).stderr).toContain('has mtu 1300, not 1400');
         const downs = [first.run('h1', 'down'), first.run('h2', 'down')];
         expect(faultsOf(await Promise.all(downs))).toEqual([]);
-        await soon(async () => expect((await networkOf('yard-default')).body.mtu).not.toBe(1300));
+        await eventually(async () =>
+          expect((await networkOf('yard-default')).body.mtu).not.toBe(1300),
+        );
         expect(faultsOf([await other.up('h3')])).toEqual([]);
-        await soon(async () => expect(await stack().addresses('yard-default')).toHaveLength(1));
+        await eventually(async () =>
+          expect(await stack().addresses('yard-default')).toHaveLength(1),
+        );
         expect(faultsOf([await other.run('h3', 'down')])).toEqual([]);
         await isDeleted('yard-default');
       },

@@ -7,9 +7,9 @@ import { expect } from '@jest/globals';
 import { enginePaths } from '@skein/local-cluster';
 import { imageName, type Podman } from '@skein/docker-engines';
 import { resolverAddress } from '@skein/names';
+import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import { hostIds, type DockerStack, type HostId } from './docker-stack';
-import { soon } from './runtime-steps';
 import { output } from './runtimes';
 
 /** Survives SIGHUP and SIGTERM, like a server that reloads and that finishes its requests. */
@@ -50,7 +50,7 @@ async function expectAnswer(
     expect(stdout).toMatch(/^Server:/);
     return (stdout.match(/(?<=^Address: ).*$/gm) ?? []).toSorted();
   };
-  await soon(async () => {
+  await eventually(async () => {
     const answers = await Promise.all(hostIds.map(answerOn));
     expect({ [name]: answers }).toEqual({ [name]: hostIds.map(() => addresses.toSorted()) });
   });
@@ -62,7 +62,7 @@ function expectBackends(
   service: string,
   reasons: Readonly<Record<string, string>>,
 ): Promise<void> {
-  return soon(async () => {
+  return eventually(async () => {
     const { body } = await stack.call('GET', `/v1/networks/web/services/${service}`);
     const backends: { name: string; state: string; reason?: string }[] = body.backends;
     const found = backends.map(({ name, state, reason }) => [name, reason ?? state]);
@@ -140,7 +140,7 @@ export async function followContainer(docker: DockerStack): Promise<void> {
   await expectAnswer(docker, 'site', [old, next]);
   await h1.run('rm', '-f', 'site');
   await expectAnswer(docker, 'site', [next]);
-  await soon(async () => {
+  await eventually(async () => {
     const { body } = await docker.stack.call('GET', '/v1/networks/web/endpoints/site');
     expect(body).toMatchObject({ name: 'site', host: 'h2' });
   });
@@ -169,7 +169,7 @@ export async function leaveOutTasks(docker: DockerStack): Promise<void> {
   ];
   await h1.run(...create, ...options, imageName, ...server);
   let task = '';
-  await soon(async () => {
+  await eventually(async () => {
     task = await h1.run('ps', '--format', '{{.Names}}', '--filter', 'name=slow');
     expect(task).not.toBe('');
   });
@@ -220,7 +220,7 @@ export async function goWithoutIpv6(docker: DockerStack, podman: Podman): Promis
     output(podman.start('v4-podman', options)),
   ]);
   for (const name of ['v4-docker', 'v4-podman']) {
-    await soon(async () => {
+    await eventually(async () => {
       const { body } = await stack.call('GET', `/v1/networks/with6/endpoints/${name}`);
       expect(body).toMatchObject({ isIpv6Disabled: true });
       expect(body.faults).toBeUndefined();
@@ -248,7 +248,9 @@ export async function enrolDespiteLabels(docker: DockerStack): Promise<void> {
   }
   await docker.network('after-big', '10.88.0.0/24');
   for (const name of names) {
-    await soon(() => docker.engines.h1.run('network', 'inspect', '--format', '{{.Name}}', name));
+    await eventually(() =>
+      docker.engines.h1.run('network', 'inspect', '--format', '{{.Name}}', name),
+    );
     await docker.stack.call('DELETE', `/v1/networks/${name}`);
   }
 }

@@ -3,7 +3,6 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { until } from '@skein/chaos';
 import {
   DockerClient,
   imageName,
@@ -12,6 +11,7 @@ import {
   type DockerAnswer,
 } from '@skein/docker-engines';
 import { enginePaths, hierarchies, type StartOptions } from '@skein/local-cluster';
+import { lastingProblems } from '@skein/waiting';
 import { Stack } from '../support/stack';
 
 export const hostIds = ['h1', 'h2', 'h3'] as const;
@@ -69,10 +69,10 @@ export class DockerStack {
   }
 
   async hasObjects(name: string): Promise<void> {
-    const missing = await until(60_000, async () => {
+    const missing = await lastingProblems(async () => {
       const looks = hostIds.map((host) => this.engines[host].try('network', 'inspect', name));
       return (await Promise.all(looks)).flatMap(({ code, stderr }) => (code === 0 ? [] : [stderr]));
-    });
+    }, 60_000);
     if (missing.length > 0) throw new Error(missing.join('; '));
   }
 
@@ -99,11 +99,11 @@ export class DockerStack {
 
   /** Pings the address until it answers; otherwise returns the output of the last attempt. */
   unreached(host: HostId, name: string, address: string): Promise<readonly string[]> {
-    return until(settleMs, async () => {
+    return lastingProblems(async () => {
       const args = ['exec', name, 'ping', '-c', '1', '-W', '1', address];
       const { code, stdout, stderr } = await this.engines[host].try(...args);
       return code === 0 ? [] : [`${name}@${host} to ${address}: ${stdout}${stderr}`];
-    });
+    }, settleMs);
   }
 
   async endpoints(network: string): Promise<readonly EndpointAnswer[]> {

@@ -2,8 +2,8 @@
 
 import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { until } from '@skein/chaos';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { eventually } from '@skein/waiting';
 import { machineSnapshot, type MachineSnapshot } from '../support/machine-snapshot';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
@@ -44,8 +44,9 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
     const groups = await docker.controlGroups();
     expect(groups).not.toEqual([]);
     await docker.stop();
-    expect(await until(10_000, async () => groups.filter((group) => existsSync(group)))).toEqual(
-      [],
+    await eventually(
+      async () => expect(groups.filter((group) => existsSync(group))).toEqual([]),
+      10_000,
     );
     expect(machineSnapshot(home)).toEqual(before);
   }, 60_000);
@@ -55,8 +56,9 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
     await docker.engines.h2.run('run', '-d', imageName, 'sleep', '1000');
     const groups = await docker.controlGroups();
     process.kill(docker.stack.cluster.record.supervisor.pid, 'SIGKILL');
-    expect(await until(10_000, async () => groups.filter((group) => existsSync(group)))).toEqual(
-      [],
+    await eventually(
+      async () => expect(groups.filter((group) => existsSync(group))).toEqual([]),
+      10_000,
     );
     await docker.stop();
     expect(machineSnapshot(home)).toEqual(before);
@@ -69,8 +71,9 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
     const groups = await docker.controlGroups();
     process.kill(docker.stack.cluster.record.supervisor.pid, 'SIGKILL');
     await docker.stop();
-    expect(await until(10_000, async () => groups.filter((group) => existsSync(group)))).toEqual(
-      [],
+    await eventually(
+      async () => expect(groups.filter((group) => existsSync(group))).toEqual([]),
+      10_000,
     );
     expect(machineSnapshot(home)).toEqual(before);
   }, 120_000);

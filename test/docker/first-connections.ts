@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs';
 import { expect } from '@jest/globals';
 import { imageName, type Podman } from '@skein/docker-engines';
 import { enginePaths } from '@skein/local-cluster';
+import { eventually } from '@skein/waiting';
 import type { DockerStack } from './docker-stack';
-import { soon } from './runtime-steps';
 import { output } from './runtimes';
 import { networkForServices } from './swarm-stack';
 
@@ -34,7 +34,7 @@ export async function connectAtStart(docker: DockerStack, podman: Podman): Promi
   const { podmanSocket } = enginePaths(stack.cluster.record.dataDir, 'h2');
   // It ends with the cluster.
   if (!existsSync(podmanSocket)) podman.serveApi(podmanSocket).catch(() => undefined);
-  await soon(async () => expect(existsSync(podmanSocket)).toBe(true));
+  await eventually(async () => expect(existsSync(podmanSocket)).toBe(true));
 
   const run = (...labels: string[]) => ['run', '--rm', '--network=ruled', ...labels];
   const ofDocker = (...labels: string[]) => engines.h2.run(...run(...labels), imageName, ...client);
@@ -57,7 +57,7 @@ export async function connectAtStart(docker: DockerStack, podman: Podman): Promi
   ];
   await engines.h1.run(...create, ...service, imageName, ...client);
   const state = () => engines.h1.run('service', 'ps', '--format={{.CurrentState}}', 'ruled-task');
-  await soon(async () => expect(await state()).toMatch(/^(Complete|Failed)/));
+  await eventually(async () => expect(await state()).toMatch(/^(Complete|Failed)/));
   expect(await state()).toMatch(/^Complete/);
   await engines.h1.run('service', 'rm', 'ruled-task');
   await engines.h1.run('rm', '--force', 'ruled-db');

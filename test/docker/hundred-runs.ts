@@ -1,7 +1,7 @@
 // Runs a hundred containers on three engines while programs are killed, then compares the running containers with the endpoints of the
 // cluster and checks that they reach each other.
 
-import { until } from '@skein/chaos';
+import { lastingProblems } from '@skein/waiting';
 import { type DockerStack, hostIds, type HostId } from './docker-stack';
 
 const lanesOfEach = 2;
@@ -73,7 +73,7 @@ export function endpointDifferences(
   network: string,
   failed: ReadonlySet<string>,
 ): Promise<readonly string[]> {
-  return until(settleMs, async () => {
+  return lastingProblems(async () => {
     const running = await runningOn(docker, network);
     const endpoints = await docker.endpoints(network);
     const held = endpoints.flatMap(({ host, addresses }) =>
@@ -94,7 +94,7 @@ export function endpointDifferences(
         .filter((each) => !wanted.includes(each))
         .map((each) => `${each} has an endpoint but no container`),
     ];
-  });
+  }, settleMs);
 }
 
 function twice(values: readonly string[]): string[] {

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, renameSync } from 'node:fs';
 import { createConnection, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { identityDir } from '@skein/local-cluster';
-import { eventually } from '../support/eventually';
+import { eventually } from '@skein/waiting';
 import type { Stack } from '../support/stack';
 
 const limitMs = 60_000;

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { until } from '@skein/chaos';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { eventually, lastingProblems } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 import { describeComposeProjects } from './compose-projects';
@@ -48,7 +48,7 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
 
   const on = (...more: string[]) => ['--network', 'web', ...more];
   const gone = (address: string) =>
-    until(30_000, async () => {
+    lastingProblems(async () => {
       const held = await docker.addresses('web');
       return held.includes(address) ? [`${address} still has an endpoint`] : [];
     });
@@ -109,11 +109,10 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       await docker.run('h2', 'named', ...on('--network-alias', 'shop'));
       const address = await docker.addressOf('h2', 'named', 'web');
       for (const name of ['named', 'shop', 'named.web']) {
-        const problems = await until(30_000, async () => {
+        await eventually(async () => {
           const { stdout } = await docker.engines.h1.try('exec', 'one', 'nslookup', name);
-          return stdout.includes(`Address: ${address}\n`) ? [] : [stdout];
+          expect(stdout).toContain(`Address: ${address}\n`);
         });
-        expect(problems).toEqual([]);
       }
       await docker.engines.h2.run('rm', '-f', 'named');
     },
@@ -132,14 +131,14 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       // On a slow machine the host may be declared down before the check. Then nobody waits for it, and the check is repeated.
       for (let isSeen = false; !isSeen;) {
         await docker.engines.h1.try('rm', '-f', 'early');
-        expect(await until(30_000, isReady)).toEqual([]);
+        await eventually(async () => expect(await isReady()).toEqual([]));
         await control.call('signal', { process: 'agent-h2', signal: 'SIGSTOP' });
         let isRunning = false;
         const running = docker.run('h1', 'early', ...on()).then(() => (isRunning = true));
         try {
           const isHeld = async () =>
             (await docker.addresses('web')).length > held ? [] : ['not yet'];
-          expect(await until(30_000, isHeld)).toEqual([]);
+          await eventually(async () => expect(await isHeld()).toEqual([]));
           // Several times as long as an engine needs from here to the start of the container's process.
           await delay(800);
           const ranEarly = isRunning;
@@ -362,7 +361,7 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
       expect(refused.stderr).toContain('network_differs');
       await h1.run('rm', '-f', 'd1');
       await h3.run('rm', '-f', 'd3');
-      expect(await until(15_000, () => docker.addresses('declared'))).toEqual([]);
+      await eventually(async () => expect(await docker.addresses('declared')).toEqual([]), 15_000);
     },
     timeoutMs,
   );
@@ -460,21 +459,20 @@ function matrix({ path, major }: TestedEngine, isSecond: boolean): void {
         }),
       );
       // What could not be released at once is released half a minute later, when the agents check for it.
-      const left = await until(150_000, async () => docker.addresses('web'));
-      expect(left).toEqual([]);
+      await eventually(async () => expect(await docker.addresses('web')).toEqual([]), 150_000);
       const prefixed = async () => {
         const { names } = await docker.stack.cluster.control.call('netnsList', {});
         return names.filter((name) => name.startsWith('sk-'));
       };
-      expect(await until(30_000, prefixed)).toEqual([]);
+      await eventually(async () => expect(await prefixed()).toEqual([]));
       expect((await docker.stack.call('DELETE', '/v1/networks/web')).status).toBe(200);
-      const kept = await until(15_000, async () => {
+      const kept = await lastingProblems(async () => {
         const hosts = Object.entries(docker.engines).map(async ([host, engine]) => {
           const names = await engine.run('network', 'ls', '--format', '{{.Name}}');
           return names.split('\n').includes('web') ? [host] : [];
         });
         return (await Promise.all(hosts)).flat();
-      });
+      }, 15_000);
       const reasons = await Promise.all(kept.map((host) => whyKept(docker, host as HostId, 'web')));
       expect(reasons).toEqual([]);
     },

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { enginePaths } from '@skein/local-cluster';
 import { imageName, importImage, makeRootFolder } from '@skein/docker-engines';
+import { eventually } from '@skein/waiting';
 import type { DockerStack } from './docker-stack';
 import {
   buildLookups,
@@ -15,7 +16,7 @@ import {
   outside,
   useOutsideServer,
 } from './lookup/lookup-programs';
-import { forEach, soon } from './runtime-steps';
+import { forEach } from './runtime-steps';
 import { openRuntimes, runtimeNames, type HostRuntimes, type RuntimeName } from './runtimes';
 import { networkForServices, startSwarm } from './swarm-stack';
 
@@ -259,7 +260,7 @@ export function testNamesTable(stack: () => DockerStack, path: string): void {
     '%s',
     async (_, step) => {
       const answers = await step();
-      await soon(async () => expect(await wrongAnswers(allAskers(), answers)).toEqual([]));
+      await eventually(async () => expect(await wrongAnswers(allAskers(), answers)).toEqual([]));
     },
     timeoutMs,
   );
@@ -323,7 +324,7 @@ export function testNamesTable(stack: () => DockerStack, path: string): void {
         (...argv) => runtimes[each].exec(`app-${each}`, ...argv),
       ]);
       const answers = { far: [await docker.addressOf('h3', 'far', 'rear')], 'www.front': [] };
-      await soon(async () =>
+      await eventually(async () =>
         expect(await wrongAnswers(Object.fromEntries(askers), answers)).toEqual([]),
       );
     },
@@ -349,7 +350,7 @@ export function testNamesTable(stack: () => DockerStack, path: string): void {
         (await docker.endpoints('six')).find(({ name }) => name === 'dual-podman') ?? {};
       const both = addresses.map((text) => text.replace(/\/.*/, ''));
       expect(both).toHaveLength(2);
-      await soon(async () =>
+      await eventually(async () =>
         expect(await wrongAnswers(askers, { single, 'dual-podman': both })).toEqual([]),
       );
     },
@@ -366,7 +367,9 @@ export function testNamesTable(stack: () => DockerStack, path: string): void {
       let isBack = false;
       const back = control
         .call('start', { process: 'agent-h2' })
-        .then(() => soon(() => h2.run('run', '--rm', '--network', 'front', imageName, 'true')))
+        .then(() =>
+          eventually(() => h2.run('run', '--rm', '--network', 'front', imageName, 'true')),
+        )
         .finally(() => (isBack = true));
       const wrong: string[] = [];
       while (!isBack) wrong.push(...(await wrongAnswers(askersOnH2(), wwwOnly, 20)));

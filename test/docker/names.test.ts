@@ -5,16 +5,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { until } from '@skein/chaos';
 import { imageName, lackingForCni, lackingForEngines } from '@skein/docker-engines';
 import { agentNetnsPrefix } from '@skein/local-cluster';
 import { resolverSocket } from '@skein/names';
+import { eventually, lastingProblems } from '@skein/waiting';
 import { checkNames } from '../../apps/cli/src/commands/name-checks';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
 import { lackingCompilers } from './lookup/lookup-programs';
 import { testNamesTable } from './names-table';
-import { soon } from './runtime-steps';
 import { chosenEngine } from './tested-engine';
 
 const timeoutMs = 120_000;
@@ -37,7 +36,7 @@ describeWherePossible(lacking, 'names of containers', () => {
 
   /** Answers of the resolver for each name that does not lead to the address. */
   const notFound = (host: HostId, container: string, names: readonly string[], address: string) =>
-    until(30_000, async () => {
+    lastingProblems(async () => {
       const problems: string[] = [];
       for (const name of names) {
         const { stdout } = await docker.engines[host].try('exec', container, 'nslookup', name);
@@ -113,7 +112,7 @@ describeWherePossible(lacking, 'names of containers', () => {
         expect(made.status).toBe(201);
       }
       await docker.stack.call('DELETE', '/v1/networks/first/endpoints/Plain');
-      const problems = await until(30_000, async () => {
+      const problems = await lastingProblems(async () => {
         const argv = ['getent', 'hosts', 'there'];
         const { stdout, stderr } = await control.call('run', { container: 'plain', argv });
         return stdout.startsWith(address) ? [] : [`${stdout}${stderr}`];
@@ -131,7 +130,7 @@ describeWherePossible(lacking, 'names of containers', () => {
       const socket = `/proc/${supervisor.pid}/root${resolverSocket(undefined, agentNetnsPrefix('h1'))}`;
       expect(await checkNames(socket, h1.socket)).toMatchObject([{ state: 'ok' }]);
       await h1.run('run', '-d', '--name', 'deaf', imageName, 'httpd', '-f', '-p', '61053');
-      await soon(async () =>
+      await eventually(async () =>
         expect(await h1.run('exec', 'deaf', 'netstat', '-ltn')).toContain(':61053'),
       );
       await h1.run('network', 'connect', 'first', 'deaf');

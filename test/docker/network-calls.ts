@@ -1,10 +1,10 @@
 // Cases in which the agent of h2 is killed during calls other than attach and detach.
 
 import { expect } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import { callCni } from '../support/cni-plugin';
 import type { DockerStack } from './docker-stack';
 import { InterruptedCalls } from './interrupted-calls';
-import { soon } from './runtime-steps';
 
 /** The agent creates one network in the engine. A user creates the other there, which is new to the cluster. */
 export async function killDuringNetworkCreation(docker: DockerStack): Promise<void> {
@@ -23,7 +23,7 @@ export async function killDuringNetworkCreation(docker: DockerStack): Promise<vo
   const used = (): Promise<number[]> =>
     Promise.all(networks.map((name) => docker.usedAddresses(name)));
   // The agent replaces the user's network by one with Skein's address driver.
-  await soon(async () => {
+  await eventually(async () => {
     const drivers = await h2.run('network', 'inspect', '--format={{.IPAM.Driver}}', ...networks);
     expect(drivers).toBe('skein\nskein');
   }, 60_000);
@@ -31,7 +31,7 @@ export async function killDuringNetworkCreation(docker: DockerStack): Promise<vo
   await h2.run('network', 'connect', 'declared', 'on-both');
   expect(await used()).toEqual([1, 1]);
   await h2.run('rm', '--force', 'on-both');
-  await soon(async () => expect(await used()).toEqual([0, 0]));
+  await eventually(async () => expect(await used()).toEqual([0, 0]));
 }
 
 /** No runtime of Debian 12 makes these calls, so the script is called directly. */

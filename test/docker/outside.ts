@@ -3,9 +3,10 @@
 import { expect } from '@jest/globals';
 import { imageName } from '@skein/docker-engines';
 import { netnsOfContainer } from '@skein/local-cluster';
+import { eventually } from '@skein/waiting';
 import type { DockerStack } from './docker-stack';
 import { outside, useOutsideServer } from './lookup/lookup-programs';
-import { forEach, soon } from './runtime-steps';
+import { forEach } from './runtime-steps';
 import { exceptSwarm, output, runtimeNames, type HostRuntimes } from './runtimes';
 import { hostAddresses } from './swarm-stack';
 
@@ -50,7 +51,7 @@ export async function reachOutsideWithOneNetwork(
     expect((await runtime.exec(`out-${name}`, 'ip', '-o', 'link')).match(/eth\d/g)).toEqual([
       'eth0',
     ]);
-    await soon(async () => {
+    await eventually(async () => {
       expect(await runtime.exec(`out-${name}`, ...wget('http://example.com/group'))).toContain(
         'root',
       );
@@ -58,15 +59,17 @@ export async function reachOutsideWithOneNetwork(
     // It is only a namespace. The server ends with the cluster.
     if (name === 'netavark')
       await runtime.exec(`out-${name}`, 'sh', '-c', 'busybox httpd -p 80 -h /etc >/dev/null 2>&1');
-    if (name !== 'docker') await soon(() => fromInternet(docker, port));
+    if (name !== 'docker') await eventually(() => fromInternet(docker, port));
     await runtime.remove(`out-${name}`);
-    await soon(() => expect(fromInternet(docker, port)).rejects.toThrow('refused'));
+    await eventually(() => expect(fromInternet(docker, port)).rejects.toThrow('refused'));
   });
   expect(await lives.start()).toEqual([]);
   // The bridge takes the default route, and publishes the port.
   await runtimes.podman.start({ name: 'both', network: 'open', port: 9_090 });
   const argv = ['busybox', ...wget(`http://${hostAddresses.h2}:9090/resolv.conf`)];
-  await soon(() => output(docker.stack.cluster.control.call('run', { netns: 'host-h2', argv })));
+  await eventually(() =>
+    output(docker.stack.cluster.control.call('run', { netns: 'host-h2', argv })),
+  );
   await runtimes.podman.remove('both');
 }
 
@@ -75,7 +78,7 @@ export async function leaveOutGatewayBridge(docker: DockerStack): Promise<void> 
   const run = (name: string, ...options: string[]) =>
     h2.run('run', '-d', '--name', name, '--network', 'open', ...options, imageName, ...server);
   const expectRoutes = (name: string, families?: readonly string[]) =>
-    soon(async () => {
+    eventually(async () => {
       const { body } = await docker.stack.call('GET', `/v1/networks/open/endpoints/${name}`);
       expect([body.name, body.defaultRoutes]).toEqual([name, families]);
     });

@@ -8,9 +8,9 @@ import { expect } from '@jest/globals';
 import { podmanSetupName } from '@skein/contracts';
 import type { Podman } from '@skein/docker-engines';
 import { identityDir } from '@skein/local-cluster';
+import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import type { DockerStack } from './docker-stack';
-import { soon } from './runtime-steps';
 import { output } from './runtimes';
 
 /** Podman runs on h2, and has `web` from `skein cni install`. */
@@ -27,10 +27,10 @@ export async function getNetworks(docker: DockerStack, podman: Podman): Promise<
     await output(podman.start('given-podman', ['--network', 'given']));
     expect(await docker.endpoints('given')).toMatchObject([{ name: 'given-podman' }]);
     await output(podman.run('rm', '--force', '--time', '0', 'given-podman'));
-    await soon(async () =>
+    await eventually(async () =>
       expect((await docker.stack.call('DELETE', '/v1/networks/given')).status).toBe(200),
     );
-    await soon(async () => expect(await listed()).not.toContain('given'));
+    await eventually(async () => expect(await listed()).not.toContain('given'));
     expect(await listed()).toContain('web');
   } finally {
     rmSync(setup);

@@ -2,8 +2,8 @@
 
 import { expect } from '@jest/globals';
 import { imageName } from '@skein/docker-engines';
+import { eventually } from '@skein/waiting';
 import type { DockerStack } from './docker-stack';
-import { soon } from './runtime-steps';
 import type { Runtime } from './runtimes';
 
 /** Undefined until the agent has reported the container. */
@@ -12,7 +12,7 @@ async function addressOf(docker: DockerStack, name: string): Promise<string | un
 }
 
 async function reported(docker: DockerStack, name: string): Promise<string | undefined> {
-  await soon(async () => expect(await addressOf(docker, name)).toBeDefined());
+  await eventually(async () => expect(await addressOf(docker, name)).toBeDefined());
   return addressOf(docker, name);
 }
 
@@ -24,7 +24,7 @@ export async function keepAddressWhileStopped(
 ): Promise<void> {
   const before = await reported(docker, name);
   await runtime.stop?.(name);
-  await soon(async () => expect(await addressOf(docker, name)).toBeUndefined());
+  await eventually(async () => expect(await addressOf(docker, name)).toBeUndefined());
   await runtime.resume?.(name);
   expect(await reported(docker, name)).toBe(before);
 }
@@ -55,7 +55,7 @@ export async function keepAddressesOfDocker(docker: DockerStack): Promise<void> 
   expect(before).not.toContain(await reported(docker, 'newcomer'));
   // It may end before the command has.
   await h2.try('exec', 'policy', 'touch', '/tmp/end');
-  await soon(async () => {
+  await eventually(async () => {
     expect(await h2.run('inspect', '-f', '{{.RestartCount}} {{.State.Status}}', 'policy')).toBe(
       '1 running',
     );

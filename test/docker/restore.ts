@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from '@jest/globals';
 import { keys } from '@skein/contracts';
+import { eventually } from '@skein/waiting';
 import { home, skein } from '../support/skein-command';
 import type { Stack } from '../support/stack';
-import { soon } from './runtime-steps';
 import { output } from './runtimes';
 
 const managers = ['m1', 'm2', 'm3'];
@@ -33,7 +33,7 @@ export async function restoreBackup({ cluster }: Stack, file: string): Promise<v
 
 /** Waits until the registry has deleted the mark of the restore. Before that, it may still answer from the later state. */
 export function untilMerged(stack: Stack): Promise<void> {
-  return soon(async () => {
+  return eventually(async () => {
     const { body } = await stack.call('GET', `/v1/kv?prefix=${keys.restored}`);
     expect(body.kvs).toEqual([]);
   });

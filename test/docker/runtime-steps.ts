@@ -1,7 +1,5 @@
 // Steps that the cases for all runtimes share.
 
-import { expect } from '@jest/globals';
-import { until } from '@skein/chaos';
 import type { Calls } from './interrupted-calls';
 import type { RuntimeName } from './runtimes';
 
@@ -17,11 +15,6 @@ export function forEach(
     );
   };
   return { count: some.length, start };
-}
-
-/** Repeats a step until it succeeds. */
-export async function soon(step: () => Promise<unknown>, limitMs = 30_000): Promise<void> {
-  expect(await until(limitMs, () => step().then(() => []))).toEqual([]);
 }
 
 /** For calls whose runtime is killed, so that their outcome does not matter. */

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { lackingForCni } from '@skein/docker-engines';
+import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type EndpointAnswer } from './docker-stack';
 import { connectAtStart } from './first-connections';
@@ -16,7 +17,7 @@ import { openInternet, reachOutsideWithOneNetwork } from './outside';
 import { getNetworks } from './podman-networks';
 import { keepAddressWhileStopped } from './restarts';
 import { restoreBackup, takeBackup, untilMerged } from './restore';
-import { forEach, soon, unawaited } from './runtime-steps';
+import { forEach, unawaited } from './runtime-steps';
 import {
   engineRuntimes,
   exceptSwarm,
@@ -71,8 +72,8 @@ async function expectAttached(
   some: readonly RuntimeName[] = runtimeNames,
 ): Promise<void> {
   const pings = forEach(some, async (runtime) => {
-    await soon(() => fromPeer(`${prefix}-${runtime}`));
-    await soon(() => runtimes[runtime].exec(`${prefix}-${runtime}`, ...ping('peer')));
+    await eventually(() => fromPeer(`${prefix}-${runtime}`));
+    await eventually(() => runtimes[runtime].exec(`${prefix}-${runtime}`, ...ping('peer')));
   });
   expect(await pings.start()).toEqual([]);
   expect(await docker.usedAddresses('web')).toBe(1 + some.length);
@@ -80,7 +81,7 @@ async function expectAttached(
 
 /** By default, waits less than the agent does before it releases leftovers, which would hide a lost call. */
 function expectReleased(limitMs = 25_000): Promise<void> {
-  return soon(async () => {
+  return eventually(async () => {
     for (const network of ['web', 'side']) {
       expect((await docker.endpoints(network)).map(({ name }) => name)).toEqual(['peer']);
       expect(await docker.usedAddresses(network)).toBe(1);
@@ -151,8 +152,8 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
     it.each(runtimeNames)(
       '%s: is found by its alias, and on its second network',
       async (runtime) => {
-        await soon(() => fromPeer(`alias-${runtime}`));
-        await soon(async () =>
+        await eventually(() => fromPeer(`alias-${runtime}`));
+        await eventually(async () =>
           expect(await fromPeer(`full-${runtime}.side`)).toContain('from 10.84.1.'),
         );
         expect(await runtimes[runtime].exec(`full-${runtime}`, ...ping('peer.side'))).toContain(
@@ -233,7 +234,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
     async () => {
       const life = forEach(engineRuntimes, async (runtime) => {
         await runtimes[runtime].start({ name: `late-${runtime}`, network: 'web' });
-        await soon(() => fromPeer(`late-${runtime}`));
+        await eventually(() => fromPeer(`late-${runtime}`));
         await runtimes[runtime].remove(`late-${runtime}`);
       });
       const methods = [
@@ -334,7 +335,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       const before = { held: await held(), links: await links() };
       await restoreBackup(docker.stack, backup);
       await untilMerged(docker.stack);
-      await soon(async () => expect(await held()).toEqual(before.held));
+      await eventually(async () => expect(await held()).toEqual(before.held));
       await expectAttached('later');
       expect(await links()).toEqual(before.links);
       expect(await removals('later').start()).toEqual([]);
@@ -366,7 +367,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       expect(await starts('old', runtimeNames, options).start()).toEqual([]);
       await expectAttached('old');
       const sharing = (await docker.endpoints('web')).filter(({ name }) => name !== 'peer');
-      await soon(async () => {
+      await eventually(async () => {
         const answer = await docker.engines.h1.run('exec', 'peer', 'nslookup', '-type=a', 'shared');
         expect(answer.match(/(?<=^Address: ).*$/gm)?.toSorted()).toEqual(
           sharing.map(({ addresses }) => addresses[0]?.split('/')[0]).toSorted(),
@@ -440,7 +441,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
   it(
     'leave no address behind, even if their runtime never reports their end',
     async () => {
-      await soon(async () => {
+      await eventually(async () => {
         expect(await docker.endpoints('lost')).toEqual([]);
         expect(await docker.usedAddresses('lost')).toBe(0);
       }, 90_000);

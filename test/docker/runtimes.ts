@@ -4,7 +4,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import { until } from '@skein/chaos';
 import {
   Containerd,
   imageName,
@@ -14,6 +13,7 @@ import {
 } from '@skein/docker-engines';
 import { cgroupParentOf, identityDir } from '@skein/local-cluster';
 import { resolverAddress } from '@skein/names';
+import { lastingProblems } from '@skein/waiting';
 import { skein } from '../support/skein-command';
 import type { DockerStack, HostId } from './docker-stack';
 
@@ -165,12 +165,12 @@ function swarmRuntime({ engines }: DockerStack, host: HostId): Runtime {
       const create = ['service', 'create', '--detach', '--no-resolve-image', '--init'];
       await engines.h1.run(...create, ...options, imageName, ...server);
       let state = '';
-      await until(90_000, async () => {
+      await lastingProblems(async () => {
         const format = ['--no-trunc', '--format', '{{.CurrentState}} {{.Error}}'];
         const { stdout, stderr } = await engines.h1.try('service', 'ps', ...format, name);
         state = stdout + stderr;
         return /^(Running|Failed|Rejected|Shutdown|no such service)/.test(state) ? [] : [state];
-      });
+      }, 90_000);
       expect(state).toMatch(/^Running/);
     },
     exec: async (name, ...argv) => engines[host].run('exec', await taskOf(name), ...argv),

@@ -3,8 +3,8 @@
 import { expect } from '@jest/globals';
 import { imageName, type Podman } from '@skein/docker-engines';
 import { enginePaths } from '@skein/local-cluster';
+import { eventually } from '@skein/waiting';
 import type { DockerStack } from './docker-stack';
-import { soon } from './runtime-steps';
 import { output } from './runtimes';
 
 const server = ['httpd', '-f', '-p', '80', '-h', '/tmp'];
@@ -31,7 +31,7 @@ export async function checkBackends(docker: DockerStack, podman: Podman): Promis
     .serveApi(enginePaths(stack.cluster.record.dataDir, 'h2').podmanSocket)
     .catch(() => undefined);
   const expectEndpoint = (name: string, fields: Record<string, unknown>) =>
-    soon(async () => {
+    eventually(async () => {
       const { body } = await stack.call('GET', `/v1/networks/checked/endpoints/${name}`);
       expect(body).toMatchObject(fields);
     });

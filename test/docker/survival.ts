@@ -3,9 +3,9 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { until } from '@skein/chaos';
 import { engineCommand, enginePaths } from '@skein/local-cluster';
 import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
 import { chosenEngine, type TestedEngine } from './tested-engine';
@@ -50,11 +50,10 @@ function survival({ path, major }: TestedEngine, isSecond: boolean): void {
     const argv = ['sh', '-c', script, 'sh', ...command.slice(command.indexOf('dockerd'))];
     const running = control().call('run', { world: true, argv, tag: 'engine', timeoutMs: 600_000 });
     running.catch(() => undefined);
-    const silent = await until(30_000, async () => {
+    await eventually(async () => {
       const { code, stderr } = await docker.engines[host].try('ps');
-      return code === 0 ? [] : [stderr];
+      expect(code === 0 || stderr).toBe(true);
     });
-    expect(silent).toEqual([]);
   };
   const holders = async () => (await docker.addresses('web')).toSorted();
 
@@ -82,7 +81,7 @@ function survival({ path, major }: TestedEngine, isSecond: boolean): void {
       await docker.engines.h1.run('rm', '-f', 'b1', 'b4');
       await docker.engines.h2.run('rm', '-f', 'b2');
       await docker.engines.h3.run('rm', '-f', 'b3');
-      expect(await until(30_000, async () => docker.addresses('both'))).toEqual([]);
+      await eventually(async () => expect(await docker.addresses('both')).toEqual([]));
     },
     timeoutMs,
   );
@@ -104,7 +103,7 @@ function survival({ path, major }: TestedEngine, isSecond: boolean): void {
         expect(held).toEqual([1, 1]);
         await docker.engines.h1.run('rm', '-f', 's1');
         await docker.engines.h2.run('rm', '-f', 's2');
-        expect(await until(30_000, async () => docker.addresses('six'))).toEqual([]);
+        await eventually(async () => expect(await docker.addresses('six')).toEqual([]));
       },
       timeoutMs,
     );
@@ -136,9 +135,9 @@ function survival({ path, major }: TestedEngine, isSecond: boolean): void {
       expect(taken.stderr).toContain('address_taken');
       await docker.engines.h3.run('rm', '-f', 'rival');
       await docker.engines.h2.run('rm', '-f', 'two');
-      expect(
-        await until(30_000, async () => (await holders()).filter((held) => held !== one)),
-      ).toEqual([]);
+      await eventually(async () =>
+        expect((await holders()).filter((held) => held !== one)).toEqual([]),
+      );
     },
     timeoutMs,
   );
@@ -152,10 +151,13 @@ function survival({ path, major }: TestedEngine, isSecond: boolean): void {
       await control().call('kill', { process: 'engine-h3' });
       await control().call('rebootHost', { host: 'h3' });
       await control().call('start', { process: 'agent-h3' });
-      const kept = await until(60_000, async () =>
-        (await docker.endpoints('web')).filter(({ host }) => host === 'h3').map(({ id }) => id),
+      await eventually(
+        async () =>
+          expect(
+            (await docker.endpoints('web')).filter(({ host }) => host === 'h3').map(({ id }) => id),
+          ).toEqual([]),
+        60_000,
       );
-      expect(kept).toEqual([]);
       await docker.run('h1', 'heir', '--network', 'web', '--ip', before);
       await control().call('start', { process: 'engine-h3' });
       await docker.engines.h3.run('start', 'three');
@@ -186,11 +188,10 @@ function survival({ path, major }: TestedEngine, isSecond: boolean): void {
         ].join('\n');
         const argv = ['nft', lossy];
         expect((await control().call('run', { netns: 'host-h3', argv })).code).toBe(0);
-        const wrong = await until(100_000, async () => {
+        await eventually(async () => {
           const found = [await mtuIn('h1', 'one'), await mtuIn('h3', 'three')];
-          return found.filter((mtu) => mtu > 1350).map(String);
-        });
-        expect(wrong).toEqual([]);
+          expect(found.filter((mtu) => mtu > 1350).map(String)).toEqual([]);
+        }, 100_000);
         const three = await addressOf('h3', 'three');
         const full = ['exec', 'one', 'ping', '-c', '2', '-W', '2', '-s', '1300', three];
         expect((await docker.engines.h1.try(...full)).code).toBe(0);

@@ -1,7 +1,7 @@
 // Puts the engines of a cluster into one swarm, with h1 as its manager.
 
 import { expect } from '@jest/globals';
-import { until } from '@skein/chaos';
+import { eventually } from '@skein/waiting';
 import { skein } from '../support/skein-command';
 import { hostIds, type DockerStack, type HostId } from './docker-stack';
 
@@ -46,11 +46,9 @@ export async function networkForServices(
   cidr: string,
 ): Promise<void> {
   await docker.network(name, cidr);
-  const missing = await until(15_000, async () => {
+  await eventually(async () => {
     await docker.engines.h1.run('network', 'inspect', `${name}_swarm`);
     for (const host of hostIds)
       await docker.engines[host].run('network', 'inspect', `${name}_config`);
-    return [];
-  });
-  expect(missing).toEqual([]);
+  }, 15_000);
 }

@@ -4,11 +4,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { until } from '@skein/chaos';
 import { enginePaths } from '@skein/local-cluster';
 import { imageName, lackingForCni, type Podman } from '@skein/docker-engines';
 import { resolverAddress } from '@skein/names';
-import { eventually } from '../support/eventually';
+import { eventually, lastingProblems } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
 import {
   enrolDespiteLabels,
@@ -43,7 +42,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
   };
   /** Waits until the tasks of the service have endpoints on exactly these hosts. */
   const runsOn = (...hosts: readonly HostId[]) =>
-    until(30_000, async () => {
+    lastingProblems(async () => {
       const found = (await tasks()).map(({ host }) => host).toSorted();
       return found.join() === hosts.join() ? [] : [`tasks on ${found.join()}`];
     });
@@ -95,13 +94,12 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
       members[name] = (...argv) => docker.engines[host as HostId].run('exec', name, ...argv);
     }
     const pingAll = 'for to; do ping -c 1 -W 1 "$to" >/dev/null || echo "$0 to $to"; done';
-    const unreached = await until(30_000, async () => {
+    await eventually(async () => {
       const answers = Object.entries(members).map(([from, run]) =>
         run('sh', '-c', pingAll, from, 'api', ...Object.keys(members)),
       );
-      return (await Promise.all(answers)).filter((lost) => lost !== '');
+      expect((await Promise.all(answers)).filter((lost) => lost !== '')).toEqual([]);
     });
-    expect(unreached).toEqual([]);
     const { stdout } = await docker.engines.h2.try('exec', 'plain', 'nslookup', 'api');
     for (const { addresses } of await tasks()) {
       expect(stdout).toContain(`Address: ${addresses[0]?.split('/')[0]}\n`);
@@ -130,7 +128,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
     // The published port allows one task on each host. So h2 gets the task of h3 only because it has left and joined again.
     await docker.engines.h2.run('swarm', 'leave');
     expect(await runsOn('h1', 'h3')).toEqual([]);
-    const down = await until(30_000, async () => {
+    await eventually(async () => {
       const states = await docker.engines.h1.run(
         'service',
         'ps',
@@ -138,9 +136,8 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
         '{{.CurrentState}}',
         'api',
       );
-      return states.includes('Pending') ? [] : [states];
+      expect(states).toContain('Pending');
     });
-    expect(down).toEqual([]);
     await docker.engines.h1.run('service', 'scale', '--detach', 'api=2');
     await control.call('kill', { process: 'engine-h3' });
     await joinSwarm(docker, 'h2');
@@ -156,9 +153,8 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
     const create = ['service', 'create', '--detach', '--no-resolve-image', '--init'];
     const pinned = ['--name=pinned', '--constraint=node.role==manager', '--network=web_swarm'];
     await h1.run(...create, ...pinned, imageName, 'sleep', '1000');
-    await eventually(
-      async () => (await docker.endpoints('web')).some(({ service }) => service === 'pinned'),
-      30_000,
+    await eventually(async () =>
+      (await docker.endpoints('web')).some(({ service }) => service === 'pinned'),
     );
     await control.call('stop', { process: 'engine-h1' });
     await control.call('kill', { process: 'agent-h1' });
@@ -166,15 +162,16 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
     rmSync(join(enginePaths(record.dataDir, 'h1').plugins, 'skein.sock'));
     const starting = control.call('start', { process: 'engine-h1' });
     const log = join(record.dataDir, 'logs', 'engine-h1.log');
-    await eventually(() => readFileSync(log, 'utf8').includes('failed to enable plugin'), 60_000);
+    await eventually(
+      () => expect(readFileSync(log, 'utf8')).toContain('failed to enable plugin'),
+      60_000,
+    );
     await control.call('start', { process: 'agent-h1' });
     await starting;
-    const unreached = await until(60_000, async () => {
+    await eventually(async () => {
       const task = await h1.run('ps', '-q', '--filter', 'name=pinned');
       await h1.run('exec', task, 'ping', '-c', '1', '-W', '1', 'plain');
-      return [];
-    });
-    expect(unreached).toEqual([]);
+    }, 60_000);
   }, 180_000);
 
   it('lose the networks when the plugin is removed', async () => {
@@ -182,23 +179,21 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
     expect([refused.code, refused.stderr]).toEqual([4, expect.stringContaining('network_in_use')]);
     await docker.engines.h1.run('service', 'rm', 'api', 'pinned');
     // The engine needs some seconds to stop the containers.
-    const left = await until(30_000, async () => {
+    await eventually(async () => {
       const disabled = await Promise.all(
         hostIds.map((host) => swarmCommand(docker, 'disable-swarm', host)),
       );
-      return disabled.flatMap(({ code, stderr }) => (code === 0 ? [] : [stderr]));
+      expect(disabled.flatMap(({ code, stderr }) => (code === 0 ? [] : [stderr]))).toEqual([]);
     });
-    expect(left).toEqual([]);
     expect(await tasks()).toEqual([]);
-    const names = await until(15_000, async () => {
+    await eventually(async () => {
       const listed = async (host: HostId): Promise<string[]> =>
         (await docker.engines[host].run('network', 'ls', '--format', '{{.Name}}')).split('\n');
       // An engine that has restarted with tasks may refuse for good to remove their template. That of h2 has not restarted.
-      return [
+      expect([
         ...(await listed('h1')).filter((name) => name === 'web_swarm'),
         ...(await listed('h2')).filter((name) => name.startsWith('web_')),
-      ];
-    });
-    expect(names).toEqual([]);
+      ]).toEqual([]);
+    }, 15_000);
   }, 60_000);
 });

@@ -5,8 +5,8 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { LocalCluster } from '@skein/local-cluster';
+import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import { freePort } from '../support/nats-server';
 
@@ -79,7 +79,7 @@ export class DocumentShell {
       return said;
     };
     this.#interrupts.push(interrupt);
-    while ((await this.#eventReaders()) <= before) await delay(50);
+    await eventually(async () => (await this.#eventReaders()) > before);
     return { interrupt };
   }
 

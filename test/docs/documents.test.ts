@@ -1,7 +1,7 @@
 // Runs the commands of documents on a running cluster and checks that they show what the document says.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { until } from '@skein/chaos';
+import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 import { runnableBlocks } from './code-blocks';
 import { DocumentShell } from './document-shell';
@@ -46,7 +46,7 @@ describe('docs/nats.md', () => {
       }
       const silent = async () =>
         followed.filter(({ bodies }) => bodies.length === 0).map(({ subject }) => subject);
-      expect(await until(20_000, silent)).toEqual([]);
+      await eventually(async () => expect(await silent()).toEqual([]), 20_000);
       for (const { comment, bodies } of followed) {
         for (const word of promised(comment)) expect(bodies[0]).toHaveProperty(word);
       }

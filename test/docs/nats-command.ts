@@ -2,6 +2,7 @@
 // test can compare them with the document.
 
 import type { NatsConnection } from '@nats-io/transport-node';
+import { eventually } from '@skein/waiting';
 import { wordsOf } from './code-blocks';
 
 const waitMs = 10_000;
@@ -15,17 +16,14 @@ export interface Following {
 
 /** Returns the body of the answer, with the code of an error. Throws if there is no answer. */
 async function request(nats: NatsConnection, subject: string, body: string): Promise<string> {
-  for (const limit = performance.now() + waitMs; ;) {
-    try {
-      const answer = await nats.request(subject, body, { timeout: waitMs });
-      const code = answer.headers?.get('Nats-Service-Error') ?? '';
-      return `${code === '' ? '' : `error ${code} `}${answer.string()}`;
-    } catch (thrown) {
-      // There is no responder until a new leader is elected.
-      if (!/no responders/i.test(String(thrown)) || performance.now() > limit) throw thrown;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-  }
+  // There is no responder until a new leader is elected.
+  const answer = await eventually(
+    () => nats.request(subject, body, { timeout: waitMs }),
+    waitMs,
+    (thrown) => !/no responders/i.test(String(thrown)),
+  );
+  const code = answer.headers?.get('Nats-Service-Error') ?? '';
+  return `${code === '' ? '' : `error ${code} `}${answer.string()}`;
 }
 
 async function collect(nats: NatsConnection, subject: string): Promise<string> {

@@ -1,7 +1,7 @@
 // Sends the same requests to etcd and to Skein, and finds answers and events that differ.
 
 import type { Event } from '@skein/etcd-protocol';
-import { eventually, wait } from '../consensus/waiting';
+import { eventually } from '@skein/waiting';
 import { EtcdClient, type Answer, type WatchLog } from './etcd-client';
 import { RequestSource, type Reached, type Step } from './requests';
 
@@ -44,7 +44,7 @@ export async function compareStores(
         for (const log of logs) log.create(step.request);
         const isAnswered = ({ answers }: WatchLog, log: number) =>
           answers.length > (before[log] ?? 0);
-        await eventually(() => logs.every(isAnswered), 10_000, 'a new watch');
+        await eventually(() => logs.every(isAnswered));
       } else {
         const answers = await Promise.all([etcd, skein(at)].map((store) => ask(store, step)));
         alignTimes(answers);
@@ -58,7 +58,8 @@ export async function compareStores(
       }
       if (at % stretch === stretch - 1 || at === requests - 1) {
         const texts = () => logs.map(eventsText);
-        if (!(await sameSoon(texts))) {
+        // Events arrive later than answers.
+        if (!(await eventually(() => new Set(texts()).size === 1, 5_000).catch(() => false))) {
           const [expected, found] = texts();
           differences.push(
             `watches up to request ${at}: ${asked.join('\n')}\n${firstDifference(expected, found)}`,
@@ -169,13 +170,4 @@ function firstDifference(expected = '', found = ''): string {
   const at = one.findIndex((line, index) => line !== other[index]);
   const line = at < 0 ? one.length : at;
   return `etcd:  ${one[line]}\nskein: ${other[line]}`;
-}
-
-/** Waits until both are equal, as events arrive later than answers. */
-async function sameSoon(of: () => readonly unknown[]): Promise<boolean> {
-  for (const limit = performance.now() + 5_000; performance.now() < limit; await wait(5)) {
-    const [one, other] = of();
-    if (one === other) return true;
-  }
-  return false;
 }

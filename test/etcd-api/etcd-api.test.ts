@@ -11,9 +11,9 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { keys, type AccessRecord } from '@skein/contracts';
 import { PutRequest } from '@skein/etcd-protocol';
 import { seededRandom } from '@skein/swim';
+import { eventually } from '@skein/waiting';
 import { BackupReader } from '../../apps/cli/src/client/backup-reader';
 import { clusterId, ConsensusCluster, replicaIds } from '../consensus/consensus-cluster';
-import { eventually } from '../consensus/waiting';
 import { clientProgram } from '../support/client-programs';
 import { freePort } from '../support/nats-server';
 import { describeWherePossible } from '../support/where-possible';
@@ -125,7 +125,7 @@ describe('etcdctl', () => {
     const watch = spawn('etcdctl', [...options(1), 'watch', 'app/', '--prefix', from], { env });
     let seen = '';
     watch.stdout.on('data', (chunk: Buffer) => (seen += chunk.toString()));
-    await eventually(() => seen.includes('app/name\napi'));
+    await eventually(() => expect(seen).toContain('app/name\napi'));
     await etcdctl('put', 'app/new', 'yes');
     await eventually(() => seen.endsWith('PUT\napp/new\nyes\n'));
     watch.kill();
@@ -208,7 +208,7 @@ describeWherePossible(traefik.lacking, 'Traefik', () => {
     const endpoint = addresses[withTokens] ?? '';
     const proxy = await startTraefik(traefik.path, { endpoint, password });
     const answers = (path: string, status: number): Promise<void> =>
-      eventually(async () => (await proxy.statusOf(path)) === status, 20_000);
+      eventually(async () => expect(await proxy.statusOf(path)).toBe(status), 20_000);
     try {
       await answers('/version', 200);
       expect(await proxy.statusOf('/health')).toBe(404);
@@ -230,14 +230,14 @@ it('continues watches and answers requests when the leader is killed', async () 
   const client = new EtcdClient(addresses[other] ?? '');
   const watch = client.watch();
   watch.create({ key: Buffer.from('after/'), rangeEnd: Buffer.from('after0') });
-  await eventually(() => watch.answers.length === 1);
+  await eventually(() => expect(watch.answers).toHaveLength(1));
   const put = (name: string) =>
     client.ask('put', PutRequest.fromPartial({ key: Buffer.from(`after/${name}`) }));
   expect(await put('1')).toMatchObject({ response: {} });
   await cluster.kill(replicaId);
   expect(await put('2')).toMatchObject({ response: {} });
   const seen = () => watch.events.get(0n)?.map(({ kv }) => kv?.key.toString());
-  await eventually(() => seen()?.length === 2);
+  await eventually(() => expect(seen()).toHaveLength(2));
   expect(seen()).toEqual(['after/1', 'after/2']);
   watch.end();
   client.close();

@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { eventually } from '@skein/waiting';
 import { freePort } from '../support/nats-server';
-import { wait } from '../consensus/waiting';
 import { EtcdClient } from './etcd-client';
 
 export interface EtcdProcess {
@@ -31,12 +31,7 @@ export async function startEtcd(program: string): Promise<EtcdProcess> {
   const child = spawn(program, args, { stdio: 'ignore' });
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const client = new EtcdClient(address);
-  for (const limit = performance.now() + 10_000; ; await wait(50)) {
-    const { response } = await client.ask('leaseLeases', {});
-    if (response !== undefined) break;
-    if (performance.now() > limit || child.exitCode !== null)
-      throw new Error('etcd does not start');
-  }
+  await eventually(async () => (await client.ask('leaseLeases', {})).response !== undefined);
   client.close();
   return {
     address,

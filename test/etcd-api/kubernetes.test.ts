@@ -3,9 +3,9 @@
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import { ConsensusCluster, replicaIds } from '../consensus/consensus-cluster';
 import { clientProgram } from '../support/client-programs';
-import { eventually } from '../support/eventually';
 import { freePort } from '../support/nats-server';
 import { describeWherePossible } from '../support/where-possible';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver';
@@ -78,7 +78,7 @@ describeWherePossible(program.lacking, 'kube-apiserver', () => {
     const changed = secret('large', Buffer.alloc(385_000, 0x81));
     expect(await statusOf('PUT', `${secrets}/large`, changed)).toBe(200);
     expect(await statusOf('DELETE', `${secrets}/large`)).toBe(200);
-    await eventually(() => seen.includes('DELETED'));
+    await eventually(() => expect(seen).toContain('DELETED'));
     expect(seen.filter((type) => type !== 'BOOKMARK')).toEqual(['ADDED', 'MODIFIED', 'DELETED']);
     expect(kube.log()).not.toContain('Terminating all watchers');
   }, 60_000);
@@ -87,13 +87,12 @@ describeWherePossible(program.lacking, 'kube-apiserver', () => {
     const seen = await streamed('after');
     await cluster.kill((await cluster.leader()).replicaId);
     const after = secret('after', Buffer.from('value'));
-    await eventually(
-      async () => [201, 409].includes(await statusOf('POST', secrets, after)),
-      30_000,
+    await eventually(async () =>
+      expect([201, 409]).toContain(await statusOf('POST', secrets, after)),
     );
     expect(await json(await kube.send('GET', secrets))).toMatchObject({
       items: [{ metadata: { name: 'after' } }],
     });
-    await eventually(() => seen.includes('ADDED'));
+    await eventually(() => expect(seen).toContain('ADDED'));
   }, 90_000);
 });

@@ -12,7 +12,7 @@ import {
   TxnRequest,
   type KeyValue,
 } from '@skein/etcd-protocol';
-import { eventually } from '../consensus/waiting';
+import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
 import { EtcdClient, type Answer } from './etcd-client';
 
@@ -74,9 +74,9 @@ export function describeLikeEtcd(addresses: () => { etcd: string; skein: string 
           const watch = client.watch();
           watch.create({ ...under('events'), prevKv: true });
           watch.halfClose();
-          await eventually(() => watch.answers.length === 1);
+          await eventually(() => expect(watch.answers).toHaveLength(1));
           for (const mark of [1, 2, 3]) await put(client, 'events/a', binary(380_000, mark));
-          await eventually(() => watch.events.get(0n)?.length === 3);
+          await eventually(() => expect(watch.events.get(0n)).toHaveLength(3));
           watch.end();
           return watch.events.get(0n);
         });

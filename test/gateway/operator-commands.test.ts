@@ -3,6 +3,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { eventually } from '@skein/waiting';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { CliProcess, type RunOptions } from './cli-process';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
@@ -315,7 +316,7 @@ describe('skein kv', () => {
     // The gateway has its own watches too.
     const opened = () => services.store.opened.filter((key) => key === 'w/').length;
     const watching = cli.follow(['kv', 'watch', 'w/', '--prefix', '--json']);
-    while (opened() === 0) await new Promise((resolve) => setTimeout(resolve, 20));
+    await eventually(() => expect(opened()).toBeGreaterThan(0));
     await skein('kv put w/1 a');
     await watching.seen(/"w\/1"/);
     services.store.forgetWatches();

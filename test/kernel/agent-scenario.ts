@@ -20,21 +20,13 @@ import { Messenger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
 import { diff } from '../../libs/messages/share/test/delta';
 import packet from 'dns-packet';
+import { eventually } from '@skein/waiting';
 import { installResolver } from './resolver-program';
 
 const run = promisify(execFile);
 
 function sh(script: string): string {
   return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
-
-async function until(what: string, isSo: () => boolean): Promise<number> {
-  const start = performance.now();
-  while (!isSo()) {
-    if (performance.now() - start > 40_000) throw new Error(`timed out waiting for ${what}`);
-    await delay(20);
-  }
-  return performance.now() - start;
 }
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
@@ -266,10 +258,7 @@ async function refusedNetwork(registry: SimulatedRegistry, known: ShareEndpoint[
   const first = await registry.push('h1', { ...share, networks });
   const next = shareFor('h1', [...known, refused, added]);
   const second = await registry.push('h1', { ...next, networks });
-  await until(
-    'a heartbeat with the fault',
-    () => registry.heartbeats.get('h1')?.faults !== undefined,
-  );
+  await eventually(() => registry.heartbeats.get('h1')?.faults !== undefined, 40_000);
   const status = await registry.messenger.request(
     agentStatusContract,
     { network: 'tight', rows: true },
@@ -290,7 +279,7 @@ async function observe() {
   const observed: Record<string, unknown> = {};
   const h2 = startAgent('h2');
   let h1 = startAgent('h1');
-  await until('both hosts', () => registry.registrations.length === 2);
+  await eventually(() => registry.registrations.length === 2, 40_000);
   observed['registration'] = registry.registrations.find(({ id }) => id === 'h1');
 
   const first = await registry.push('h1', shareFor('h1', [a]));
@@ -333,10 +322,11 @@ async function observe() {
   observed['misfit'] = { wanted: misfit.snapshotWanted, programmed: misfit.programmed };
 
   sh('bridge -n sk-h1-100 fdb del 02:42:0a:01:00:06 dev vxlan0 self');
-  await until('the repair', () =>
-    sh('bridge -n sk-h1-100 fdb show dev vxlan0').includes('02:42:0a:01:00:06 dst'),
+  await eventually(
+    () => sh('bridge -n sk-h1-100 fdb show dev vxlan0').includes('02:42:0a:01:00:06 dst'),
+    40_000,
   );
-  await until('the count', () => registry.heartbeats.get('h1')?.repairs['fdb'] !== undefined);
+  await eventually(() => registry.heartbeats.get('h1')?.repairs['fdb'] !== undefined, 40_000);
   await delay(1_500);
   const told = registry.repairs.length;
   observed['drift'] = {
@@ -349,20 +339,18 @@ async function observe() {
   await registry.push('h1', shareFor('h1', [a, b]));
   observed['host back'] = await resolve('a', 'b');
 
-  await until('gossip', () => registry.heartbeats.get('h2')?.opinions[0]?.state === 'alive');
+  await eventually(() => registry.heartbeats.get('h2')?.opinions[0]?.state === 'alive', 40_000);
   const helpers = sh(`pgrep -a -P ${h1.pid} | grep -v resolver.js | cut -d' ' -f1`)
     .split('\n')
     .join();
   h1.kill('SIGKILL');
   observed['agent killed'] = { reaches: reaches(), name: await resolve('a', 'b') };
   // The agent's helper shells and its processes of ip, bridge and nft end when their input closes.
-  await until('the end of its helpers', () =>
-    /^Z*$/.test(sh(`ps -o s= -p ${helpers} | tr -d '\\n'`)),
-  );
-  await until('suspicion', () => registry.heartbeats.get('h2')?.opinions[0]?.state === 'dead');
+  await eventually(() => /^Z*$/.test(sh(`ps -o s= -p ${helpers} | tr -d '\\n'`)), 40_000);
+  await eventually(() => registry.heartbeats.get('h2')?.opinions[0]?.state === 'dead', 40_000);
   registry.forget('h1');
   h1 = startAgent('h1');
-  await until('a heartbeat', () => registry.heartbeats.has('h1'));
+  await eventually(() => registry.heartbeats.has('h1'), 40_000);
   const untouched = { reaches: reaches(), programmed: registry.heartbeats.get('h1')?.programmed };
   const again = await registry.push('h1', shareFor('h1', [a, b]));
   await delay(1_500);
@@ -376,7 +364,7 @@ async function observe() {
   const late = endpoint(7, 'late', 'h1');
   const waiting = await registry.push('h1', shareFor('h1', [a, b, late]));
   sh('ip netns add late');
-  await until('the plug', () => sh('ip -n late -br link').includes('eth0'));
+  await eventually(() => sh('ip -n late -br link').includes('eth0'), 40_000);
   await delay(700);
   observed['late sandbox'] = {
     faults: waiting.faults.map(({ endpointId, code }) => `${endpointId} ${code}`),
@@ -398,10 +386,10 @@ async function observe() {
   sh(`ip -n a addr add 10.1.0.66/24 dev eth0
     nsenter --net=/run/netns/a ping -I 10.1.0.66 -c 3 -i 0.2 -W 1 10.1.0.6 || true
     printf '\\x08\\0\\0\\0\\0\\0\\x64\\0frame' >/dev/udp/192.0.2.1/4789`);
-  await until('dropped frames', () => {
+  await eventually(() => {
     const { spoofed = 0, strangers = 0 } = registry.heartbeats.get('h1')?.dropped ?? {};
     return spoofed > 0 && strangers > 0;
-  });
+  }, 40_000);
   const metrics = await (await fetch('http://192.0.2.1:9400/metrics')).text();
   observed['kept out'] = {
     strangers: registry.heartbeats.get('h1')?.dropped?.strangers,

@@ -3,9 +3,9 @@
 
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { vethName, type OverlayShare } from '@skein/vxlan';
+import { eventually } from '@skein/waiting';
 import { borrowers, underlay4, underlay6 } from './borrowed-addresses';
 import {
   forged,
@@ -77,11 +77,8 @@ function shareOf(
 async function askedAgain(): Promise<boolean> {
   const row = 'fd00:1::5 dev eth0';
   sh(`ip -n c neigh replace ${row} lladdr ${a.mac} nud probe`);
-  for (let look = 0; look < 50; look += 1) {
-    if (/REACHABLE/.test(sh(`ip -n c neigh show ${row}`))) return true;
-    await delay(100);
-  }
-  return false;
+  const isReachable = () => /REACHABLE/.test(sh(`ip -n c neigh show ${row}`));
+  return eventually(isReachable, 5_000).catch(() => false);
 }
 
 async function impostors(h1: HostProcess) {
@@ -229,7 +226,7 @@ async function withRefusedFilter(h1: HostProcess, say: () => Promise<boolean>) {
   sh(`nsenter --net=/run/netns/h1 nft delete table ${table}`);
   const owner = spawn('nsenter', ['--net=/run/netns/h1', 'nft', '--interactive']);
   owner.stdin.write(`add table ${table} { flags owner; }\n`);
-  while (!nft('h1', ['list', 'tables']).includes(table)) await delay(20);
+  await eventually(() => nft('h1', ['list', 'tables']).includes(table));
   const state = async ({ faults }: Outcome) => ({
     faults: faults.length,
     isUp: sh('ip -n sk-h1-100 link show vxlan0 up') !== '',

@@ -1,8 +1,8 @@
 // Changes a network's namespace and its sandbox by hand. Prints whether the watch noticed each change; netlink-watch.test.ts checks it.
 
 import { execFileSync } from 'node:child_process';
-import { setTimeout as delay } from 'node:timers/promises';
 import { hostNetns } from '@skein/kernel';
+import { eventually } from '@skein/waiting';
 import { NetlinkWatch } from '../../apps/host-agent/src/netlink-watch';
 import { cases } from './netlink-watch-cases';
 
@@ -29,7 +29,7 @@ const hasChanged = (): boolean => watch.changed(new Set([hostNetns, 'network']))
 
 const noticed: Record<string, boolean> = {};
 for (const [command] of cases) {
-  while (hasChanged()) await delay(10);
+  await eventually(() => !hasChanged());
   sh(command);
   noticed[command] = hasChanged();
 }

@@ -6,13 +6,13 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createConnection, Socket } from 'node:net';
 import { dirname, join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { resolverAddress, resolverSocket, type ResolverStatus } from '@skein/names';
 import packet from 'dns-packet';
 import { hostAgentConfigSchema } from '../../apps/host-agent/src/host-agent.config';
 import { inNamespace, loadLibc } from '@skein/netlink';
+import { eventually } from '@skein/waiting';
 import { bindSockets, clientSocket } from '../../apps/host-agent/src/names/bind-sockets';
 import { withLength } from '../../apps/host-agent/src/names/forwarder';
 import { NameFeed } from '../../apps/host-agent/src/names/name-feed';
@@ -20,14 +20,6 @@ import { installResolver, resolverProgram } from './resolver-program';
 
 function sh(script: string): string {
   return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
-
-async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  const start = performance.now();
-  while (!(await isSo())) {
-    if (performance.now() - start > 40_000) throw new Error(`timed out waiting for ${what}`);
-    await delay(20);
-  }
 }
 
 // `member` is on the network. `bridged` is on a bridge of the host. `docker` has Docker's rules for its resolver.
@@ -185,9 +177,9 @@ observed['over TCP'] = [await overTcp('c1'), await overTcp('example.com')];
 await agent.serveSandboxes([...sandboxes, sandbox('/run/netns/late')]);
 const waiting = (await status()).engineEndpoints;
 sh('ip netns add late');
-await until('the rules', () => sh('ip netns exec late nft list tables').includes('skein-names'));
+await eventually(() => sh('ip netns exec late nft list tables').includes('skein-names'), 40_000);
 await agent.serveSandboxes(sandboxes);
-await until('no rules', () => sh('ip netns exec late nft list tables') === '');
+await eventually(() => sh('ip netns exec late nft list tables') === '', 40_000);
 observed['late sandbox'] = { waiting, sockets: sh('ip netns exec late ss -Hlntu') };
 
 observed['restart'] = await during(async () => {
@@ -205,15 +197,15 @@ observed['upgrade'] = await during(async () => {
   installResolver(2);
   agent = await startAgent();
   await program(agent, shareOf(2));
-  await until('the end of the first process', hasEnded(first.pid));
+  await eventually(hasEnded(first.pid), 40_000);
 });
 const second = await status();
 observed['after the upgrade'] = [await overTcp('c1'), second.faults];
 
 process.kill(second.pid, 'SIGKILL');
-await until('a new process', async () => (await status().catch(() => second)).pid !== second.pid);
+await eventually(async () => (await status().catch(() => second)).pid !== second.pid, 40_000);
 await agent.openAll();
-await until('its rules', async () => (await docker('c1')) === '10.1.1.1');
+await eventually(async () => (await docker('c1')) === '10.1.1.1', 40_000);
 observed['killed'] = await answers();
 
 const leftovers = async () => ({
@@ -224,7 +216,7 @@ const leftovers = async () => ({
 const third = await status();
 agent.stop();
 rmSync(resolverSocket());
-await until('the end without a socket', hasEnded(third.pid));
+await eventually(hasEnded(third.pid), 40_000);
 observed['ended'] = await leftovers();
 
 agent = await startAgent();
@@ -233,7 +225,7 @@ agent.stop();
 const text = readFileSync(resolverProgram);
 writeFileSync(join(dirname(resolverProgram), 'host-agent.js'), text);
 rmSync(resolverProgram);
-await until('the end after a rollback', hasEnded(fourth.pid));
+await eventually(hasEnded(fourth.pid), 40_000);
 observed['rolled back'] = await leftovers();
 
 process.stdout.write(JSON.stringify(observed));

@@ -1,8 +1,8 @@
 // The world of the scenario for the tunnel: that of the services, with keys for its hosts, and counters on the link between them.
 
 import { generateKeyPairSync } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { PlannedPeer, Slot, TunnelPlan } from '@skein/vxlan';
+import { eventually } from '@skein/waiting';
 import type { Outcome } from './reconciled-host';
 import { agentOf, service, sh, shareOf, type Options } from './services-world';
 
@@ -89,15 +89,14 @@ export async function program(
 /** Waits until each pair of keys has had a handshake, as an agent does before it sends with one. */
 export async function handshakes(devices = /^wg/): Promise<void> {
   for (const host of hostIds) {
-    for (let tries = 1; ; tries += 1) {
+    await eventually(async () => {
       const peers = await agentOf(host).peers();
       const waiting = peers.filter(
         ({ device, status }) => devices.test(device) && !status?.hasSession,
       );
-      if (waiting.length === 0) break;
-      if (tries === 1_000) throw new Error(`${host} has no handshake: ${JSON.stringify(waiting)}`);
-      await delay(20);
-    }
+      if (waiting.length > 0)
+        throw new Error(`${host} has no handshake: ${JSON.stringify(waiting)}`);
+    });
   }
 }
 

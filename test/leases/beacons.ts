@@ -2,7 +2,7 @@
 // the machine's clock, so messages can be compared with commits.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
+import { eventually } from '@skein/waiting';
 import type { Stack } from '../support/stack';
 
 const port = 7_007;
@@ -51,23 +51,9 @@ export const lastAt = (heard: readonly Heard[], who: string): number =>
 export const firstAt = (heard: readonly Heard[], who: string): number =>
   heard.find((each) => each.who === who)?.at ?? Infinity;
 
-export async function until<Result>(
-  what: string,
-  look: () => Promise<Result | undefined | false> | Result | undefined | false,
-  limitMs = 30_000,
-): Promise<Result> {
-  const limit = performance.now() + limitMs;
-  for (;;) {
-    const found = await look();
-    if (found !== undefined && found !== false) return found;
-    if (performance.now() > limit) throw new Error(`timed out waiting until ${what}`);
-    await delay(25);
-  }
-}
-
 /** Waits for that many new messages from `who`, which measures time without a clock. */
 export async function waitForBeacons(file: string, who: string, times: number): Promise<void> {
   const count = () => receivedIn(file).filter((each) => each.who === who).length;
   const before = count();
-  await until(`${who} was received ${times} more times`, () => count() >= before + times);
+  await eventually(() => count() >= before + times);
 }

@@ -5,8 +5,9 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
-import { sendBeacons, firstAt, waitForBeacons, receivedIn, lastAt, listen, until } from './beacons';
+import { sendBeacons, firstAt, waitForBeacons, receivedIn, lastAt, listen } from './beacons';
 
 let stack: Stack;
 let folder: string;
@@ -42,25 +43,24 @@ async function attach(network: string, host: string, name: string, container: st
 
 /** Tries until the previous endpoint has gone. Returns the start of the successful request, before which nothing was committed. */
 async function attachAsSoonAsFree(host: string, name: string, container: string, on: string) {
-  return until(
-    `${name} has ${on}`,
+  return eventually(
     async () => {
       const askedAt = Date.now();
       const { status, body } = await attach('vault', host, name, container, on);
       if (status === 201) return askedAt;
       expect([409, 503]).toContain(status);
       expect(['address_taken', 'unavailable', 'deadline_exceeded']).toContain(body.code);
-      return undefined;
+      return false;
     },
     60_000,
+    () => true,
   );
 }
 
 const stateOf = async (host: string) => (await stack.call('GET', `/v1/hosts/${host}`)).body.state;
 
-const isDown = (host: string) =>
-  until(`${host} is down`, async () => (await stateOf(host)) === 'down');
-const isUp = (host: string) => until(`${host} is up`, async () => (await stateOf(host)) === 'up');
+const isDown = (host: string) => eventually(async () => expect(await stateOf(host)).toBe('down'));
+const isUp = (host: string) => eventually(async () => expect(await stateOf(host)).toBe('up'));
 
 async function linksOf(container: string): Promise<string> {
   const argv = ['ip', '-br', 'link'];
@@ -152,9 +152,9 @@ describe('a lost host', () => {
     await signal('agent-h2', 'SIGSTOP');
     await isDown('h2');
     const count = () => receivedIn(file('heard')).length;
-    const quietFrom = await until('the successor is silent', () => {
+    const quietFrom = await eventually(() => {
       const at = lastAt(receivedIn(file('heard')), 'new');
-      return Date.now() - at > 1_000 ? at : undefined;
+      return Date.now() - at > 1_000 && at;
     });
     expect(count()).toBeGreaterThan(0);
     await signal('agent-h2', 'SIGCONT');
@@ -178,9 +178,10 @@ describe('a host that was rebooted', () => {
     const { epoch } = (await stack.call('GET', '/v1/hosts/h2')).body;
     await stack.cluster.control.call('rebootHost', { host: 'h2' });
     await start('agent-h2');
-    const back = await until('h2 is up in its next epoch', async () => {
+    const back = await eventually(async () => {
       const { body } = await stack.call('GET', '/v1/hosts/h2');
-      return body.state === 'up' && body.epoch === epoch + 1 ? body : undefined;
+      expect(body).toMatchObject({ state: 'up', epoch: epoch + 1 });
+      return body;
     });
     expect(back.endpoints).toBe(0);
     const gone = await stack.call('GET', '/v1/networks/shelf/endpoints/short');
@@ -220,7 +221,7 @@ describe('an operator', () => {
     expect(again.body.code).toBe('host_not_found');
     expect(await linksOf('one')).toContain('eth');
     await signal('agent-h1', 'SIGCONT');
-    await until('it has removed its former endpoints', async () => {
+    await eventually(async () => {
       return !(await linksOf('one')).includes('eth');
     });
     expect((await stack.call('GET', '/v1/hosts/h1')).body.code).toBe('host_not_found');

@@ -10,6 +10,7 @@ import {
   type CertificateAndKey,
 } from '@skein/authority';
 import { Messenger } from '@skein/messaging';
+import { eventually } from '@skein/waiting';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 
 let folder = '';
@@ -80,13 +81,10 @@ it('names a CA file without a certificate, instead of a server that does not ans
 
 it('reconnects after the certificate authority was replaced', async () => {
   const open = await reach('127.0.0.1', ['127.0.0.1'], authority.certificate);
-  const until = async (isConnected: boolean) => {
-    while (open.connected !== isConnected) await new Promise((resolve) => setTimeout(resolve, 10));
-  };
   await server?.pause();
-  await until(false);
+  await eventually(() => !open.connected);
   authority = await createCertificateAuthority(Date.now());
   await writeCertificates(['127.0.0.1'], authority.certificate);
   await server?.start();
-  await until(true);
+  await eventually(() => open.connected);
 });

@@ -16,6 +16,7 @@ import {
   type ReplyOf,
 } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
+import { eventually } from '@skein/waiting';
 import { RegistryStack, type SimulatedAgent, type Service } from './registry-stack';
 
 let stack: RegistryStack;
@@ -44,14 +45,6 @@ function attach(
 ): Promise<ReplyOf<typeof createEndpointsContract>> {
   const endpoints = [{ host, ...fields }];
   return messenger.request(createEndpointsContract, { network: 'web', endpoints });
-}
-
-async function until(condition: () => boolean | Promise<boolean>, limitMs: number): Promise<void> {
-  const limit = performance.now() + limitMs;
-  while (!(await condition())) {
-    if (performance.now() > limit) throw new Error('the condition did not become true in time');
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
 }
 
 async function stateOf(host: string): Promise<string> {
@@ -147,21 +140,27 @@ describe('registry', () => {
   it('commits a silent host as down if others report it dead, and as up when it returns', async () => {
     await h3.kill();
     for (const agent of [h1, h2]) agent.dead = ['h3'];
-    await until(async () => (await stateOf('h3')) === 'down', 10_000);
-    await until(() => h1.share.hosts.find(({ id }) => id === 'h3')?.live === false, 10_000);
+    await eventually(async () => expect(await stateOf('h3')).toBe('down'), 10_000);
+    await eventually(
+      () => expect(h1.share.hosts.find(({ id }) => id === 'h3')?.live).toBe(false),
+      10_000,
+    );
     await expect(attach('h3')).rejects.toMatchObject({ code: 'host_not_up' });
     expect((await attach('h1', { name: 'while-away' })).behind).toEqual([]);
     for (const agent of [h1, h2]) agent.dead = [];
     await h3.start();
-    await until(() => h1.share.hosts.find(({ id }) => id === 'h3')?.live === true, 10_000);
-    await until(() => h3.share.endpoints.length === 203, 10_000);
+    await eventually(
+      () => expect(h1.share.hosts.find(({ id }) => id === 'h3')?.live).toBe(true),
+      10_000,
+    );
+    await eventually(() => expect(h3.share.endpoints).toHaveLength(203), 10_000);
   }, 30_000);
 
   it('continues after a crash without repeated pushes or gaps in the history', async () => {
     const pushes = h1.pushes;
     await registry.kill('SIGKILL');
     registry = await stack.registry('registry-1');
-    await until(async () => (await stateOf('h1')) === 'up', 10_000);
+    await eventually(async () => expect(await stateOf('h1')).toBe('up'), 10_000);
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     expect(h1.pushes).toBe(pushes);
     await attach('h1', { name: 'after-crash' });
@@ -172,7 +171,7 @@ describe('registry', () => {
   it('is replaced by a standby', async () => {
     const standby = await stack.registry('registry-2');
     expect((await listed()).sort()).toEqual(['registry-1', 'registry-2']);
-    await until(async () => (await stateOf('h1')) === 'up', 10_000);
+    await eventually(async () => expect(await stateOf('h1')).toBe('up'), 10_000);
     await registry.kill('SIGTERM');
     const startedAt = performance.now();
     const patient = { retryUnavailable: true };
@@ -191,10 +190,10 @@ describe('registry', () => {
     });
     await h3.kill();
     for (const agent of [h1, h2]) agent.dead = ['h3'];
-    await until(async () => (await stateOf('h3')) === 'down', 20_000);
+    await eventually(async () => expect(await stateOf('h3')).toBe('down'), 20_000);
     const { releasedEndpoints } = await messenger.request(removeHostContract, { host: 'h3' });
     expect(releasedEndpoints).toBe(66);
-    await until(() => h1.share.hosts.every(({ id }) => id !== 'h3'), 10_000);
+    await eventually(() => h1.share.hosts.every(({ id }) => id !== 'h3'), 10_000);
     await expect(stateOf('h3')).rejects.toMatchObject({ code: 'host_not_found' });
   }, 40_000);
 });

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 
 let stack: Stack;
@@ -217,10 +218,9 @@ describe('bad input through the gateway', () => {
 
   it('a host that is down returns host_not_up', async () => {
     await stack.cluster.control.call('kill', { process: 'agent-h3' });
-    const deadline = Date.now() + 20_000;
-    let state = 'up';
-    while (state === 'up' && Date.now() < deadline)
-      state = (await stack.call('GET', '/v1/hosts/h3')).body.state;
+    await eventually(async () =>
+      expect((await stack.call('GET', '/v1/hosts/h3')).body.state).not.toBe('up'),
+    );
     const answer = await stack.call('POST', endpoints, { host: 'h3' });
     expect(answer.body).toMatchObject({ status: 409, code: 'host_not_up' });
     await stack.cluster.control.call('start', { process: 'agent-h3' });

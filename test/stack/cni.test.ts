@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { until } from '@skein/chaos';
 import { identityDir } from '@skein/local-cluster';
+import { eventually } from '@skein/waiting';
 import { clientProgram } from '../support/client-programs';
 import { callCni } from '../support/cni-plugin';
 import { skein } from '../support/skein-command';
@@ -51,11 +51,10 @@ it('connects containers of two hosts, and frees their addresses', async () => {
   const b = await cni('ADD', 'cni-b', { host: 'h2', env: { CNI_ARGS: args } });
   expect(b.ips).toEqual([{ interface: 0, address: '10.77.0.99/24', gateway: '10.77.0.1' }]);
   const argv = ['ping', '-c', '1', '-W', '1', '10.77.0.99'];
-  const lost = await until(10_000, async () => {
+  await eventually(async () => {
     const { code, stdout } = await stack.cluster.control.call('run', { container: 'cni-a', argv });
-    return code === 0 ? [] : [stdout];
-  });
-  expect(lost).toEqual([]);
+    expect(code === 0 || stdout).toBe(true);
+  }, 10_000);
   const { body } = await stack.call('GET', '/v1/networks/pods/endpoints/store');
   const container = { runtime: 'cni', id: 'cni-b' };
   expect(body).toMatchObject({ host: 'h2', addresses: ['10.77.0.99/24'], container });

@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { eventually } from '@skein/waiting';
 import { CommandHost } from '../support/command-host';
-import { eventually } from '../support/eventually';
 import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
@@ -134,7 +134,7 @@ describeWherePossible(await lackingWireguard(), 'an encrypted network', () => {
           accept: 'application/json',
         })
       ).body.events;
-    await eventually(async () => (await rotated()).length === 4);
+    await eventually(async () => expect(await rotated()).toHaveLength(4));
   });
 
   it('keeps the private key on its host', async () => {

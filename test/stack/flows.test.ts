@@ -7,9 +7,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { FlowList } from '@skein/contracts';
+import { eventually } from '@skein/waiting';
 import { Browser, chromiumIsMissing } from '../dashboard/browser';
 import { CommandHost } from '../support/command-host';
-import { eventually } from '../support/eventually';
 import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
@@ -82,14 +82,14 @@ beforeAll(async () => {
   await skein('network create shop --subnet 10.84.0.0/24 --subnet fd84::/64');
   for (const [name, more] of Object.entries(containers)) await attach(name, more);
   start('db', process.execPath, '-e', server);
-  await eventually(async () => (await ask('web-1')) === '0', 30_000);
+  await eventually(async () => expect(await ask('web-1')).toBe('0'));
   start(
     'pool',
     'bash',
     '-c',
     'exec 3</dev/tcp/10.84.0.10/5432 4</dev/tcp/10.84.0.10/5432; exec cat <&3',
   );
-  await eventually(async () => (await ask('web-1')) === '2', 30_000);
+  await eventually(async () => expect(await ask('web-1')).toBe('2'));
 }, 180_000);
 
 afterAll(async () => {
@@ -198,9 +198,9 @@ it('follows new attempts, and tells when the kernel had no room for them', async
   let printed = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (printed += text));
   try {
-    await eventually(async () => printed.includes('job → db 5432/tcp  denied  1 in all'), 30_000);
+    await eventually(async () => expect(printed).toContain('job → db 5432/tcp  denied  1 in all'));
     await sh('pool', 'for port in {1..9000}; do echo >/dev/udp/10.84.0.10/$port; done');
-    await eventually(async () => /too many different flows: \d+/.test(printed), 30_000);
+    await eventually(async () => /too many different flows: \d+/.test(printed));
   } finally {
     child.kill('SIGINT');
   }

@@ -2,11 +2,10 @@
 // with the reason wherever they matter.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { setTimeout as delay } from 'node:timers/promises';
+import { eventually } from '@skein/waiting';
 import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
 import { examineAll } from '../../apps/cli/src/commands/doctor';
 import { apiOf } from '../support/cli-api';
-import { eventually } from '../support/eventually';
 import { Stack } from '../support/stack';
 
 let stack: Stack;
@@ -34,13 +33,11 @@ async function on(host: string, argv: string[]): Promise<void> {
 
 /** Waits until the API reports a fault with this code for the host. */
 async function faultOf(host: string, code: string): Promise<object> {
-  for (let attempts = 600; ; attempts -= 1) {
+  return eventually(async () => {
     const { faults = [] } = (await stack.call('GET', `/v1/hosts/${host}`)).body;
-    const found = faults.find((fault: { code: string }) => fault.code === code);
-    if (found !== undefined) return found;
-    if (attempts === 0) throw new Error(`${host} has no ${code}: ${JSON.stringify(faults)}`);
-    await delay(100);
-  }
+    expect(faults).toContainEqual(expect.objectContaining({ code }));
+    return faults.find((fault: { code: string }) => fault.code === code);
+  }, 60_000);
 }
 
 /** The problems that `skein doctor` finds on a machine without an agent. */
@@ -76,7 +73,7 @@ it('names a host whose last attach has failed, also after its rollback', async (
   const findings = await examineAll(apiOf(stack), { ...usualPlaces, settings: '/no/such/file' });
   expect(findings.map(({ check }) => check)).not.toContain('networks');
   await stack.call('POST', '/v1/networks/default/endpoints?wait=20000', { host: 'h3', name: 'b' });
-  await eventually(async () => (await problems()).length === 0, 30_000);
+  await eventually(async () => expect(await problems()).toHaveLength(0));
   await stack.call('DELETE', '/v1/networks/default/endpoints/b');
 }, 60_000);
 
@@ -125,20 +122,22 @@ it('uses the last backend of a host whose agent was killed, and refuses its clie
   const host = async (id: string) => (await stack.call('GET', `/v1/hosts/${id}`)).body;
   const silence =
     'table inet fault { chain in { type filter hook input priority 0; policy drop; }; }';
-  await eventually(async () => (await ask()) === 'served', 30_000);
+  await eventually(async () => expect(await ask()).toBe('served'));
   await control.call('kill', { process: 'agent-h3' });
-  await eventually(async () => (await host('h3')).state === 'down', 30_000);
+  await eventually(async () => expect((await host('h3')).state).toBe('down'));
   const { revision } = await host('h3');
-  await eventually(async () => (await host('h1')).programmed >= revision, 30_000);
+  await eventually(async () =>
+    expect((await host('h1')).programmed).toBeGreaterThanOrEqual(revision),
+  );
   expect(await ask()).toBe('served');
 
   // This agent has never heard of h3 by gossip.
   await Promise.all(['agent-h1', 'agent-h2'].map((process) => control.call('kill', { process })));
   await on('h3', ['nft', silence]);
   await Promise.all(['agent-h1', 'agent-h2'].map((process) => control.call('start', { process })));
-  await eventually(async () => (await ask()) === 'ECONNREFUSED', 30_000);
+  await eventually(async () => expect(await ask()).toBe('ECONNREFUSED'));
   await on('h3', ['nft', 'delete table inet fault']);
-  await eventually(async () => (await ask()) === 'served', 30_000);
+  await eventually(async () => expect(await ask()).toBe('served'));
   await control.call('start', { process: 'agent-h3' });
   await control.call('interrupt', { tag: 'last' });
   await server;
@@ -174,8 +173,8 @@ it('reports a host that has lost its tunnel address', async () => {
     message: 'no link that is up has the tunnel address 192.0.2.2',
   });
   // Until the host has checked its kernel, only the failed probes are known.
-  for (let detail = ''; !detail.includes('192.0.2.2'); await delay(100)) {
+  await eventually(async () => {
     const { body } = await stack.call('GET', '/v1/explain?network=six&from=fine&to=refusing');
-    detail = body.steps[body.firstWrong]?.detail ?? '';
-  }
+    expect(body.steps[body.firstWrong]?.detail).toContain('192.0.2.2');
+  }, 60_000);
 }, 120_000);

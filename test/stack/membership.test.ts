@@ -2,8 +2,8 @@
 // its streams.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { setTimeout as delay } from 'node:timers/promises';
 import { agentStatusContract } from '@skein/contracts';
+import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 
 let stack: Stack;
@@ -26,15 +26,6 @@ async function membersOf(host: string): Promise<Member[]> {
   return answer.json<{ members: Member[] }>().members;
 }
 
-async function until<T>(ask: () => Promise<T>, holds: (found: T) => boolean): Promise<T> {
-  for (let attempts = 300; ; attempts -= 1) {
-    const found = await ask();
-    if (holds(found)) return found;
-    if (attempts === 0) throw new Error(`timed out: ${JSON.stringify(found)}`);
-    await delay(100);
-  }
-}
-
 /** Allows or blocks gossip datagrams at h3. */
 async function gossipPasses(passes: boolean): Promise<void> {
   const chain =
@@ -50,29 +41,20 @@ const blocked = async (host: string): Promise<readonly string[] | undefined> =>
   (await stack.call('GET', `/v1/hosts/${host}`)).body.udpBlockedFrom;
 
 it('measures the round-trip time to every member', async () => {
-  const measured = (members: Member[]): boolean =>
-    members.filter(({ rttMs }) => rttMs !== undefined && rttMs > 0).length === 2;
-  const members = await until(() => membersOf('h1'), measured);
+  const members = await eventually(async () => {
+    const found = await membersOf('h1');
+    expect(found.filter(({ rttMs = 0 }) => rttMs > 0)).toHaveLength(2);
+    return found;
+  });
   expect(members.map(({ host }) => host).sort()).toEqual(['h1', 'h2', 'h3']);
 }, 60_000);
 
 it('keeps a host up that only streams reach, and reports the blocked datagrams', async () => {
   await gossipPasses(false);
-  await until(
-    () => blocked('h3'),
-    (from) => from?.join() === 'h1,h2',
-  );
-  await until(
-    () => membersOf('h1'),
-    (members) =>
-      members.some(
-        ({ host, state, udpBlocked }) => host === 'h3' && state === 'alive' && udpBlocked === true,
-      ),
-  );
+  await eventually(async () => expect(await blocked('h3')).toEqual(['h1', 'h2']));
+  const member = expect.objectContaining({ host: 'h3', state: 'alive', udpBlocked: true });
+  await eventually(async () => expect(await membersOf('h1')).toContainEqual(member));
   expect((await stack.call('GET', '/v1/hosts/h3')).body.state).toBe('up');
   await gossipPasses(true);
-  await until(
-    () => blocked('h3'),
-    (from) => from === undefined,
-  );
+  await eventually(async () => expect(await blocked('h3')).toBeUndefined());
 }, 90_000);

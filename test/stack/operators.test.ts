@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RangeRequest } from '@skein/etcd-protocol';
 import { createLayout, LocalCluster, runsDir } from '@skein/local-cluster';
+import { eventually } from '@skein/waiting';
 import { CommandHost, type Run } from '../support/command-host';
 import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
@@ -71,16 +72,6 @@ async function done(line: string): Promise<string> {
 // eslint-disable-next-line @typescript-eslint/no-explicit-any
 const json = async (line: string): Promise<any> => JSON.parse(await done(`${line} --json`));
 
-async function until<T>(what: string, look: () => Promise<T | undefined>): Promise<T> {
-  const limit = Date.now() + 60_000;
-  for (;;) {
-    const seen = await look().catch(() => undefined);
-    if (seen !== undefined) return seen;
-    if (Date.now() > limit) throw new Error(`timed out waiting for: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
-}
-
 const kill = (id: string) => stack.cluster.control.call('kill', { process: `consensus-${id}` });
 
 it('answers the etcd API outside the cluster', async () => {
@@ -121,9 +112,7 @@ describe('an operator', () => {
     expect(now.configuration.voters).toContain('m4');
     expect(now.configuration.voters).not.toContain(leaderId);
     expect(await done('kv get fill/7')).toBe('7\n');
-    const hashes = await until('all replicas have the same state', () =>
-      sameHash(now.configuration.voters),
-    );
+    const hashes = await eventually(() => sameHash(now.configuration.voters), 60_000);
     expect(hashes).toHaveLength(3);
     // The removed manager joins again under its name, without data.
     expect(await done(`cluster add ${leaderId} --no-promote`)).toContain('added as a learner');
@@ -143,11 +132,11 @@ describe('an operator', () => {
   it('watches keys across a change of the leader', async () => {
     const watching = start(['kv', 'watch', 'w/', '--prefix', '--json', '--from', '1']);
     await done('kv put w/1 a');
-    await until('the first event', async () => watching.output().match(/w\/1/) ?? undefined);
+    await eventually(() => expect(watching.output()).toContain('w/1'), 60_000);
     await done('cluster transfer');
     await done('kv put w/2 b');
     await done('kv del w/1');
-    await until('the last event', async () => watching.output().match(/delete/) ?? undefined);
+    await eventually(() => expect(watching.output()).toContain('delete'), 60_000);
     watching.child.kill('SIGINT');
     const { code, stdout } = await watching.ended;
     expect(code).toBe(0);
@@ -187,7 +176,7 @@ describe('an operator', () => {
     for (const level of ['linearizable', 'lease', 'bounded&maxStalenessMs=60000', 'stale']) {
       for (const id of ['m1', 'm2', 'm3']) {
         const path = `/v1/kv?key=fill/3&replica=${id}&consistency=${level}`;
-        const { kvs } = await until(path, () => ok(stack.call('GET', path)));
+        const { kvs } = await eventually(() => ok(stack.call('GET', path)), 60_000);
         expect([path, kvs[0]?.value]).toEqual([path, '3']);
       }
     }
@@ -204,22 +193,22 @@ describe('an operator', () => {
     expect((await stack.call('POST', '/v1/leases', ttl)).status).toBe(201);
     const spark = { type: 'put', key: 'spark', value: 'on', lease: 'brief' };
     expect((await stack.call('POST', '/v1/kv/txn', { success: [spark] })).status).toBe(200);
-    await until('the lease has expired', async () => {
+    await eventually(async () => {
       const { body } = await stack.call('GET', '/v1/kv?key=spark');
-      return body.count === 0 ? true : undefined;
-    });
+      expect(body.count).toBe(0);
+    }, 60_000);
   });
 
   it('raises the quota when the store is full, and clears the alarm', async () => {
     const { bytes } = await json('cluster alarms');
     await done(`cluster quota ${bytes + 20_000}`);
     const body = put('big', 'x'.repeat(60_000));
-    const refused = await until('the store is full', async () => {
+    const refused = await eventually(async () => {
       const answer = await stack.call('POST', '/v1/kv/txn', body);
-      return answer.status === 507 ? answer : undefined;
-    });
+      return answer.status === 507 && answer;
+    }, 60_000);
     expect(refused.body.code).toBe('no_space');
-    expect(await until('the alarm', () => alarmed('cluster alarms'))).toContain('nospace');
+    await eventually(async () => expect(await done('cluster alarms')).toContain('nospace'));
     expect(await done('kv get fill/3')).toBe('3\n');
     expect(await done('kv del big')).toContain('deleted');
     await done('cluster quota none');
@@ -233,12 +222,12 @@ describe('an operator', () => {
     const { bytes } = await json('cluster alarms');
     await done(`cluster quota ${bytes + 50_000}`);
     let parts = 0;
-    const refused = await until('the store is full', async () => {
+    const refused = await eventually(async () => {
       const answer = await stack.call('POST', '/v1/kv/txn', part(parts));
       if (answer.status !== 200) return answer;
       parts += 1;
-      return undefined;
-    });
+      return false;
+    }, 60_000);
     expect([refused.status, refused.body.code]).toEqual([507, 'no_space']);
     // All writes are refused in the same way, and reads still work.
     const network = await stack.call('POST', '/v1/networks', { name: 'full' });
@@ -340,9 +329,7 @@ describe('an operator', () => {
     const preview = await json(`cluster recover ${survivor} --preview`);
     expect(preview).toMatchObject({ replicaId: survivor });
     expect(preview.nextEpoch).toBeGreaterThan(preview.epoch);
-    const recovered = await until('the lost managers count as dead', () =>
-      done(`cluster recover ${survivor} --yes`),
-    );
+    const recovered = await eventually(() => done(`cluster recover ${survivor} --yes`), 60_000);
     expect(recovered).toContain(
       `${survivor} is the leader and only voter in epoch ${preview.nextEpoch}`,
     );
@@ -350,11 +337,11 @@ describe('an operator', () => {
     await done('kv put after recovery');
     // The registry deletes the mark of a recovery when it has the endpoints of all hosts.
     const untilMerged = (after: number): Promise<number> =>
-      until('the hosts have reported', async () => {
+      eventually(async () => {
         const { revisions } = await json('kv history /skein/restored');
         const isDeleted = revisions.at(-1).events[0].type === 'delete';
-        return revisions.length > after && isDeleted ? revisions.length : undefined;
-      });
+        return revisions.length > after && isDeleted && revisions.length;
+      }, 60_000);
     const changes = await untilMerged(0);
     await done(`cluster recover ${survivor} --yes --force`);
     await untilMerged(changes);
@@ -382,17 +369,12 @@ function put(key: string, value: unknown) {
   return { success: [{ type: 'put', key, value: String(value) }] };
 }
 
-async function ok(answered: Promise<Answer>): Promise<Answer['body'] | undefined> {
-  const { status, body } = await answered;
-  return status === 200 ? body : undefined;
+async function ok(answered: Promise<Answer>): Promise<Answer['body']> {
+  expect(await answered).toMatchObject({ status: 200 });
+  return (await answered).body;
 }
 
-async function alarmed(line: string): Promise<string | undefined> {
-  const shown = await done(line);
-  return shown.includes('nospace') ? shown : undefined;
-}
-
-/** The replicas' hashes if all have applied the same entries and agree, otherwise undefined. */
+/** The replicas' hashes if all have applied the same entries and agree, otherwise false. */
 async function sameHash(ids: readonly string[]) {
   const answers = await Promise.all(
     ids.map((id) => stack.call('GET', `/v1/cluster/replicas/${id}/hash`)),
@@ -401,5 +383,5 @@ async function sameHash(ids: readonly string[]) {
   const isSame = answers.every(
     ({ body }) => body.appliedIndex === first.appliedIndex && body.hash === first.hash,
   );
-  return isSame ? answers : undefined;
+  return isSame && answers;
 }

@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { eventually } from '@skein/waiting';
 import { CommandHost } from '../support/command-host';
-import { eventually } from '../support/eventually';
 import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 
@@ -64,9 +64,9 @@ it('resolves a service to its address, with or without backends, and tasks to th
   expect(await resolve('tasks.my_api')).toBe('10.81.0.2 10.81.0.3');
   expect(await getent('hosts', '10.81.0.254')).toContain('my_api.shop');
   await skein('service create shop empty');
-  await eventually(async () => (await resolve('empty')) === '10.81.0.253');
+  await eventually(async () => expect(await resolve('empty')).toBe('10.81.0.253'));
   await skein('service delete shop empty --yes');
-  await eventually(async () => (await resolve('empty.shop.skein.internal')) === '');
+  await eventually(async () => expect(await resolve('empty.shop.skein.internal')).toBe(''));
 });
 
 it('traces a path through the address of a service, by name and by address', async () => {
@@ -131,18 +131,15 @@ it('leads a client through a host without a backend, and names a host where a pr
     return (await control.call('run', { world: true, argv, timeoutMs: 5_000 })).stdout;
   };
   try {
-    await eventually(async () => (await ask('h2', 18081)) !== '', 30_000);
+    await eventually(async () => expect(await ask('h2', 18081)).not.toBe(''));
     const client = await ask('h2', 18081);
     expect(await skein('service publish shop my_api 18081:80')).toMatch(
       /not yet on h2\nwarning: Host h2: .*18081/,
     );
-    await eventually(async () => (await ask('h3', 18081)) === '10.81.0.1', 30_000);
+    await eventually(async () => expect(await ask('h3', 18081)).toBe('10.81.0.1'));
     await skein('network update shop --outbound');
-    await eventually(
-      async () => !(await skein('service show shop my_api')).includes('hidden'),
-      30_000,
-    );
-    await eventually(async () => (await ask('h3', 18081)) === client, 30_000);
+    await eventually(async () => !(await skein('service show shop my_api')).includes('hidden'));
+    await eventually(async () => expect(await ask('h3', 18081)).toBe(client));
     await skein('service unpublish shop my_api 18081');
     expect(await ask('h3', 18081)).toBe('');
   } finally {
@@ -155,7 +152,7 @@ it('publishes the port of a label as soon as it is free, and removes it with its
   const labels = { 'skein.publish': '18080:8000' };
   await attach('plain', { host: 'h3', name: 'solo', labels });
   const shows = (text: string) =>
-    eventually(async () => (await skein('service show plain solo')).includes(text), 30_000);
+    eventually(async () => expect(await skein('service show plain solo')).toContain(text));
   await shows('service my_api of network shop has 18080:80/tcp');
   await skein('service unpublish shop my_api 18080');
   await shows('18080:8000/tcp (by label)');

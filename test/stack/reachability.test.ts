@@ -1,7 +1,7 @@
 // Reachability between hosts as the agents' probes find it, and what the API reports when the underlay has a fault.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { setTimeout as delay } from 'node:timers/promises';
+import { eventually } from '@skein/waiting';
 import { ClusterPoller } from '../../apps/cli/src/top/cluster-poller';
 import { apiOf } from '../support/cli-api';
 import { Stack } from '../support/stack';
@@ -32,12 +32,11 @@ async function pairs(): Promise<Pair[]> {
 
 /** Waits until two pairs are known and both have this state. */
 async function becomes(state: string): Promise<Pair[]> {
-  for (let attempts = 200; ; attempts -= 1) {
+  return eventually(async () => {
     const found = await pairs();
-    if (found.length === 2 && found.every((pair) => pair.state === state)) return found;
-    if (attempts === 0) throw new Error(`not ${state}: ${JSON.stringify(found)}`);
-    await delay(100);
-  }
+    expect(found).toMatchObject([{ state }, { state }]);
+    return found;
+  });
 }
 
 async function faultyInTop(): Promise<string[]> {
@@ -78,13 +77,11 @@ it('counts the frames that arrive between hosts, on request', async () => {
   };
   const before = await frames();
   expect(Object.keys(before).sort()).toEqual(['h1 h2', 'h2 h1']);
-  for (let attempts = 100; ; attempts -= 1) {
-    // Agents send probes all the time.
+  // Agents send probes all the time.
+  await eventually(async () => {
     const now = await frames();
-    if (Object.entries(before).every(([way, some]) => (now[way] ?? 0) > some + 3)) break;
-    if (attempts === 0) throw new Error(JSON.stringify({ before, now }));
-    await delay(100);
-  }
+    for (const [way, some] of Object.entries(before)) expect(now[way]).toBeGreaterThan(some + 3);
+  });
 }, 60_000);
 
 it('distinguishes an underlay that drops large frames from one that drops all', async () => {
@@ -120,12 +117,9 @@ it('reports the opinions of a host’s peers and the remaining time of its lease
   expect(epoch).toBeGreaterThan(0);
   expect(body).toMatchObject({ bootId, lease: { epoch, bootId, fences: [] } });
   await stack.cluster.control.call('kill', { process: 'agent-h3' });
-  for (let attempts = 200; ; attempts -= 1) {
+  await eventually(async () => {
     const { opinions, lease } = (await stack.call('GET', '/v1/hosts/h3')).body;
-    const accusers = opinions?.dead ?? [];
-    if (accusers.length === 2 && lease.leftMs === 0) break;
-    if (attempts === 0) throw new Error(JSON.stringify({ opinions, lease }));
-    await delay(100);
-  }
+    expect([opinions.dead.length, lease.leftMs]).toEqual([2, 0]);
+  });
   await stack.cluster.control.call('start', { process: 'agent-h3' });
 }, 60_000);

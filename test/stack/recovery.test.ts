@@ -3,7 +3,8 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { kernelFaults, readCommitted, Rest, clusterProblems, until } from '@skein/chaos';
+import { kernelFaults, readCommitted, Rest, clusterProblems } from '@skein/chaos';
+import { eventually, lastingProblems } from '@skein/waiting';
 import { CommandHost } from '../support/command-host';
 import { lacksEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
@@ -40,7 +41,7 @@ function attach(body: object, wait = 3_000, network = 'web') {
 /** Problems of the cluster that don't go away in time. */
 function remainingProblems() {
   const rest = new Rest(stack.cluster.url, stack.cluster.token);
-  return until(30_000, () => clusterProblems(stack.cluster.control, rest));
+  return lastingProblems(() => clusterProblems(stack.cluster.control, rest));
 }
 
 async function addressOf(name: string): Promise<string> {
@@ -82,15 +83,9 @@ async function detach(name: string, network = 'web'): Promise<void> {
 
 async function attachSoon(name: string): Promise<void> {
   const key = { 'idempotency-key': `${name}-${performance.now()}` };
-  const until = performance.now() + 30_000;
-  for (;;) {
-    const body = { host: 'h1', name };
-    const path = '/v1/networks/web/endpoints';
-    const { status } = await stack.call('POST', path, body, key).catch(() => ({ status: 0 }));
-    if (status === 201) return detach(name);
-    if (performance.now() > until) throw new Error(`${name} was not attached: ${status}`);
-    await delay(200);
-  }
+  const attach = () => stack.call('POST', '/v1/networks/web/endpoints', { host: 'h1', name }, key);
+  await eventually(async () => expect(await attach()).toMatchObject({ status: 201 }));
+  await detach(name);
 }
 
 describe('recovery', () => {
@@ -131,7 +126,7 @@ describe('recovery', () => {
     const claimed = (await claims()) + requests.length;
     await stack.cluster.control.call('signal', { process: 'ipam', signal: 'SIGSTOP' });
     const cutOff = sendAll().catch(() => undefined);
-    while ((await claims()) < claimed) await delay(20);
+    await eventually(async () => expect(await claims()).toBeGreaterThanOrEqual(claimed));
     // One more round trip, after which the gateway has passed on all requests.
     await claims();
     await kill('gateway');
@@ -140,7 +135,7 @@ describe('recovery', () => {
     await start('gateway');
     const undone = requests.flatMap(([, , , path]) => path ?? []);
     for (const path of undone)
-      while ((await stack.call('DELETE', path)).status !== 200) await delay(20);
+      await eventually(async () => expect((await stack.call('DELETE', path)).status).toBe(200));
     expect(await sendAll()).toMatchObject(requests.map(([, , status]) => ({ status })));
     for (const path of undone) expect((await stack.call('GET', path)).status).toBe(404);
     await detach('a', 'resumed');
@@ -153,8 +148,8 @@ describe('recovery', () => {
     await stack.cluster.control.call('signal', { process: 'agent-h2', signal: 'SIGSTOP' });
     const cutOff = stack.call('POST', path, body, key).catch(() => undefined);
     const shown = () => stack.call('GET', '/v1/networks/web/endpoints/cut-off');
-    let made = await shown();
-    for (; made.status !== 200; made = await shown()) await delay(20);
+    await eventually(async () => expect((await shown()).status).toBe(200));
+    const made = await shown();
     await kill('gateway');
     await stack.cluster.control.call('signal', { process: 'agent-h2', signal: 'SIGCONT' });
     expect(await cutOff).toBeUndefined();
@@ -273,11 +268,10 @@ describe('recovery', () => {
 
   it('leaves the store and the kernels consistent', async () => {
     const rest = new Rest(stack.cluster.url, stack.cluster.token);
-    const faults = await until(10_000, async () => {
+    await eventually(async () => {
       const committed = await readCommitted(rest);
       const kernel = await kernelFaults(stack.cluster.control, committed);
-      return [...committed.findings.map(({ message }) => message), ...kernel];
-    });
-    expect(faults).toEqual([]);
+      expect([...committed.findings.map(({ message }) => message), ...kernel]).toEqual([]);
+    }, 10_000);
   }, 30_000);
 });

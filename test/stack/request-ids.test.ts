@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
+import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 
 let stack: Stack;
@@ -55,12 +55,8 @@ async function leader(): Promise<string> {
 async function expectEverywhere(requestId: string): Promise<void> {
   const expected = ['agent-h1', 'agent-h2', `consensus-${await leader()}`, 'gateway'];
   const all = [...expected, 'ipam', 'registry'].sort();
-  for (let attempts = 60; attempts > 0; attempts -= 1) {
-    if (Object.keys(found(requestId)).length >= all.length) break;
-    await delay(50);
-  }
+  await eventually(() => expect(Object.keys(found(requestId)).sort()).toEqual(all));
   const seen = found(requestId);
-  expect([requestId, Object.keys(seen).sort()]).toEqual([requestId, all]);
   expect(seen['gateway']).toEqual(['HTTP']);
   expect(seen['ipam']).toEqual([expect.stringMatching(/^ipam\.command/)]);
   expect(seen['agent-h2']).toEqual(['host-agent.h2.program']);

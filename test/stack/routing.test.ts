@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { eventually } from '../support/eventually';
+import { eventually } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
@@ -245,7 +245,7 @@ describeWherePossible(
         'sysctl -q net.ipv4.neigh.eth0.delay_first_probe_time=600 net.ipv6.neigh.eth0.delay_first_probe_time=600',
       );
       await stopFirst();
-      await eventually(async () => (await holds('d')) === 2, limitMs);
+      await eventually(async () => expect(await holds('d')).toBe(2), limitMs);
       for (const address of [...floating, '192.168.9.1']) await reaches('c', address);
       await stopSecond();
     }, 180_000);

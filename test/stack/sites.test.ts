@@ -1,7 +1,7 @@
 // Hosts behind NAT on a whole cluster. Each of h2 and h3 translates its own packets, and takes no connection from outside.
 
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { eventually } from '../support/eventually';
+import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
@@ -23,11 +23,11 @@ async function putBehindNat(host: string, address: string, flags = ''): Promise<
   const { code, stderr } = await stack.cluster.control.call('run', { netns: `host-${host}`, argv });
   expect(`${code} ${stderr}`).toBe('0 ');
   const known = async () => (await stack.call('GET', `/v1/hosts/${host}`)).body.publicAddress;
-  await eventually(async () => (await known()) === address, 60_000);
+  await eventually(async () => expect(await known()).toBe(address), 60_000);
 }
 
 /** Until full-size frames pass between h2 and h3 by this path, and gossip finds both alive. */
-function untilPath(wanted: string): Promise<void> {
+function untilPath(wanted: string): Promise<unknown> {
   return eventually(async () => {
     const { pairs } = (await stack.call('GET', '/v1/reachability')).body as {
       pairs: { state: string; path?: string; handshakeAgoMs?: number }[];

@@ -1,7 +1,7 @@
 // Traces of requests through a real cluster, as an external collector receives them.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { setTimeout as delay } from 'node:timers/promises';
+import { eventually } from '@skein/waiting';
 import { Collector, type ReceivedSpan } from '../support/collector';
 import { Stack } from '../support/stack';
 
@@ -34,10 +34,7 @@ async function attach(name: string, headers: Record<string, string> = {}): Promi
 
 /** The spans of this request's trace, once all services have sent theirs. */
 async function traceOf(requestId: string, isWhole: (spans: readonly ReceivedSpan[]) => boolean) {
-  for (let attempts = 200; attempts > 0; attempts -= 1) {
-    if (isWhole(collector.traceOf(requestId))) break;
-    await delay(50);
-  }
+  await eventually(() => isWhole(collector.traceOf(requestId)));
   return collector.traceOf(requestId);
 }
 

@@ -1,8 +1,8 @@
 // Networks follow the underlay of their hosts while it changes: its MTU, and BIG TCP.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { setTimeout as delay } from 'node:timers/promises';
 import { setGsoMaxBytes } from '@skein/netlink';
+import { eventually } from '@skein/waiting';
 import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
 import { examineAll } from '../../apps/cli/src/commands/doctor';
 import { lackingBigTcp } from '../support/big-tcp';
@@ -33,11 +33,8 @@ async function attach(network: string, host: string, name: string): Promise<stri
   return body.addresses.map((address: string) => address.split('/')[0]);
 }
 
-async function becomes(read: () => Promise<unknown>, wanted: unknown): Promise<void> {
-  for (let attempts = 300; attempts > 0 && (await read()) !== wanted; attempts -= 1)
-    await delay(200);
-  expect(await read()).toBe(wanted);
-}
+const becomes = (read: () => Promise<unknown>, wanted: unknown): Promise<void> =>
+  eventually(async () => expect(await read()).toBe(wanted), 60_000);
 
 const hostOf = async (id: string) => (await stack.call('GET', `/v1/hosts/${id}`)).body;
 const eth0Of = async (container: string): Promise<{ mtu: number; gso_max_size: number }> =>

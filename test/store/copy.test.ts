@@ -9,8 +9,8 @@ import {
   type EtcdStore,
   type StoreContent,
 } from '@skein/store-etcd';
+import { eventually } from '@skein/waiting';
 import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
-import { eventually } from '../support/eventually';
 import { describeWherePossible } from '../support/where-possible';
 
 /** The managers' store after these requests. */
@@ -136,7 +136,7 @@ describeWherePossible(lacksEtcd, 'a copy between managers and etcd', () => {
     const onEvents = () => undefined;
     const onCompacted = (revision: number) => (compacted = revision);
     services.watch({ prefix: '', fromRevision: old + 1, onEvents, onCompacted });
-    await eventually(() => compacted > old);
+    await eventually(() => expect(compacted).toBeGreaterThan(old));
     const seen: string[] = [];
     services.watch({
       prefix: '/skein/',
@@ -146,7 +146,7 @@ describeWherePossible(lacksEtcd, 'a copy between managers and etcd', () => {
       },
     });
     await services.put({ key: '/skein/new', value: '' });
-    await eventually(() => seen.length > 0);
+    await eventually(() => expect(seen.length).toBeGreaterThan(0));
     expect(seen).toEqual(['/skein/new']);
   }, 20_000);
 

@@ -10,9 +10,9 @@ import {
 import { MaintenanceService } from '@skein/etcd-protocol';
 import type { RevisionEvents } from '@skein/store-client';
 import { EtcdCopy, type EtcdStore, type EtcdStoreOptions } from '@skein/store-etcd';
+import { eventually } from '@skein/waiting';
 import { enableAuthentication, rootUser, skeinUser } from '../support/etcd-administration';
 import { EtcdCluster, etcdReleases } from '../support/etcd-cluster';
-import { eventually } from '../support/eventually';
 import { describeWherePossible } from '../support/where-possible';
 import { altered, refusal, requestsTo } from './altered-etcd';
 
@@ -32,7 +32,7 @@ for (const release of etcdReleases) {
       learner = await etcd.addLearner();
       const { connection } = etcd.store();
       const status = () => connection.call(MaintenanceService.status, {}, 1_000, learner);
-      await eventually(() => status().then(Boolean, () => false), 30_000);
+      await eventually(() => status().then(Boolean, () => false));
     }, 60_000);
     afterAll(() => etcd?.stop(), 20_000);
 
@@ -66,7 +66,7 @@ for (const release of etcdReleases) {
       await writer.put({ key: 'a', value: '2' });
       expect(await renewer.keepAlive(lease)).toMatchObject({ ttlMs: 60_000 });
       expect(await reader.get('a')).toMatchObject({ value: '2', version: 2 });
-      await eventually(() => seen.length === 2);
+      await eventually(() => expect(seen).toHaveLength(2));
     }, 20_000);
 
     it('reports a leader and healthy members', async () => {

@@ -3,9 +3,9 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { AuthService, MaintenanceService } from '@skein/etcd-protocol';
 import type { RevisionEvents, TransactionReply } from '@skein/store-client';
+import { eventually } from '@skein/waiting';
 import { CutProxy } from '../support/cut-proxy';
 import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
-import { eventually } from '../support/eventually';
 import { describeWherePossible } from '../support/where-possible';
 
 const elapsed = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -87,7 +87,7 @@ describeWherePossible(lacksEtcd, 'one member of etcd', () => {
     cluster.launch('e1');
     const other = cluster.store({ user: { name: 'root', password: 'secret' } });
     await other.put({ key: 'auth/a', value: '2' }, { timeoutMs: 20_000 });
-    await eventually(() => seen.length === 1);
+    await eventually(() => expect(seen).toHaveLength(1));
     watch.close();
     const wrong = cluster.store({ user: { name: 'root', password: 'wrong' } });
     await expect(wrong.get('auth/a')).rejects.toMatchObject({ code: 'forbidden' });
@@ -119,12 +119,12 @@ describeWherePossible(lacksEtcd, 'three members of etcd', () => {
       const leader = await leaderOf(cluster);
       await cluster.kill(leader);
       const before = written.length;
-      await eventually(() => written.length > before + 5, 20_000);
+      await eventually(() => expect(written.length).toBeGreaterThan(before + 5), 20_000);
       cluster.launch(leader);
     }
     isWriting = false;
     await writing;
-    await eventually(() => seen.length >= written.length);
+    await eventually(() => expect(seen.length).toBeGreaterThanOrEqual(written.length));
     watch.close();
     expect(seen.map(({ revision }) => revision)).toEqual(written);
     const values = seen.flatMap(({ events }) => events.map(({ kv }) => kv.value));
@@ -153,7 +153,7 @@ describeWherePossible(lacksEtcd, 'three members of etcd', () => {
 
 async function leaderOf(cluster: EtcdCluster): Promise<string> {
   const { connection } = cluster.store();
-  for (;;) {
+  return eventually(async () => {
     for (const [at, address] of cluster.addresses.entries()) {
       const status = await connection
         .call(MaintenanceService.status, {}, 1_000, address)
@@ -161,6 +161,6 @@ async function leaderOf(cluster: EtcdCluster): Promise<string> {
       if (status !== undefined && status.leader !== 0n && status.leader === status.header?.memberId)
         return cluster.names[at] ?? '';
     }
-    await elapsed(50);
-  }
+    return false;
+  });
 }

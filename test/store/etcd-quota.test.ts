@@ -4,9 +4,9 @@ import { status as grpcStatus } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { alarmsContract, SkeinError } from '@skein/contracts';
 import type { EtcdStore } from '@skein/store-etcd';
+import { eventually } from '@skein/waiting';
 import { compactAll, freeSpace } from '../support/etcd-administration';
 import { EtcdCluster, etcdReleases } from '../support/etcd-cluster';
-import { eventually } from '../support/eventually';
 import { describeWherePossible } from '../support/where-possible';
 import { altered, refusal, requestsTo } from './altered-etcd';
 
@@ -106,7 +106,9 @@ for (const release of etcdReleases) {
       expect(compacted.bytes).toBeGreaterThan(quotaBytes * 0.9);
       await store.delete({ key: 'none' });
       await freeSpace(etcd);
-      await eventually(async () => ((await alarms()).bytes ?? Infinity) < quotaBytes / 2);
+      await eventually(async () =>
+        expect((await alarms()).bytes ?? Infinity).toBeLessThan(quotaBytes / 2),
+      );
       await store.put({ key: 'new', value: '' });
     }, 20_000);
   });

@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LocalCluster } from '@skein/local-cluster';
+import { eventually } from '@skein/waiting';
 import { CommandHost } from '../support/command-host';
 import { enableAuthentication, fill, freeSpace, skeinUser } from '../support/etcd-administration';
 import { EtcdCluster, newerEtcd } from '../support/etcd-cluster';
-import { eventually } from '../support/eventually';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
@@ -60,7 +60,7 @@ describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions o
     await etcd.kill('e1');
     etcd.launch('e1');
     await cluster.control.call('start', { process: 'registry' });
-    await eventually(async () => (await skein('endpoint list web')).includes('kept'), 30_000);
+    await eventually(async () => expect(await skein('endpoint list web')).toContain('kept'));
     expect(await skein('network show web')).toContain('web');
     expect(await skein('host list')).toContain('h1');
     expect(await skein('doctor')).toContain('alarm nospace');
@@ -69,6 +69,6 @@ describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions o
     await eventually(async () => {
       await skein('endpoint create web --name later --host h1');
       return (await skein('endpoint list web')).includes('later');
-    }, 30_000);
+    });
   }, 120_000);
 });

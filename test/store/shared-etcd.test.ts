@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { historyContract, SkeinError, type Contract } from '@skein/contracts';
 import { KVService } from '@skein/etcd-protocol';
 import { EtcdRequests, type EtcdStore } from '@skein/store-etcd';
+import { eventually } from '@skein/waiting';
 import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
-import { eventually } from '../support/eventually';
 import { describeWherePossible } from '../support/where-possible';
 
 describeWherePossible(lacksEtcd, 'an etcd that several clusters share', () => {
@@ -40,11 +40,11 @@ describeWherePossible(lacksEtcd, 'an etcd that several clusters share', () => {
       onEvents: () => undefined,
       onProgress: (through) => (reached = through),
     });
-    await eventually(() => reached > revision);
+    await eventually(() => expect(reached).toBeGreaterThan(revision));
     for (let n = 0; n < 3; n += 1) {
       await other.put({ key: '/skein/a', value: '' });
       const current = await one.range({ key: '/skein/a' });
-      await eventually(() => reached >= current.revision);
+      await eventually(() => expect(reached).toBeGreaterThanOrEqual(current.revision));
     }
     watch.close();
   }, 40_000);

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { Activation, type RevisionEvents, type Store } from '@skein/store-client';
-import { eventually } from '../support/eventually';
+import { eventually } from '@skein/waiting';
 
 export interface StoreUnderTest {
   readonly store: Store;
@@ -140,7 +140,7 @@ export function describeStore(name: string, start: () => Promise<StoreUnderTest>
       expect(leases.filter(({ ttlMs, keys }) => ttlMs === 60_000 && keys === 1)).toHaveLength(1);
       expect(await store.revokeLease(named.lease)).toMatchObject({ deleted: 1 });
       expect(await store.get('lease/b')).toBeUndefined();
-      await eventually(async () => (await store.get('lease/a')) === undefined);
+      await eventually(async () => expect(await store.get('lease/a')).toBeUndefined());
       await expect(store.keepAlive(lease)).rejects.toMatchObject({ code: 'lease_not_found' });
       await expect(store.revokeLease(lease)).rejects.toMatchObject({ code: 'lease_not_found' });
     });
@@ -172,7 +172,7 @@ export function describeStore(name: string, start: () => Promise<StoreUnderTest>
       }));
       const { revision } = await store.txn({ success: puts });
       await store.delete({ key: 'watch/', prefix: true });
-      await eventually(() => seen.length >= 2);
+      await eventually(() => expect(seen.length).toBeGreaterThanOrEqual(2));
       watch.close();
       expect(texts(seen)).toEqual([
         ['put watch/a 1', 'put watch/b 1'],
@@ -188,7 +188,7 @@ export function describeStore(name: string, start: () => Promise<StoreUnderTest>
       await store.put({ key: 'filter/a', value: '1' });
       await store.delete({ key: 'filter/a' });
       const { revision } = await store.put({ key: 'filter/b', value: '1' });
-      await eventually(() => reached.revision >= revision);
+      await eventually(() => expect(reached.revision).toBeGreaterThanOrEqual(revision));
       watch.close();
       expect(texts(seen)).toEqual([['delete filter/a ']]);
     });
@@ -204,7 +204,7 @@ export function describeStore(name: string, start: () => Promise<StoreUnderTest>
       }
       const { seen, watch } = await watched({ prefix: 'past/', fromRevision: revision });
       await store.put({ key: 'past/last', value: 'last' });
-      await eventually(() => seen.length >= count + 1);
+      await eventually(() => expect(seen.length).toBeGreaterThanOrEqual(count + 1));
       watch.close();
       const revisions = seen.map((each) => each.revision);
       expect(revisions).toEqual([...new Set(revisions)].sort((one, other) => one - other));
@@ -231,7 +231,7 @@ export function describeStore(name: string, start: () => Promise<StoreUnderTest>
       const next = { key: 'compact/a', fromRevision: latest.revision + 1 };
       const { seen, watch } = await watched(next);
       await store.put({ key: 'compact/a', value: '3' });
-      await eventually(() => seen.length > 0);
+      await eventually(() => expect(seen.length).toBeGreaterThan(0));
       watch.close();
       expect(texts(seen)).toEqual([['put compact/a 3']]);
     });

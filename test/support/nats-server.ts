@@ -6,6 +6,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { eventually } from '@skein/waiting';
 
 export interface NatsServer {
   readonly url: string;
@@ -93,16 +94,12 @@ async function launch(
   );
   let output = '';
   child.stderr?.on('data', (chunk: Buffer) => (output = (output + chunk.toString()).slice(-4_000)));
-  const limit = performance.now() + startLimitMs;
-  for (;;) {
-    const bound = await readPort(folder);
-    if (bound !== undefined) return { child, port: bound };
-    if (child.exitCode !== null || performance.now() > limit) {
-      await end(child);
-      throw new Error(`nats-server did not start:\n${output}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
+  const look = async () => child.exitCode !== null || (await readPort(folder)) !== undefined;
+  await eventually(look, startLimitMs).catch(() => undefined);
+  const bound = await readPort(folder);
+  if (bound !== undefined) return { child, port: bound };
+  await end(child);
+  throw new Error(`nats-server did not start:\n${output}`);
 }
 
 /** The server writes `nats-server_<pid>.ports` when it listens. */

@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
+import { eventually } from '@skein/waiting';
 
 export const lackingTmux: string | null = (() => {
   try {
@@ -63,14 +63,11 @@ export class TerminalWindow {
 
   /** Waits until the screen matches, and returns it. Throws with the current screen after a timeout. */
   async shows(wanted: RegExp): Promise<string> {
-    const deadline = performance.now() + timeoutMs;
-    for (;;) {
+    return eventually(() => {
       const screen = this.screen();
-      if (wanted.test(screen)) return screen;
-      if (performance.now() > deadline)
-        throw new Error(`the screen does not show ${wanted}:\n${screen}`);
-      await delay(50);
-    }
+      if (!wanted.test(screen)) throw new Error(`the screen does not show ${wanted}:\n${screen}`);
+      return screen;
+    }, timeoutMs);
   }
 
   close(): void {

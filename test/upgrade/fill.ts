@@ -1,7 +1,7 @@
 // Uses a cluster of four hosts so that its data contains a record of every kind.
 
-import { setTimeout as delay } from 'node:timers/promises';
 import type { ControlClient } from '@skein/local-cluster';
+import { eventually } from '@skein/waiting';
 import type { Json, RunningBuild } from '../compatibility/running-build';
 import type { SimulatedEngine } from './simulated-engine';
 
@@ -82,11 +82,8 @@ async function attachAll(build: RunningBuild, post: Post): Promise<void> {
 
 /** A tombstone remains, which refuses this boot of the host. */
 async function removeHost(build: RunningBuild, host: string): Promise<void> {
-  for (;;) {
-    const { body } = await build.rest('GET', `/v1/hosts/${host}`);
-    if (body.state === 'down') break;
-    await delay(200);
-  }
+  const stateOf = async () => (await build.rest('GET', `/v1/hosts/${host}`)).body.state;
+  await eventually(async () => (await stateOf()) === 'down', 60_000);
   done(await build.rest('DELETE', `/v1/hosts/${host}`));
 }
 

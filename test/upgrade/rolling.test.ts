@@ -4,13 +4,12 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import type { HostView } from '@skein/contracts';
 import { ControlClient, createLayout } from '@skein/local-cluster';
+import { eventually } from '@skein/waiting';
 import { RunningBuild } from '../compatibility/running-build';
 import { describeWherePossible } from '../support/where-possible';
-import { eventually } from '../support/eventually';
 import { Runbook } from './runbook';
 import { Traffic, type Report } from './traffic';
 
@@ -113,17 +112,14 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
   }, 300_000);
 
   it('corrects the features of hosts, also if agents change under an older registry', async () => {
-    const become = async (state: 'assumed' | 'reported'): Promise<void> => {
-      for (let attempts = 300; ; attempts -= 1) {
+    const become = (state: 'assumed' | 'reported'): Promise<void> =>
+      eventually(async () => {
         const { hosts = [] } = (await cluster.rest('GET', '/v1/hosts')).body as {
           hosts?: HostView[];
         };
         const states = hosts.map((host) => (host.areFeaturesAssumed ? 'assumed' : 'reported'));
-        const isSo = states.length === 3 && states.every((each) => each === state);
-        if (isSo || attempts === 0) return expect(states).toEqual([state, state, state]);
-        await delay(200);
-      }
-    };
+        expect(states).toEqual([state, state, state]);
+      }, 60_000);
     await runbook.agents(root);
     await runbook.managers(root);
     for (const name of ['ipam', 'registry', 'gateway'] as const) await runbook.service(name, root);
@@ -140,7 +136,7 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     const attach = async (host: string): Promise<number> =>
       (await cluster.rest('POST', '/v1/networks/later/endpoints', { host })).status;
     await control.call('stop', { process: 'registry-2' });
-    await eventually(async () => (await attach('h1')) === 201);
+    await eventually(async () => expect(await attach('h1')).toBe(201));
     cluster.installation.use('registry', old);
     await control.call('start', { process: 'registry-2' });
     const changed = await cluster.rest('PATCH', '/v1/networks/later?wait=9000', {
@@ -148,14 +144,14 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     });
     expect([changed.status, changed.body.encryptionStage]).toEqual([200, undefined]);
     await control.call('stop', { process: 'registry' });
-    await eventually(
-      async () => (await cluster.rest('GET', '/v1/networks/later/endpoints')).status === 200,
+    await eventually(async () =>
+      expect((await cluster.rest('GET', '/v1/networks/later/endpoints')).status).toBe(200),
     );
     expect(await attach('h2')).toBe(503);
     cluster.installation.use('registry', root);
     await control.call('start', { process: 'registry' });
     await runbook.restart('registry-2');
-    await eventually(async () => (await attach('h2')) === 201);
+    await eventually(async () => expect(await attach('h2')).toBe(201));
   }, 300_000);
 
   it('never gives an encrypted network a clear device, under an older registry or agent', async () => {

@@ -2,7 +2,6 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { HostView } from '@skein/contracts';
 import {
   agentNetnsPrefix,
@@ -11,8 +10,8 @@ import {
   writeNatsFiles,
 } from '@skein/local-cluster';
 import { resolverSocket } from '@skein/names';
+import { eventually } from '@skein/waiting';
 import type { RunningBuild } from '../compatibility/running-build';
-import { eventually } from '../support/eventually';
 import { hostIds } from './traffic';
 
 const natsPort = 4222;
@@ -86,13 +85,10 @@ export class Runbook {
   }
 
   async #healthyLeader(): Promise<string> {
-    for (let patience = 300; patience > 0; patience -= 1) {
-      const { status, body } = await this.cluster.rest('GET', '/v1/cluster/members');
-      const isHealthy = (member: { healthy: boolean }) => member.healthy;
-      if (status === 200 && body.members.length === 3 && body.members.every(isHealthy))
-        return body.leaderId;
-      await delay(100);
-    }
-    throw new Error('not all managers are healthy');
+    return eventually(async () => {
+      const { body } = await this.cluster.rest('GET', '/v1/cluster/members');
+      const healthy = body.members.filter((member: { healthy: boolean }) => member.healthy);
+      return body.members.length === 3 && healthy.length === 3 && body.leaderId;
+    });
   }
 }

@@ -1,24 +1,13 @@
 // Checks of a step. Each throws an error that says what is wrong.
 
-import { setTimeout as pause } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
+import { eventually } from '@skein/waiting';
 
 const settleMs = 90_000;
-const checkEveryMs = 400;
 
-/** Repeats the work until it does not throw. Throws its last error after the timeout, or at once if the run was canceled. */
-export async function soon<Result>(
-  work: () => Promise<Result>,
-  timeoutMs = settleMs,
-): Promise<Result> {
-  for (const endAt = performance.now() + timeoutMs; ; await pause(checkEveryMs)) {
-    try {
-      return await work();
-    } catch (thrown) {
-      if (thrown instanceof SkeinError || performance.now() > endAt) throw thrown;
-    }
-  }
-}
+/** Waits as long as booted hosts need. A `SkeinError` means that the run was canceled. */
+export const soon = <Result>(work: () => Promise<Result>, limitMs = settleMs): Promise<Result> =>
+  eventually(work, limitMs, (thrown) => thrown instanceof SkeinError);
 
 export function demand(isRight: boolean, problem: string): asserts isRight {
   if (!isRight) throw new Error(problem);

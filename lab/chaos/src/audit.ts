@@ -3,6 +3,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ControlClient } from '@skein/local-cluster';
+import { lastingProblems } from '@skein/waiting';
 import type { Client } from './client';
 import { nowMs } from './clock';
 import { readCommitted, type Committed } from './committed';
@@ -45,25 +46,26 @@ const isDuplicate = (kind: string): boolean =>
 export async function finalProofs(options: AuditOptions): Promise<Proof[]> {
   const { world, ledger, loss, prober, clients, step } = options;
   step('waiting until managers are healthy and hosts are up');
-  const problems = await until(recoveryTimeoutMs, () =>
-    clusterProblems(world.cluster.control, world.rest),
+  const problems = await lastingProblems(
+    () => clusterProblems(world.cluster.control, world.rest),
+    recoveryTimeoutMs,
   );
   for (const each of problems) step(`not recovered: ${each}`);
   await Promise.all(clients.map((client) => client.settle()));
   await Promise.all(clients.map((client) => client.fill()));
   await Promise.all(clients.map((client) => client.settle()));
-  const behind = await until(recoveryTimeoutMs, () => behindOf(world));
+  const behind = await lastingProblems(() => behindOf(world), recoveryTimeoutMs);
   for (const each of behind) step(`not recovered: ${each}`);
   step('comparing the store with client answers and kernels');
   let committed: Committed | undefined;
   const found = { store: [] as string[], answers: [] as string[], kernel: [] as string[] };
-  await until(settledMs, async () => {
+  await lastingProblems(async () => {
     committed = await readCommitted(world.rest);
     found.store = committed.findings.map(({ kind, message }) => `${kind}: ${message}`);
     found.answers = answerFaults(committed, ledger);
     found.kernel = await kernelFaults(world.cluster.control, committed);
     return [...found.store, ...found.answers, ...found.kernel];
-  });
+  }, settledMs);
   step('pinging between all live containers, checking address histories');
   releaseGone(committed, ledger, prober);
   const round = await prober.round(roundMs);
@@ -139,19 +141,6 @@ function lossProof({ classes, losses, firstLossAt }: LossChecker, { dataDir }: W
 }
 
 const count = (ledger: Ledger, what: string): number => ledger.outcomes.get(what) ?? 0;
-
-/** Repeats the check until it finds nothing or time is up. Returns the last findings. */
-export async function until(
-  ms: number,
-  look: () => Promise<readonly string[]>,
-): Promise<readonly string[]> {
-  const end = nowMs() + ms;
-  for (;;) {
-    const found = await look().catch((thrown: unknown) => [String(thrown)]);
-    if (found.length === 0 || nowMs() > end) return found;
-    await delay(400);
-  }
-}
 
 /** Processes that have ended, unhealthy managers, and hosts that are not up. */
 export async function clusterProblems(control: ControlClient, rest: Rest): Promise<string[]> {

@@ -1,6 +1,6 @@
 // Tests the whole system on real processes and network namespaces: a cluster under faults, with clients, pings and final checks.
 
-export { clusterProblems, until } from './audit';
+export { clusterProblems } from './audit';
 export { readCommitted, type Committed } from './committed';
 export { runEncryption, type EncryptionReport } from './encryption/run';
 export { runWitness } from './encryption/witness-main';

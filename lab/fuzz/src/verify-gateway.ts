@@ -3,9 +3,9 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { parseErrorHelp } from '@skein/contracts';
 import { LocalCluster } from '@skein/local-cluster';
+import { lastingProblems } from '@skein/waiting';
 import { fuzzGateway, type FuzzOutcome } from './fuzz-gateway';
 import { ClusterCheck } from './cluster-check';
 import { prepare } from './target';
@@ -69,10 +69,19 @@ async function run(cluster: LocalCluster, options: VerifyGatewayOptions): Promis
   const proofs = [
     proof('every answer matches the OpenAPI document', faultsIn(outcome)),
     proof('all processes are still running', await check.ended()),
-    proof('the gateway is ready', await until(() => check.unready())),
-    proof('the address audit finds nothing', await until(() => check.auditFindings())),
-    proof('everything that was created can be deleted', await until(() => check.clear())),
-    proof('an endpoint can be attached and detached', await until(() => check.attachFaults())),
+    proof('the gateway is ready', await lastingProblems(() => check.unready(), settleMs)),
+    proof(
+      'the address audit finds nothing',
+      await lastingProblems(() => check.auditFindings(), settleMs),
+    ),
+    proof(
+      'everything that was created can be deleted',
+      await lastingProblems(() => check.clear(), settleMs),
+    ),
+    proof(
+      'an endpoint can be attached and detached',
+      await lastingProblems(() => check.attachFaults(), settleMs),
+    ),
   ];
   const figures = {
     requests: outcome.requests,
@@ -92,13 +101,3 @@ const proof = (name: string, against: readonly string[]): Proof => ({
 
 const faultsIn = ({ findings }: FuzzOutcome): string[] =>
   findings.map(({ operation, fault, times }) => `${operation}: ${fault} (${times} times)`);
-
-/** Repeats the check until it finds nothing or the time is up. Returns the last findings. */
-async function until(look: () => Promise<string[]>): Promise<string[]> {
-  const deadline = performance.now() + settleMs;
-  for (;;) {
-    const found = await look().catch((error: Error) => [error.message]);
-    if (found.length === 0 || performance.now() > deadline) return found;
-    await delay(500);
-  }
-}

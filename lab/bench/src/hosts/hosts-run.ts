@@ -14,6 +14,7 @@ import { managerProcess } from '@skein/local-cluster';
 import { Messenger } from '@skein/messaging';
 import { StoreClient } from '@skein/store-client';
 import { systemTime } from '@skein/machine';
+import { eventually } from '@skein/waiting';
 import { spreadOf } from '../spread';
 import { upkeepEvery, type ControlPlane } from './control-plane';
 import { hostIdOf, SimulatedHost } from './simulated-host';
@@ -183,12 +184,12 @@ export class HostsRun {
     await Promise.all(Array.from({ length: 2 * upkeepEvery }, write));
     let bytes = 0;
     for (const manager of this.plane.layout.managers) {
-      await until(`a snapshot of ${manager}`, async () => {
+      await eventually(async () => {
         for (let count = 0; count < 20; count += 1) await write();
         const snapshot = this.plane.lastSnapshot(managerProcess(manager));
         bytes = snapshot.bytes;
         return snapshot.index >= commitIndex;
-      });
+      }, stepTimeoutMs);
     }
     store.close();
     this.#note('snapshot, MiB', bytes / 1_048_576);
@@ -198,7 +199,10 @@ export class HostsRun {
     const snapshotsBefore = this.#sum(({ snapshots }) => snapshots);
     await this.#restart('the registry', 'registry', async () => {
       const startedAt = systemTime.monotonicMs();
-      await until('leases', () => this.#hosts.every(({ leasedAt }) => leasedAt > startedAt));
+      await eventually(
+        () => this.#hosts.every(({ leasedAt }) => leasedAt > startedAt),
+        stepTimeoutMs,
+      );
       await this.#attach(wideNetwork, [hostIdOf(0)]);
     });
     const sent = this.#sum(({ snapshots }) => snapshots) - snapshotsBefore;
@@ -210,11 +214,14 @@ export class HostsRun {
     const follower = this.plane.layout.managers.find((id) => id !== leader) ?? '';
     const { commitIndex } = await this.#status(leader);
     await this.#restart('a follower', managerProcess(follower), () =>
-      until(follower, async () => (await this.#status(follower)).appliedIndex >= commitIndex),
+      eventually(
+        async () => (await this.#status(follower)).appliedIndex >= commitIndex,
+        stepTimeoutMs,
+      ),
     );
   }
 
-  async #restart(title: string, name: string, worksAgain: () => Promise<void>): Promise<void> {
+  async #restart(title: string, name: string, worksAgain: () => Promise<unknown>): Promise<void> {
     const process = this.plane.process(name);
     await process.stop();
     const startedAt = performance.now();
@@ -313,15 +320,5 @@ async function repeated<Reply>(request: () => Promise<Reply>): Promise<Reply> {
       if (!isPassing || performance.now() > deadline) throw thrown;
       await delay(50);
     }
-  }
-}
-
-async function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + stepTimeoutMs;
-  while (!(await isDone())) {
-    if (performance.now() > deadline) {
-      throw new SkeinError('unavailable', `Timed out while waiting for ${what}`);
-    }
-    await delay(20);
   }
 }

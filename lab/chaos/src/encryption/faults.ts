@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { keys } from '@skein/contracts';
 import { agentNetnsPrefix, netnsOfHost } from '@skein/local-cluster';
 import { tunnelNetns } from '@skein/vxlan';
-import { until } from '../audit';
+import { lastingProblems } from '@skein/waiting';
 import type { World } from '../world';
 import { patienceMs, type Host, type Scene } from './scene';
 
@@ -147,17 +147,21 @@ export class Faults {
 
   /** An endpoint that is attached earlier belongs to the former boot, and is removed with it. */
   async #untilRegistered(host: Host, formerBoot: string): Promise<void> {
-    const [fault] = await until(patienceMs, async () =>
-      (await this.#bootOf(host)) === formerBoot ? [`${host} has not registered its new boot`] : [],
+    const [fault] = await lastingProblems(
+      async () =>
+        (await this.#bootOf(host)) === formerBoot
+          ? [`${host} has not registered its new boot`]
+          : [],
+      patienceMs,
     );
     if (fault !== undefined) throw new Error(fault);
   }
 
   async #untilMerged(): Promise<void> {
-    const [fault] = await until(patienceMs, async () => {
+    const [fault] = await lastingProblems(async () => {
       const { kvs } = await this.world.rest.get(`/v1/kv?prefix=${keys.restored}`);
       return kvs.length === 0 ? [] : ['the registry has not finished the restore'];
-    });
+    }, patienceMs);
     if (fault !== undefined) throw new Error(fault);
   }
 

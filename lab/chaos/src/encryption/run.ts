@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Random } from '@skein/simulation';
-import { until } from '../audit';
+import { lastingProblems } from '@skein/waiting';
 import { nowMs } from '../clock';
 import { lastLogged } from '../logs';
 import { proof, sortedCounts, type Proof } from '../report';
@@ -74,7 +74,7 @@ class Run {
 
   /** Returns the paths that still lose datagrams when the time is over. */
   #untilFlowing(): Promise<readonly string[]> {
-    return until(patienceMs, async () => lossesIn(await this.#witness.count(250)));
+    return lastingProblems(async () => lossesIn(await this.#witness.count(250)), patienceMs);
   }
 
   async #lossless(name: string, work: () => Promise<readonly string[]>): Promise<Proof> {
@@ -107,11 +107,11 @@ class Run {
     this.options.step('turning encryption on');
     return this.#lossless('turning encryption on loses no packet', async () => {
       await this.#scene.ask('PATCH', '/v1/networks/secret', { encrypted: true });
-      return until(patienceMs, async () => {
+      return lastingProblems(async () => {
         const { encryptedSince, encryptionStage } =
           await this.world.rest.get('/v1/networks/secret');
         return encryptedSince ? [] : [`it is still at ${JSON.stringify(encryptionStage)}`];
-      });
+      }, patienceMs);
     });
   }
 
@@ -122,13 +122,13 @@ class Run {
     return this.#lossless('a rotation of all keys loses no packet', async () => {
       const old = new Set((await listed()).map(({ publicKey }) => publicKey));
       await this.#faults.rotate(hostIds);
-      return until(patienceMs, async () => {
+      return lastingProblems(async () => {
         const keys = await listed();
         const renewed = keys.filter(
           ({ publicKey, state }) => state === 'current' && !old.has(publicKey),
         );
         return renewed.length === hostIds.length ? [] : [`not rotated: ${JSON.stringify(keys)}`];
-      });
+      }, patienceMs);
     });
   }
 
@@ -151,12 +151,12 @@ class Run {
   }
 
   #untilRegistered(): Promise<readonly string[]> {
-    return until(patienceMs, async () => {
+    return lastingProblems(async () => {
       const { hosts } = (await this.world.rest.get('/v1/hosts')) as {
         hosts: { id: string; state: string }[];
       };
       return hosts.flatMap(({ id, state }) => (state === 'up' ? [] : `${id} is ${state}`));
-    });
+    }, patienceMs);
   }
 
   *#nextFaults(): Generator<Fault> {

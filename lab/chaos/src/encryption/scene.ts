@@ -7,7 +7,7 @@ import {
   netnsOfHost,
   underlayPort,
 } from '@skein/local-cluster';
-import { until } from '../audit';
+import { lastingProblems } from '@skein/waiting';
 import { bare } from '../ledger';
 import type { Asked } from '../rest';
 import type { World } from '../world';
@@ -52,7 +52,7 @@ export class Scene {
   /** Repeats the request until it succeeds, and returns the body of the answer. */
   async ask<Body>(method: Asked['method'], path: string, body?: object): Promise<Body> {
     let answer: unknown;
-    const [fault] = await until(patienceMs, async () => {
+    const [fault] = await lastingProblems(async () => {
       const {
         status,
         code,
@@ -60,7 +60,7 @@ export class Scene {
       } = await this.world.rest.ask({ method, path, body, timeoutMs: patienceMs });
       answer = given;
       return code === '' ? [] : [`${method} ${path}: ${status} ${JSON.stringify(given)}`];
-    });
+    }, patienceMs);
     if (fault !== undefined) throw new Error(fault);
     return answer as Body;
   }

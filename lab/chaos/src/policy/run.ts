@@ -4,7 +4,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { underlayAddress } from '@skein/local-cluster';
 import { Random } from '@skein/simulation';
-import { clusterProblems, until } from '../audit';
+import { lastingProblems } from '@skein/waiting';
+import { clusterProblems } from '../audit';
 import { nowMs } from '../clock';
 import { ProcessCalls } from '../process-calls';
 import { proof, sortedCounts, type Proof } from '../report';
@@ -117,13 +118,13 @@ class Run {
     await this.#withoutAgent('h1', false);
     const all = [...this.#scene.containers.values()];
     const [from, to] = hostIds.map((id) => all.find(({ host }) => host === id)?.name);
-    const against = await until(recoveryMs, async () => {
+    const against = await lastingProblems(async () => {
       const { steps } = await this.world.rest.get(`/v1/explain?network=shop&from=${from}&to=${to}`);
       const found = (steps as { step: string; detail: string; facts: { state?: string } }[]).find(
         ({ step }) => step === 'probe',
       );
       return found?.facts.state === 'ok' ? [] : [found?.detail ?? 'no probe'];
-    });
+    }, recoveryMs);
     return proof("the hosts' probes pass", 'from h1 to h2', against);
   }
 
@@ -183,13 +184,17 @@ class Run {
     this.#policy = after;
     // Otherwise balancers would still avoid the host's backends.
     const { cluster, rest } = this.world;
-    const problems = await until(recoveryMs, () => clusterProblems(cluster.control, rest));
+    const problems = await lastingProblems(
+      () => clusterProblems(cluster.control, rest),
+      recoveryMs,
+    );
     if (problems.length > 0) throw new Error(problems.join('; '));
   }
 
   async #untilConfirmed(send: () => Promise<{ behind: string[] }>, except?: string): Promise<void> {
-    const behind = await until(recoveryMs, async () =>
-      (await send()).behind.filter((id) => id !== except),
+    const behind = await lastingProblems(
+      async () => (await send()).behind.filter((id) => id !== except),
+      recoveryMs,
     );
     this.#expectNone(behind);
   }
