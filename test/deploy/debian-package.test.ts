@@ -39,15 +39,7 @@ echo left; (changes "$1") | sort
 
 const root = process.getuid?.() === 0;
 const isDebian = spawnSync('deb-systemd-helper', ['--help']).error === undefined;
-const isProvided = (name: string) =>
-  spawnSync(process.execPath, ['tools/setup/provide.mjs', name], { cwd: home }).status === 0;
-const lacking = !root
-  ? 'only root can install packages'
-  : !isDebian
-    ? 'not a Debian system'
-    : ['node-26', 'nats-portable'].every(isProvided)
-      ? null
-      : 'Node 26 or nats-server is missing';
+const lacking = !root ? 'only root can install packages' : isDebian ? null : 'not a Debian system';
 
 const { signal } = new AbortController();
 const lackingToBoot =
@@ -61,7 +53,7 @@ describeWherePossible(lacking, 'the Debian package', () => {
   beforeAll(() => {
     const make = [join(home, 'tools/debian-package.mjs'), '--quick', folder];
     archive = execFileSync(process.execPath, make, { encoding: 'utf8' }).trim();
-  }, 60_000);
+  }, 300_000);
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
   it('contains executable programs and readable files, but no configuration or sources', () => {
@@ -120,23 +112,41 @@ describeWherePossible(lacking, 'the Debian package', () => {
   }, 60_000);
 
   describeWherePossible(lackingToBoot, 'on two hosts with Debian 13', () => {
-    let hosts: Hosts | undefined;
+    let hosts: Hosts;
     afterAll(() => hosts?.stop(), 60_000);
 
     // The time includes the download of Debian, which .ci/run has done before.
     it('connects containers with the commands of the README', async () => {
       const debian = await system('host', 'debian-13', { home, signal, step: () => undefined });
-      const both = (hosts = new Hosts({ home, system: debian, hasSites: false, signal }));
-      await both.start();
-      await Promise.all((['h1', 'h2'] as const).map((host) => addSmallHost(both, host, archive)));
+      hosts = new Hosts({ home, system: debian, hasSites: false, signal });
+      await hosts.start();
+      await Promise.all((['h1', 'h2'] as const).map((host) => addSmallHost(hosts, host, archive)));
 
-      await both.on('h2', joinCommandIn(await both.on('h1', 'skein init')));
-      await both.on('h1', 'skein network create web');
+      await hosts.on('h2', joinCommandIn(await hosts.on('h1', 'skein init')));
+      await hosts.on('h1', 'skein network create web');
       const server = "sh -c 'echo hello >index.html; httpd; exec sleep infinity'";
-      await both.on('h2', `docker run -d --name server --network web busybox ${server}`);
+      await hosts.on('h2', `docker run -d --name server --network web busybox ${server}`);
       const client =
         "sh -c 'ping -q -c 1 server >/dev/null && timeout 30 wget -qO- http://server/'";
-      expect(await both.on('h1', `docker run --rm --network web busybox ${client}`)).toBe('hello');
+      expect(await hosts.on('h1', `docker run --rm --network web busybox ${client}`)).toBe('hello');
     }, 900_000);
+
+    it('makes the worker a manager and back, which its upkeep carries out', async () => {
+      const manages = async () =>
+        (await hosts.try('h2', 'systemctl is-active skein@consensus')).code === 0;
+      await hosts.on('h1', 'skein host promote h2');
+      expect(await manages()).toBe(true);
+      await hosts.on('h1', 'skein host demote h2');
+      expect(await manages()).toBe(false);
+    }, 300_000);
+
+    it('lets the worker leave, and then knows only the manager', async () => {
+      await hosts.on('h2', 'docker rm -f server && skein leave --yes');
+      const listed: unknown = JSON.parse(await hosts.on('h1', 'skein host list --json'));
+      expect(listed).toMatchObject({ hosts: [{ id: 'h1' }] });
+      expect(await hosts.try('h2', 'systemctl is-active skein-agent')).toMatchObject({
+        stdout: expect.stringMatching(/^inactive/),
+      });
+    }, 120_000);
   });
 });

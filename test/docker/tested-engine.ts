@@ -23,7 +23,7 @@ export function chosenEngine(): TestedEngine {
   throw new Error(`SKEIN_DOCKER_RELEASE is ${chosen}, not one of ${otherReleases.join(', ')}`);
 }
 
-export function engineOf(release: EngineRelease): TestedEngine {
+function engineOf(release: EngineRelease): TestedEngine {
   const path = pathWithRelease(release, home);
   const major = Number(release.replace('docker-', ''));
   if (path !== null) return { path, lacking: null, major };

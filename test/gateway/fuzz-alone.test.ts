@@ -10,6 +10,8 @@ import { home } from '../support/skein-command';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
 import { startStandIns, type StandIns } from './stand-in-services';
 
+const enough = 200;
+
 let nats: NatsServer;
 let services: StandIns;
 let gateway: GatewayProcess;
@@ -31,14 +33,14 @@ describe('a gateway without real services under random requests', () => {
     const help = parseErrorHelp(readFileSync(join(home, 'docs', 'errors.md'), 'utf8'));
     const { findings, requests } = await fuzzGateway({
       target: await prepare({ url: gateway.url, token: tokens.admin }),
-      // Many requests wait for services that don't exist.
-      seconds: 18,
+      requests: enough,
+      seconds: 120,
       seed: 11,
       explained: new Set(help.map(({ code }) => code)),
       isAlone: true,
       signal: new AbortController().signal,
     });
-    expect(requests).toBeGreaterThan(100);
+    expect(requests).toBeGreaterThanOrEqual(enough);
     expect(findings).toEqual([]);
-  }, 60_000);
+  }, 180_000);
 });

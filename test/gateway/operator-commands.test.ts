@@ -1,4 +1,4 @@
-// All operator commands of the CLI with a real gateway and a simulated cluster. test/stack/operators.test.ts runs them on a real cluster.
+// All operator commands of the CLI with a real gateway and a simulated cluster. test/stack/operators.trial.test.ts runs them on a real cluster.
 
 import { afterAll, afterEach, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';

@@ -2,7 +2,7 @@
 // stands in the list below with what tries it; and each `skein …` anywhere is one that the command line knows, options included.
 
 import { describe, expect, it } from '@jest/globals';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command as Parser } from 'commander';
 import { refuseByThrowing } from '../../apps/cli/src/output/usage';
@@ -23,10 +23,10 @@ const documents = [
 /** What tries a line that no document test types; or why nothing can. Lines that begin with the words on the left. */
 const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'README.md': {
-    './skein demo': 'test/demo/demo.test.ts',
+    './skein demo': 'test/demo/demo-run.ts',
     './skein test': 'not tried: it would run itself',
     'skein init': 'test/deploy/debian-package.test.ts',
-    'skein join': 'test/deploy/debian-package.test.ts',
+    'skein join': 'lab/application/src/host-setup.ts',
     'skein network create': 'test/deploy/debian-package.test.ts',
   },
   'CONTRIBUTING.md': {
@@ -36,25 +36,25 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'npx nx show projects': '.ci/run',
     'npm run check:types': '.ci/run',
     './skein up --single': 'test/stack/single.test.ts',
-    './skein token create': 'test/docs/documents.test.ts',
-    './skein down': 'test/docs/journeys.test.ts',
+    './skein token create': 'test/stack/single.test.ts',
+    './skein down': 'test/demo/demo-run.ts',
   },
   'docs/access.md': {
     'ssh ': 'apps/cli/src/commands/context.test.ts',
-    'skein context use': 'apps/cli/src/commands/context.test.ts',
+    'skein context use': 'not tried: a fast test calls only its function',
   },
   'docs/cni.md': {
-    'skein cni install': 'test/docker/runtimes.test.ts',
+    'skein cni install': 'test/stack/cni.test.ts',
     'skein network create': 'test/docker/podman-networks.ts',
     'podman run': 'test/docker/podman-networks.ts',
   },
-  'docs/test-cluster.md': { '': 'test/deploy/compose.test.ts' },
+  'docs/test-cluster.md': { '': 'test/deploy/compose.trial.test.ts' },
   'docs/docker.md': {
-    'skein network create': 'test/docs/documents.test.ts',
+    'skein network create': 'test/deploy/debian-package.test.ts',
     'docker run': 'test/docker/docker.test.ts',
     'docker network create': 'test/docker/docker.test.ts',
-    'skein docker enable-swarm': 'test/docker/swarm.test.ts',
-    'docker service create': 'test/docker/swarm.test.ts',
+    'skein docker enable-swarm': 'not tried: test/docker/swarm-stack.ts adds --docker-socket',
+    'docker service create': 'test/docker/swarm.trial.test.ts',
   },
   'docs/encryption.md': {
     'skein network': 'test/stack/encryption.test.ts',
@@ -66,15 +66,15 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein host matrix': 'lab/application/src/site-steps.ts',
   },
   'docs/etcd-api.md': {
-    './skein up --etcd-api': 'test/stack/operators.test.ts',
-    'skein token create': 'test/docs/documents.test.ts',
+    './skein up --etcd-api': 'not tried: tests start such a cluster without the command line',
+    'skein token create': 'test/stack/single.test.ts',
     etcdctl: 'test/etcd-api/etcd-api.test.ts',
   },
   'docs/etcd-store.md': {
-    'skein up --store etcd': 'test/store/local-cluster.test.ts',
-    'skein demo --store etcd': 'test/demo/demo.test.ts',
+    'skein up --store etcd': 'not tried: tests start such a cluster without the command line',
+    'skein demo --store etcd': 'test/demo/demo.trial.test.ts',
     'SKEIN_STORE=': 'test/store/local-cluster.test.ts',
-    'skein store copy --from managers --to etcd://': 'test/stack/operators.test.ts',
+    'skein store copy --from managers --to etcd://': 'test/stack/operators.trial.test.ts',
     'skein store copy': 'test/stack/recovery.test.ts',
     etcdctl: 'test/support/etcd-administration.ts',
   },
@@ -89,10 +89,10 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'node tools/debian-package.mjs': 'test/deploy/debian-package.test.ts',
     'apt install': 'test/deploy/debian-package.test.ts',
     'skein init': 'lab/application/src/install.ts',
-    'skein join': 'lab/application/src/install.ts',
+    'skein join': 'lab/application/src/host-setup.ts',
   },
   'docs/nats.md': { 'nats context': 'not tried: the NATS CLI keeps it for its user' },
-  'docs/networks.md': { skein: 'test/stack/routing.test.ts' },
+  'docs/networks.md': { skein: 'test/stack/routing.trial.test.ts' },
   'docs/policies.md': { skein: 'test/stack/flows.test.ts' },
   'docs/run-an-application.md': {
     'docker build': 'not tried: it needs a registry',
@@ -103,27 +103,30 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'docs/services.md': {
     'skein service publish': 'test/stack/published-ports.test.ts',
     'skein service unpublish': 'test/stack/published-ports.test.ts',
-    'skein attach': 'test/stack/routing.test.ts',
-    'skein endpoint update': 'test/stack/routing.test.ts',
-    'skein network route': 'test/stack/routing.test.ts',
-    'skein network update': 'test/docker/outside.ts',
+    'skein attach': 'test/stack/routing.trial.test.ts',
+    'skein endpoint update': 'test/stack/routing.trial.test.ts',
+    'skein network route': 'test/stack/routing.trial.test.ts',
+    'skein network update': 'test/stack/service-addresses.test.ts',
     'curl http://web.shop': 'not tried: it needs systemd-resolved',
     sysctl: 'test/kernel/uplink-scenario.ts',
     iptables: 'not tried: an example of a rule that operators add',
   },
   'docs/runbooks/join-a-host.md': {
-    'skein join': 'lab/application/src/install.ts',
+    'skein join': 'lab/application/src/host-setup.ts',
     'skein status': 'lab/application/src/member-steps.ts',
     'skein leave': 'lab/application/src/member-steps.ts',
     'skein agent': 'test/authority/join-a-host.test.ts',
-    'skein host remove': 'test/leases/leases.test.ts',
+    'skein host remove': 'lab/application/src/member-steps.ts',
   },
   'docs/runbooks/restore.md': {
     'skein cluster restore': 'lab/application/src/restore-step.ts',
   },
-  'docs/runbooks/rotate-secrets.md': { 'docker-compose': 'test/deploy/compose.test.ts' },
+  'docs/runbooks/rotate-secrets.md': { 'docker-compose': 'test/deploy/compose.trial.test.ts' },
   'docs/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.test.ts' },
-  'docs/runbooks/replace-a-manager.md': { 'skein host': 'lab/application/src/member-steps.ts' },
+  'docs/runbooks/replace-a-manager.md': {
+    'skein host demote': 'test/deploy/debian-package.test.ts',
+    'skein host': 'lab/application/src/member-steps.ts',
+  },
   'docs/runbooks/upgrade.md': { 'skein cluster adopt': 'lab/application/src/member-steps.ts' },
 };
 
@@ -150,6 +153,20 @@ function faultOf(words: readonly string[], parser: Parser = program): string {
   return fits ? '' : `${parser.name()} takes other arguments than ${operands.join(' ')}`;
 }
 
+/** The names of the commands and subcommands with which these words begin. */
+function verbsOf([word, ...rest]: readonly string[], parser: Parser = program): string[] {
+  const child = parser.commands.find((each) => each.name() === word);
+  return child === undefined ? [] : [child.name(), ...verbsOf(rest, child)];
+}
+
+/** The file must exist. For a line of `skein`, its code must also have the command, as one string or as a string for each word. */
+function isTyped(line: string, file: string): boolean {
+  const code = readFileSync(join(root, file), 'utf8').replaceAll(/^\s*(\/\/|\/?\*).*/gm, '');
+  if (!/^(\.\/)?skein /.test(line)) return true;
+  const verbs = verbsOf(wordsOf(line).slice(1)).join(`[\\s',]+`);
+  return new RegExp(`(skein |\\} |['\`])${verbs}\\b`).test(code);
+}
+
 describe.each(documents)('%s', (document) => {
   const lines = (mark: 'run' | 'own' | '') => blocksOf(document, mark).flat();
 
@@ -159,8 +176,11 @@ describe.each(documents)('%s', (document) => {
     expect(lines('').filter((line) => by(line) === undefined)).toEqual([]);
     const used = new Set(lines('').map((line) => by(line)?.[0]));
     expect(listed.filter(([words]) => !used.has(words))).toEqual([]);
-    const places = listed.map(([, place]) => place).filter((place) => !place.startsWith('not '));
-    expect(places.filter((place) => !existsSync(join(root, place)))).toEqual([]);
+    const untried = lines('').flatMap((line) => {
+      const [, place = ''] = by(line) ?? [];
+      return place.startsWith('not tried') || isTyped(line.text, place) ? [] : [[line.text, place]];
+    });
+    expect(untried).toEqual([]);
   });
 
   it('says nothing that the command line does not know', () => {

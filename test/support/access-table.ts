@@ -1,5 +1,5 @@
 // The access rules, derived from the gateway's routes, the contracts and the permissions of the NATS credentials. docs/access.md lists
-// them, and test/authority/access.test.ts checks each one on a real gateway and a real NATS server.
+// them, and test/authority/access.trial.test.ts checks each one on a real gateway and a real NATS server.
 
 import {
   hostPermissions,

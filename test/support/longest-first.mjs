@@ -6,24 +6,17 @@ const { default: Sequencer } = createRequire(import.meta.url)('@jest/test-sequen
 
 /** Files in test/, the longest first. All others follow in Jest's own order. */
 const longest = [
-  'docker/runtimes',
-  'docker/swarm',
+  'docker/runtimes.trial',
+  'docker/swarm.trial',
+  'docker/names.trial',
+  'bench/stack-bench.trial',
   'docker/docker',
-  'docker/names',
-  'docker/docker-28',
-  'bench/stack-bench',
-  'bench/docker-bench',
-  'kernel/drift',
-  'consensus/growth',
-  'docs/journeys',
-  'kernel/agent',
-  'dashboard/dashboard',
-  'docker/survival',
+  'deploy/debian-package',
   'stack/recovery',
-  'stack/operators',
+  'leases/leases',
+  'kernel/drift',
+  'kernel/agent',
   'kernel/closed',
-  'docs/documents',
-  'gateway/operator-commands',
 ].map((name) => `/test/${name}.test.ts`);
 
 const placeOf = ({ path }) => {

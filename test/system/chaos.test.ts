@@ -1,17 +1,16 @@
 // The whole system on real processes and the real kernel, under faults for a short time; `skein verify system` runs for longer.
-// SKEIN_CHAOS_SEED and SKEIN_CHAOS_SECONDS change the run; with SKEIN_CHAOS_SECONDS it prints its progress.
+// Runs alone: it counts lost pings.
 
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { runChaos, type ChaosReport } from '@skein/chaos';
 import { searchPath } from '@skein/local-cluster';
 import { home } from '../support/skein-command';
 
-const seed = Number(process.env['SKEIN_CHAOS_SEED'] ?? 7);
-const seconds = Number(process.env['SKEIN_CHAOS_SECONDS'] ?? 40);
-const isVerbose = process.env['SKEIN_CHAOS_SECONDS'] !== undefined;
-const print = (line: string): void => {
-  if (isVerbose) process.stderr.write(`${line}\n`);
-};
+const seed = 7;
+const enough = { faults: 10, attaches: 30 };
+/** Only a cluster that hangs reaches this limit. */
+const seconds = 180;
+const ignore = (): void => undefined;
 
 let report: ChaosReport;
 
@@ -20,22 +19,22 @@ beforeAll(
     report = await runChaos({
       home,
       path: searchPath(home, process.env['PATH'] ?? ''),
+      enough,
       seconds,
       seed,
-      step: print,
-      fault: print,
-      at: () => undefined,
+      step: ignore,
+      fault: ignore,
+      at: ignore,
       signal: new AbortController().signal,
     });
-    print(JSON.stringify(report, null, 1));
   },
   (seconds + 300) * 1_000,
 );
 
 describe(`a cluster under faults of every kind (seed ${seed})`, () => {
   it('attaches and detaches endpoints while faults are injected', () => {
-    expect(report.figures['faults']).toBeGreaterThan(seconds / 6);
-    expect(report.outcomes['attach ok']).toBeGreaterThan(10);
+    expect(report.figures['faults']).toBeGreaterThanOrEqual(enough.faults);
+    expect(report.outcomes['attach ok']).toBeGreaterThanOrEqual(enough.attaches);
     expect(report.outcomes['detach ok']).toBeGreaterThan(0);
   });
 

@@ -1,4 +1,5 @@
 // The shortest run of `skein verify encryption`: all its steps, and one fault.
+// Runs alone: it counts lost packets.
 
 import { beforeAll, expect, it } from '@jest/globals';
 import { runEncryption, type EncryptionReport } from '@skein/chaos';

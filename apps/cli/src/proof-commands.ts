@@ -23,6 +23,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     .command('verify')
     .addArgument(
       new Argument('<what>', 'what to verify').choices([
+        'all',
         'consensus',
         'system',
         'encryption',
@@ -41,9 +42,10 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--only <proofs>',
-      'consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; kernels: some of its checks',
+      'all: some of its trials; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; kernels: some of its checks',
       commas,
     )
+    .option('--skip <trials>', 'all: leave these trials out', commas)
     .option(
       '--seed <n>',
       'system, encryption: the order of faults and attaches; gateway, etcd-api: the requests; policy: the rules and changes',
@@ -88,7 +90,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     .option('--kernel <versions>', 'kernels: some of 5.10,6.1,6.12', commas)
     .outputOptions()
     .examples(
-      'skein verify consensus',
+      'skein verify all --skip application,oldest-kernel',
       'skein verify consensus --only faults --seconds 600',
       'skein verify system --seconds 60 --seed 7',
       'skein verify system --store etcd',

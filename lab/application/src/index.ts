@@ -3,7 +3,14 @@
 
 export { addSmallHost, joinCommandIn } from './host-setup';
 export { Hosts } from './hosts';
-export { checkNames, kernels, runKernels, type Kernel, type KernelsReport } from './kernels/run';
+export {
+  checkNames,
+  kernels,
+  programsForKernels,
+  runKernels,
+  type Kernel,
+  type KernelsReport,
+} from './kernels/run';
 export {
   runApplication,
   stepNamesOf,

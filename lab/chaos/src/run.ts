@@ -24,6 +24,8 @@ export interface ChaosOptions {
   readonly home: string;
   readonly path: string;
   readonly seconds: number;
+  /** Ends the faults before `seconds`, once there were this many, and this many successful attaches. */
+  readonly enough?: { readonly faults: number; readonly attaches: number };
   readonly seed: number;
   /** Absent: Skein's own managers. */
   readonly store?: 'etcd' | undefined;
@@ -183,19 +185,21 @@ class Run {
 
   /** Runs two sequences of faults at the same time. */
   async #injectFaults(injector: FaultInjector): Promise<void> {
-    const { seed, at } = this.options;
+    const { seed, at, enough } = this.options;
+    const attached = (): number => this.#ledger.outcomes.get('attach ok') ?? 0;
+    const isEnough = (): boolean =>
+      enough !== undefined && this.#injected >= enough.faults && attached() >= enough.attaches;
     const total = this.options.seconds * 1_000;
     const from = nowMs();
     const sequence = async (random: Random, next: (random: Random) => Fault): Promise<void> => {
-      while (nowMs() - from < total) {
+      while (nowMs() - from < total && !isEnough()) {
         await injector.inject(next(random));
         await delay(random.between(100, 2_000));
       }
     };
     const ticking = setInterval(() => {
       this.#loss.check(nowMs());
-      const { outcomes } = this.#ledger;
-      const progress = `${this.#injected} faults, ${outcomes.get('attach ok') ?? 0} attached, ${this.#loss.losses.length} pings lost`;
+      const progress = `${this.#injected} faults, ${attached()} attached, ${this.#loss.losses.length} pings lost`;
       at(Math.min(nowMs() - from, total), total, progress);
     }, 500);
     try {

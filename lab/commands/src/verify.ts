@@ -9,6 +9,7 @@ import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
 import { colors, Output } from '@skein/cli-output';
 import { provided } from './provided';
+import type { TrialChoices } from './trials';
 import type { ApplicationChoices } from './verify-application';
 import type { KernelChoices } from './verify-kernels';
 
@@ -35,7 +36,8 @@ export function proofsOf(given: readonly string[] | undefined): readonly Proof[]
   return names.filter((name) => given?.includes(name) ?? true);
 }
 
-export interface VerifyOptions extends ApplicationChoices, Pick<KernelChoices, 'kernel'> {
+export interface VerifyOptions
+  extends ApplicationChoices, TrialChoices, Pick<KernelChoices, 'kernel'> {
   readonly home: string;
   readonly path: string;
   readonly seconds?: number;
@@ -56,6 +58,7 @@ const policySeconds = 60;
 
 /** The parts that can be verified. */
 export type Verifiable =
+  | 'all'
   | 'consensus'
   | 'system'
   | 'encryption'
@@ -66,6 +69,7 @@ export type Verifiable =
   | 'kernels';
 
 const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> = {
+  all: ['only', 'skip'],
   consensus: ['seconds', 'only'],
   system: ['seconds', 'seed', 'store'],
   encryption: ['seconds', 'seed'],
@@ -85,6 +89,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
     throw new SkeinError('invalid_request', `verify ${what} does not take --${name}`, {
       field: name,
     });
+  }
+  if (what === 'all') {
+    const { verifyAll } = await import('./verify-all');
+    return verifyAll({ ...options, json });
   }
   if (what === 'etcd-api') {
     const { requests = comparedRequests } = options;
@@ -136,9 +144,7 @@ interface ConsensusOptions {
 
 /** Sets exit code 1 if a check failed. */
 async function verifyConsensus({ home, seconds, only, json }: ConsensusOptions): Promise<void> {
-  const files = only.flatMap((proof) =>
-    proofs[proof].map((name) => join('test', 'consensus', `${name}.test.ts`)),
-  );
+  const files = only.flatMap((proof) => proofs[proof].map((name) => `test/consensus/${name}\\.`));
   const env = { SKEIN_ENDURANCE_S: String(seconds) };
   await runTests({ home, json, arguments: files, env, facts: { seconds } });
 }

@@ -25,6 +25,8 @@ import type { ReadyTarget } from './target';
 export interface FuzzOptions {
   readonly target: ReadyTarget;
   readonly seconds: number;
+  /** Ends the run before `seconds`, once this many requests are answered. */
+  readonly requests?: number | undefined;
   readonly seed: number;
   /** Error codes that docs/errors.md explains. */
   readonly explained: ReadonlySet<string>;
@@ -50,7 +52,6 @@ const repeatedEvery = 25;
 const readers = 12;
 const electionMs = 15_000;
 const answerStart = 240;
-const aloneGraceMs = 1_000;
 
 export function fuzzGateway(options: FuzzOptions): Promise<FuzzOutcome> {
   return new Run(options).execute();
@@ -73,9 +74,12 @@ class Run {
   }
 
   async execute(): Promise<FuzzOutcome> {
-    const { target, seconds, signal, at } = this.options;
+    const { target, seconds, requests: enough = Infinity, signal, at } = this.options;
     const from = performance.now();
-    const isOver = (): boolean => signal.aborted || performance.now() - from > seconds * 1_000;
+    const isOver = (): boolean =>
+      signal.aborted ||
+      this.#findings.requests >= enough ||
+      performance.now() - from > seconds * 1_000;
     const ticking = setInterval(() => {
       const { requests, faults } = this.#findings;
       const done = Math.min(seconds * 1_000, performance.now() - from);
@@ -85,15 +89,14 @@ class Run {
     try {
       const { admin } = target.tokens;
       const { unendingMs } = this.options;
-      // A gateway without services waits long for them; the run does not.
-      const limitMs = seconds * 1_000 + aloneGraceMs;
       const unending = unendingMs === undefined ? [] : unendingCases(admin, unendingMs);
-      const working = Promise.all([
-        ...Array.from({ length: lanes }, () => this.#lane(isOver)),
+      const asking = Array.from({ length: lanes }, () => this.#lane(isOver));
+      await Promise.all([
+        // A gateway without services waits long for them; the run does not.
+        this.options.isAlone === true ? Promise.race(asking) : Promise.all(asking),
         this.#rawLane(rawCases(admin), isOver),
         ...unending.map((each) => this.#raw(each)),
       ]);
-      await (this.options.isAlone === true ? Promise.race([working, delay(limitMs)]) : working);
     } finally {
       clearInterval(ticking);
       closeReaders();

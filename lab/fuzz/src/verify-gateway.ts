@@ -14,6 +14,8 @@ export interface VerifyGatewayOptions {
   readonly home: string;
   readonly path: string;
   readonly seconds: number;
+  /** Ends the run before `seconds`, once this many requests are answered. */
+  readonly requests?: number;
   readonly seed: number;
   readonly step: (text: string) => void;
   readonly at: (done: number, total: number, detail: string) => void;
@@ -56,15 +58,18 @@ async function run(cluster: LocalCluster, options: VerifyGatewayOptions): Promis
   const check = new ClusterCheck(cluster);
   const before = await check.memoryKib('gateway');
   step(`sending requests to ${target.document.operations.length} operations`);
+  const startedAt = performance.now();
   const outcome = await fuzzGateway({
     target,
     seconds,
+    requests: options.requests,
     seed,
     explained: new Set(help.map(({ code }) => code)),
     unendingMs: seconds * 1_000 >= unendingMs ? unendingMs : undefined,
     at,
     signal,
   });
+  const tookMs = performance.now() - startedAt;
   step('checking processes and addresses, deleting what was created');
   const proofs = [
     proof('every answer matches the OpenAPI document', faultsIn(outcome)),
@@ -85,7 +90,7 @@ async function run(cluster: LocalCluster, options: VerifyGatewayOptions): Promis
   ];
   const figures = {
     requests: outcome.requests,
-    requestsPerSecond: Math.round(outcome.requests / seconds),
+    requestsPerSecond: Math.round((outcome.requests * 1_000) / tookMs),
     gatewayKibBefore: before,
     gatewayKibAfter: await check.memoryKib('gateway'),
   };

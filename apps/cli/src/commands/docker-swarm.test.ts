@@ -1,4 +1,4 @@
-// The errors of `skein docker enable-swarm` and `disable-swarm`, with a simulated engine. test/docker/swarm.test.ts uses real ones.
+// The errors of `skein docker enable-swarm` and `disable-swarm`, with a simulated engine. test/docker/swarm.trial.test.ts uses real ones.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';

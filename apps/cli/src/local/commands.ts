@@ -40,18 +40,17 @@ export function registerLocalCommands(program: SkeinCommand): void {
   registerContainers(program);
   program
     .command('test')
-    .description('run all tests that this machine supports')
+    .description('run the tests that this machine supports; `verify all` runs the long trials')
     .allowUnknownOption()
     .allowExcessArguments()
-    .option('--retry', 'repeat failed system tests once, up to three files')
+    .option('--retry', 'has no effect: a failed test is never repeated')
     .addHelpText(
       'after',
       '\nFurther arguments are passed to Jest: ./skein test libs/consensus/raft',
     )
-    .action(async ({ retry }: { retry?: boolean }, command: SkeinCommand) => {
+    .action(async (_options: unknown, command: SkeinCommand) => {
       process.exitCode = await runProgram(process.execPath, [
         join(homeFolder(), 'tools', 'test.mjs'),
-        ...(retry === true ? ['--retry'] : []),
         ...command.args,
       ]);
     });

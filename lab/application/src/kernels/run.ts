@@ -10,6 +10,7 @@ import { guest, manager, Pair } from './pair';
 /** A guest is the whole distribution of its kernel, with its Docker, systemd and nftables. */
 const distributionOf = { '5.10': 'debian-11', '6.1': 'debian-12', '6.12': 'debian-13' } as const;
 export type Kernel = keyof typeof distributionOf;
+export const programsForKernels = ['qemu-system-x86_64', 'mkfs.ext4'];
 export const kernels = Object.keys(distributionOf) as Kernel[];
 export const checkNames = checks.map(({ name }) => name);
 
@@ -36,7 +37,7 @@ export async function runKernels(
   chosen: readonly Kernel[],
   options: RunOptions,
 ): Promise<KernelsReport> {
-  await demandMachine('kernels', ['qemu-system-x86_64', 'mkfs.ext4'], options.signal);
+  await demandMachine('kernels', programsForKernels, options.signal);
   const managerSystem = await system('host', 'debian-13', options);
   return withPackage(options, async (debianPackage) => {
     const reports: KernelReport[] = [];

@@ -1,5 +1,6 @@
 // The page with fifty hosts and a thousand endpoints: everything is visible and readable on desktop and phone, and the page stays
 // responsive and accessible.
+// Runs alone: it measures how fast the page is drawn.
 
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { eventually } from '@skein/waiting';

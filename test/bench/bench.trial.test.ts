@@ -1,4 +1,5 @@
 // Runs `skein bench` as a user does: it prints the results and leaves nothing behind, however it ends. The measured speed is not checked.
+// Runs alone: it checks the whole machine for leftovers.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
 // Upgrades a cluster of the first release one process at a time, and then goes back, as described in docs/runbooks/upgrade.md, while
 // containers and clients are active. SKEIN_OLD_BUILD is the folder of the built release.
+// Runs alone: an old build's SQLite addon fits only the Node that started the tests.
 
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -8,20 +8,13 @@ import { imageName, lackingForEngines } from '@skein/docker-engines';
 import { eventually } from '@skein/waiting';
 import { describeWherePossible } from '../support/where-possible';
 import { DockerStack, type HostId } from './docker-stack';
-import { chosenEngine, type TestedEngine } from './tested-engine';
+import { chosenEngine } from './tested-engine';
 
 const timeoutMs = 120_000;
 
-/** `isSecond`: leaves out long tests that do not depend on the engine, since another file runs them. */
-export function describeSurvival(
-  title: string,
-  { engine = chosenEngine(), isSecond = false }: { engine?: TestedEngine; isSecond?: boolean } = {},
-): void {
-  const lacking = engine.lacking ?? lackingForEngines(engine.path);
-  describeWherePossible(lacking, title, () => survival(engine, isSecond));
-}
+const { path, major, lacking } = chosenEngine();
 
-function survival({ path, major }: TestedEngine, isSecond: boolean): void {
+describeWherePossible(lacking ?? lackingForEngines(path), 'containers stay connected', () => {
   let docker: DockerStack;
 
   beforeAll(async () => {
@@ -171,55 +164,53 @@ function survival({ path, major }: TestedEngine, isSecond: boolean): void {
     timeoutMs,
   );
 
-  if (!isSecond)
-    it(
-      'when the underlay’s MTU drops: the interfaces of running containers are adjusted',
-      async () => {
-        const mtuIn = async (host: HostId, name: string) => {
-          const file = '/sys/class/net/eth0/mtu';
-          return Number(await docker.engines[host].run('exec', name, 'cat', file));
-        };
-        expect(await mtuIn('h1', 'one')).toBe(1450);
-        // Packets that are too large are dropped without an ICMP message.
-        const lossy = [
-          'table inet lossy {',
-          '  chain input { type filter hook input priority 0; udp dport 4789 meta length > 1400 drop; }',
-          '}',
-        ].join('\n');
-        const argv = ['nft', lossy];
-        expect((await control().call('run', { netns: 'host-h3', argv })).code).toBe(0);
-        await eventually(async () => {
-          const found = [await mtuIn('h1', 'one'), await mtuIn('h3', 'three')];
-          expect(found.filter((mtu) => mtu > 1350).map(String)).toEqual([]);
-        }, 100_000);
-        const three = await addressOf('h3', 'three');
-        const full = ['exec', 'one', 'ping', '-c', '2', '-W', '2', '-s', '1300', three];
-        expect((await docker.engines.h1.try(...full)).code).toBe(0);
-      },
-      2 * timeoutMs,
-    );
+  it(
+    'when the underlay’s MTU drops: the interfaces of running containers are adjusted',
+    async () => {
+      const mtuIn = async (host: HostId, name: string) => {
+        const file = '/sys/class/net/eth0/mtu';
+        return Number(await docker.engines[host].run('exec', name, 'cat', file));
+      };
+      expect(await mtuIn('h1', 'one')).toBe(1450);
+      // Packets that are too large are dropped without an ICMP message.
+      const lossy = [
+        'table inet lossy {',
+        '  chain input { type filter hook input priority 0; udp dport 4789 meta length > 1400 drop; }',
+        '}',
+      ].join('\n');
+      const argv = ['nft', lossy];
+      expect((await control().call('run', { netns: 'host-h3', argv })).code).toBe(0);
+      await eventually(async () => {
+        const found = [await mtuIn('h1', 'one'), await mtuIn('h3', 'three')];
+        expect(found.filter((mtu) => mtu > 1350).map(String)).toEqual([]);
+      }, 100_000);
+      const three = await addressOf('h3', 'three');
+      const full = ['exec', 'one', 'ping', '-c', '2', '-W', '2', '-s', '1300', three];
+      expect((await docker.engines.h1.try(...full)).code).toBe(0);
+    },
+    2 * timeoutMs,
+  );
 
-  if (!isSecond)
-    it(
-      'when a machine boots before the managers: Docker works, and containers with a restart policy start later',
-      async () => {
-        const always = ['--restart', 'always', '--ip', '10.84.0.33'];
-        await docker.run('h3', 'kept', '--network', 'web', ...always);
-        await control().call('kill', { process: 'engine-h3' });
-        await control().call('rebootHost', { host: 'h3' });
-        await control().call('kill', { process: 'nats' });
-        const agent = control().call('start', { process: 'agent-h3' });
-        await control().call('start', { process: 'engine-h3' });
-        const state = () => docker.engines.h3.run('inspect', '-f', '{{.State.Error}}', 'kept');
-        expect(await state()).toContain("Skein's cluster does not answer");
-        await docker.engines.h3.run('run', '--rm', '--network', 'none', imageName, 'true');
-        await control().call('start', { process: 'nats' });
-        await agent;
-        expect(await docker.unreached('h1', 'one', '10.84.0.33')).toEqual([]);
-        expect(await docker.engines.h3.run('inspect', '-f', '{{.State.Running}}', 'kept')).toBe(
-          'true',
-        );
-      },
-      timeoutMs,
-    );
-}
+  it(
+    'when a machine boots before the managers: Docker works, and containers with a restart policy start later',
+    async () => {
+      const always = ['--restart', 'always', '--ip', '10.84.0.33'];
+      await docker.run('h3', 'kept', '--network', 'web', ...always);
+      await control().call('kill', { process: 'engine-h3' });
+      await control().call('rebootHost', { host: 'h3' });
+      await control().call('kill', { process: 'nats' });
+      const agent = control().call('start', { process: 'agent-h3' });
+      await control().call('start', { process: 'engine-h3' });
+      const state = () => docker.engines.h3.run('inspect', '-f', '{{.State.Error}}', 'kept');
+      expect(await state()).toContain("Skein's cluster does not answer");
+      await docker.engines.h3.run('run', '--rm', '--network', 'none', imageName, 'true');
+      await control().call('start', { process: 'nats' });
+      await agent;
+      expect(await docker.unreached('h1', 'one', '10.84.0.33')).toEqual([]);
+      expect(await docker.engines.h3.run('inspect', '-f', '{{.State.Running}}', 'kept')).toBe(
+        'true',
+      );
+    },
+    timeoutMs,
+  );
+});

@@ -1,13 +1,14 @@
-// The gateway of a whole cluster under generated requests, valid and invalid; `skein verify gateway` runs for longer. SKEIN_FUZZ_SEED and
-// SKEIN_FUZZ_SECONDS change the run.
+// The gateway of a whole cluster under generated requests, valid and invalid; `skein verify gateway` runs for longer.
 
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { verifyGateway, type GatewayReport } from '@skein/fuzz';
 import { searchPath } from '@skein/local-cluster';
 import { home } from '../support/skein-command';
 
-const seed = Number(process.env['SKEIN_FUZZ_SEED'] ?? 7);
-const seconds = Number(process.env['SKEIN_FUZZ_SECONDS'] ?? 15);
+const seed = 7;
+const requests = 2_000;
+/** Only a gateway that hangs reaches this limit. */
+const seconds = 300;
 
 let report: GatewayReport;
 
@@ -16,6 +17,7 @@ beforeAll(
     report = await verifyGateway({
       home,
       path: searchPath(home, process.env['PATH'] ?? ''),
+      requests,
       seconds,
       seed,
       step: () => undefined,
@@ -32,7 +34,7 @@ describe(`a gateway under random requests (seed ${seed})`, () => {
   });
 
   it('gets requests of every kind for every operation', () => {
-    expect(report.requests).toBeGreaterThan(seconds * 20);
+    expect(report.requests).toBeGreaterThanOrEqual(requests);
     expect(Object.keys(report.operations).length).toBeGreaterThan(50);
     expect(Object.keys(report.kinds).length).toBe(16);
   });

@@ -105,12 +105,12 @@ describe('skein bench', () => {
   );
 
   it(
-    'kills: measures attaches while a process is killed',
+    'kills: no attach fails while a process is killed',
     async () => {
       const { stdout } = await skein('bench', 'kills', '--quick', '--only', 'ipam', '--json');
       const { what, rows } = JSON.parse(stdout) as { what: string; rows: readonly object[] };
       expect(what).toBe('kills');
-      const numbers = { failed: expect.any(Number), slowestMs: expect.any(Number) };
+      const numbers = { failed: 0, slowestMs: expect.any(Number) };
       expect(rows).toEqual([
         expect.objectContaining({ target: 'ipam', kills: 1, attaches: 50, ...numbers }),
       ]);

@@ -1,4 +1,5 @@
 // Real Docker engines on the hosts of a local cluster: they run containers, restart after kill -9, and leave nothing behind.
+// Runs alone: it checks the whole machine for leftovers.
 
 import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';

@@ -1,5 +1,6 @@
 // docker-compose up on a real engine: the cluster becomes healthy, hosts reach each other through their tunnels, the leader's container is
 // killed, hosts are added, and nothing is left at the end.
+// Runs alone: it checks the whole machine for leftovers.
 
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { lackingForEngines } from '@skein/docker-engines';

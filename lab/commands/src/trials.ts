@@ -1,0 +1,95 @@
+// The long trials that `skein verify all` runs. Each is a command of this clone.
+
+import { existsSync } from 'node:fs';
+import { lackingForHosts, programsForKernels } from '@skein/application';
+import { lackingForEngines } from '@skein/docker-engines';
+import { wireguardSupport } from '@skein/netlink';
+import { demandKnown } from './verify-application';
+
+export interface Trial {
+  readonly name: string;
+  /** The arguments of `./skein`. */
+  readonly command: string;
+  readonly env?: Readonly<Record<string, string>>;
+  /** Names for tools/setup/provide.mjs. The trial fails if one can't be fetched. */
+  readonly downloads?: readonly string[];
+  /** What this machine lacks to run it. */
+  readonly lacking?: (signal: AbortSignal) => Promise<readonly string[]>;
+  /** It runs only if `--only` names it. */
+  readonly isOptional?: true;
+}
+
+const toBoot =
+  (...programs: string[]) =>
+  (signal: AbortSignal) =>
+    lackingForHosts(programs, signal);
+const seeds = { raft: 200, cluster: 50, swim: 20, system: 10, ipam: 5, etcd: 5, encryption: 5 };
+const variants = ['swarm', 'adopt', 'sites', 'distribution debian-11', 'distribution debian-12'];
+
+export const trials: readonly Trial[] = [
+  ...Object.entries(seeds).map(([name, count]) => ({
+    name: `simulate-${name}`,
+    command: `simulate ${name} --seeds ${count}`,
+  })),
+  {
+    name: 'tests',
+    command: 'test .trial.test',
+    downloads: ['tools-bullseye', 'etcd-3.5', 'clients', 'kubernetes'],
+  },
+  {
+    name: 'docker-28',
+    command: 'test test/docker/docker.test test/docker/survival',
+    env: { SKEIN_DOCKER_RELEASE: 'docker-28' },
+    downloads: ['docker-28', 'current-compose'],
+    lacking: async () => lackingForEngines(process.env['PATH'])?.split('\n') ?? [],
+  },
+  { name: 'consensus', command: 'verify consensus --only faults' },
+  { name: 'system', command: 'verify system --seconds 120' },
+  { name: 'system-etcd', command: 'verify system --seconds 60 --store etcd' },
+  {
+    name: 'encryption',
+    command: 'verify encryption',
+    lacking: () => wireguardSupport().then((found) => (found.kind === 'none' ? [found.lack] : [])),
+  },
+  {
+    name: 'policy',
+    command: 'verify policy',
+    lacking: async () => (existsSync('/proc/sys/net/bridge') ? [] : ['the module br_netfilter']),
+  },
+  { name: 'gateway', command: 'verify gateway' },
+  { name: 'etcd-api', command: 'verify etcd-api' },
+  { name: 'application', command: 'verify application', lacking: toBoot() },
+  {
+    name: 'oldest-kernel',
+    command: 'verify kernels --kernel 5.10',
+    lacking: toBoot(...programsForKernels),
+  },
+  {
+    name: 'newer-kernels',
+    command: 'verify kernels --kernel 6.1,6.12',
+    lacking: toBoot(...programsForKernels),
+    isOptional: true,
+  },
+  ...variants.map((option): Trial => ({
+    name: `application-${option.replace('distribution ', '')}`,
+    command: `verify application --${option}`,
+    lacking: option === 'sites' ? toBoot('tcpdump') : toBoot(),
+    isOptional: true,
+  })),
+  { name: 'sabotage', command: 'sabotage', isOptional: true },
+];
+
+export interface TrialChoices {
+  readonly only?: readonly string[] | undefined;
+  readonly skip?: readonly string[] | undefined;
+}
+
+/** Throws `invalid_request` for an unknown name. */
+export function chosenTrials({ only, skip }: TrialChoices): Trial[] {
+  const names = trials.map(({ name }) => name);
+  demandKnown('Trial', 'only', only, names);
+  demandKnown('Trial', 'skip', skip, names);
+  return trials.filter(
+    ({ name, isOptional }) => (only?.includes(name) ?? !isOptional) && !skip?.includes(name),
+  );
+}

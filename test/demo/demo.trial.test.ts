@@ -1,0 +1,54 @@
+// Runs alone: it checks the whole machine for leftovers.
+
+import { describe, expect, it } from '@jest/globals';
+import { setTimeout as delay } from 'node:timers/promises';
+import { lacksEtcd } from '../support/etcd-cluster';
+import { skein, SkeinCommand } from '../support/skein-command';
+import { nothingIsLeft, runDemos, timeoutMs } from './demo-run';
+
+describe('the demo', () => {
+  it(
+    'runs beside another one on etcd',
+    () => runDemos([], lacksEtcd === null ? ['--store', 'etcd'] : []),
+    2 * timeoutMs,
+  );
+
+  it(
+    'leaves nothing behind when it is interrupted while it starts',
+    async () => {
+      const demo = new SkeinCommand('demo', '--once');
+      await delay(900);
+      demo.child.kill('SIGINT');
+      const { code } = await demo.finished;
+      expect(code).toBe(130);
+      await nothingIsLeft();
+    },
+    timeoutMs,
+  );
+
+  it(
+    'leaves nothing behind when it is interrupted halfway through',
+    async () => {
+      const demo = new SkeinCommand('demo', '--once');
+      await demo.says('Attach 200 endpoints at once');
+      demo.child.kill('SIGINT');
+      const { code } = await demo.finished;
+      expect(code).toBe(130);
+      await nothingIsLeft();
+    },
+    timeoutMs,
+  );
+
+  it(
+    'leaves nothing behind after kill -9 and ./skein down',
+    async () => {
+      const demo = new SkeinCommand('demo', '--once');
+      await demo.says('Attach containers a and b');
+      demo.child.kill('SIGKILL');
+      await demo.finished;
+      await skein('down');
+      await nothingIsLeft();
+    },
+    timeoutMs,
+  );
+});
