@@ -12,7 +12,7 @@ const cores = [
   'swim',
   'ipam',
   'kernel',
-  'vxlan',
+  'dataplane',
   'names',
   'share',
   'actor',
@@ -27,13 +27,14 @@ const domainsInApps = ['apps/host-agent/src/docker/plugin-core/**/*.ts'];
 // The groups of `libs`, and the groups that each may import besides itself.
 const groups = {
   platform: [],
-  messages: ['platform'],
+  share: ['platform'],
+  messages: ['platform', 'share'],
   store: ['platform', 'messages'],
-  host: ['platform', 'messages'],
+  host: ['platform', 'share', 'messages'],
   consensus: ['platform', 'messages', 'store'],
   service: ['platform', 'messages', 'store'],
-  addresses: ['platform', 'messages', 'store', 'host'],
-  registry: ['platform', 'messages', 'store', 'host', 'addresses'],
+  addresses: ['platform', 'share', 'messages', 'store', 'host'],
+  registry: ['platform', 'share', 'messages', 'store', 'host', 'addresses'],
   install: ['platform', 'messages'],
   'local-cluster': ['platform', 'messages', 'host'],
 };

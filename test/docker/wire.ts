@@ -1,6 +1,6 @@
 // Captures VXLAN packets on the underlay of some hosts with tcpdump while an action runs.
 
-import { probePrefix } from '@skein/vxlan';
+import { probePrefix } from '@skein/dataplane';
 import { type DockerStack, type HostId } from './docker-stack';
 
 export interface Seen {

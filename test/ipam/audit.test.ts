@@ -23,7 +23,7 @@ import { Messenger } from '@skein/messaging';
 import { createLogger, startModule, STORE } from '@skein/service-boot';
 import { createMemoryStore } from '@skein/store-client/test';
 import { silentMeter } from '@skein/telemetry';
-import { probePrefix } from '@skein/vxlan';
+import { probePrefix } from '@skein/dataplane';
 import { ipamConfigSchema } from '../../apps/ipam/src/ipam.config';
 import { IpamModule } from '../../apps/ipam/src/ipam.module';
 import { startNatsServer, type NatsServer } from '../support/nats-server';

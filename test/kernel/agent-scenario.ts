@@ -18,7 +18,7 @@ import {
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
-import { diff } from '../../libs/messages/share/test/delta';
+import { diff } from '../../libs/share/test/delta';
 import packet from 'dns-packet';
 import { eventually } from '@skein/waiting';
 import { installResolver } from './resolver-program';

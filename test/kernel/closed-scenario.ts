@@ -4,7 +4,7 @@
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
-import { vethName, type OverlayShare } from '@skein/vxlan';
+import { vethName, type OverlayShare } from '@skein/dataplane';
 import { eventually } from '@skein/waiting';
 import { borrowers, underlay4, underlay6 } from './borrowed-addresses';
 import {

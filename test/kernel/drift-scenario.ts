@@ -8,7 +8,7 @@ import { hostNetns, keyOf, tunnelNetns, type KernelObject } from '@skein/kernel'
 import { NetlinkKernel } from '@skein/netlink';
 import { parseRule } from '@skein/share';
 import { seededRandom, shuffle } from '@skein/swim';
-import type { OverlayService, OverlayShare, TunnelPlan } from '@skein/vxlan';
+import type { OverlayService, OverlayShare, TunnelPlan } from '@skein/dataplane';
 import { makeKey, privateKeys, wg } from '../support/wireguard';
 import { damagesOf } from './damages';
 import { ReconciledHost } from './reconciled-host';

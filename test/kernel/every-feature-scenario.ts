@@ -12,7 +12,7 @@ import {
   sampleShare,
   sampleTunnel,
   type OverlayShare,
-} from '@skein/vxlan';
+} from '@skein/dataplane';
 import { makeKey, privateKeys } from '../support/wireguard';
 import { ReconciledHost } from './reconciled-host';
 

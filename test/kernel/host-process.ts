@@ -3,7 +3,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Peer } from '@skein/kernel';
-import type { OverlayShare, TunnelPlan } from '@skein/vxlan';
+import type { OverlayShare, TunnelPlan } from '@skein/dataplane';
 import type { Outcome } from './reconciled-host';
 
 export interface Tunnel {

@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { hostNetns } from '@skein/kernel';
 import { hostRoutes } from '@skein/netlink';
-import { receivedIn, type OverlayShare } from '@skein/vxlan';
+import { receivedIn, type OverlayShare } from '@skein/dataplane';
 import { ReconciledHost } from './reconciled-host';
 
 function sh(script: string): string {

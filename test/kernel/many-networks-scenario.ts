@@ -2,7 +2,7 @@
 // many-networks.test.ts checks them.
 
 import { execFileSync } from 'node:child_process';
-import type { OverlayShare } from '@skein/vxlan';
+import type { OverlayShare } from '@skein/dataplane';
 import { HostProcess } from './host-process';
 
 const count = 200;

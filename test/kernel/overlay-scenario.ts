@@ -2,7 +2,7 @@
 // observations; overlay.test.ts checks them.
 
 import { execFileSync } from 'node:child_process';
-import { vethName, type OverlayShare } from '@skein/vxlan';
+import { vethName, type OverlayShare } from '@skein/dataplane';
 import { HostProcess } from './host-process';
 
 function sh(script: string): string {

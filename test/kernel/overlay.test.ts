@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
-import { vethName } from '@skein/vxlan';
+import { vethName } from '@skein/dataplane';
 import { describeWherePossible } from '../support/where-possible';
 import { runScenario, lackingNamespaces } from './run-scenario';
 

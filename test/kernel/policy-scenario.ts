@@ -4,7 +4,7 @@ import { tryKernel } from '@skein/agent';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
 import { parseRule } from '@skein/share';
-import type { OverlayShare } from '@skein/vxlan';
+import type { OverlayShare } from '@skein/dataplane';
 import {
   agentOf,
   agents,

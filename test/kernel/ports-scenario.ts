@@ -1,6 +1,6 @@
 // Published ports on the real kernel. Prints the observations; ports.test.ts checks them.
 
-import type { OverlayService } from '@skein/vxlan';
+import type { OverlayService } from '@skein/dataplane';
 import {
   agentOf,
   agents,

@@ -6,8 +6,8 @@ import { keyOf, type Change, type Kernel, type KernelFault } from '@skein/kernel
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
-import { guardRenewal, type OverlaySettings, type OverlayShare } from '@skein/vxlan';
-import { namespacesPerCheck } from '../../libs/host/agent/src/drift-schedule';
+import { guardRenewal, type OverlaySettings, type OverlayShare } from '@skein/dataplane';
+import { namespacesPerCheck } from '../../libs/host/agent/src/drift/drift-schedule';
 
 export interface Outcome {
   /** Such as "put link br0". */

@@ -2,7 +2,7 @@
 // backend `a` on h1, and `b` and `c` on h2. h3 has no endpoints.
 
 import { execFileSync } from 'node:child_process';
-import type { OverlayService, OverlayShare } from '@skein/vxlan';
+import type { OverlayService, OverlayShare } from '@skein/dataplane';
 import { HostProcess } from './host-process';
 import { Talker } from './talker';
 

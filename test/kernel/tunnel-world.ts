@@ -1,7 +1,7 @@
 // The world of the scenario for the tunnel: that of the services, with keys for its hosts, and counters on the link between them.
 
 import { generateKeyPairSync } from 'node:crypto';
-import type { PlannedPeer, Slot, TunnelPlan } from '@skein/vxlan';
+import type { PlannedPeer, Slot, TunnelPlan } from '@skein/dataplane';
 import { eventually } from '@skein/waiting';
 import type { Outcome } from './reconciled-host';
 import { agentOf, service, sh, shareOf, type Options } from './services-world';

@@ -1,6 +1,6 @@
 // Outbound traffic, the return path and access from the host on the real kernel. Prints the observations; uplink.test.ts checks them.
 
-import type { OverlayShare } from '@skein/vxlan';
+import type { OverlayShare } from '@skein/dataplane';
 import { HostProcess } from './host-process';
 import { Peer, type Call } from './peer';
 import {

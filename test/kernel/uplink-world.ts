@@ -6,7 +6,7 @@
 // `net` is the router of the LAN, and has addresses on the "internet". It knows no route to any container.
 
 import { execFileSync } from 'node:child_process';
-import { uplinkOf, type OverlayEndpoint, type OverlayShare } from '@skein/vxlan';
+import { uplinkOf, type OverlayEndpoint, type OverlayShare } from '@skein/dataplane';
 
 export function sh(script: string): string {
   return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();

@@ -10,7 +10,7 @@ import {
   type ReplyOf,
   type ShareNetwork,
 } from '@skein/contracts';
-import { receivedIn, spoofedIn, strangersIn } from '@skein/vxlan';
+import { receivedIn, spoofedIn, strangersIn } from '@skein/dataplane';
 import type { HostAgentConfig } from './host-agent.config';
 import type { Gossip } from './membership/gossip';
 

@@ -9,7 +9,7 @@ import type { Time } from '@skein/basics';
 import { tunnelKeySchema, type ShareNetwork } from '@skein/contracts';
 import { readOwnFile } from '@skein/machine';
 import { publicKeySchema } from '@skein/share';
-import type { TunnelPlan } from '@skein/vxlan';
+import type { TunnelPlan } from '@skein/dataplane';
 import * as z from 'zod';
 import type { UnsavedFiles } from './unsaved-files';
 

@@ -8,7 +8,7 @@ import { systemTime } from '@skein/machine';
 import { Messenger, type Logger } from '@skein/messaging';
 import { CONFIG, LOGGER, ServiceTransport, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
-import { probePrefix } from '@skein/vxlan';
+import { probePrefix } from '@skein/dataplane';
 import { IpamAddressesController } from './addresses.controller';
 import { AuditCollector } from './audit-collector';
 import { poolsOf, type IpamConfig } from './ipam.config';

@@ -3,7 +3,7 @@
 
 import type { EndpointRecord } from '@skein/contracts';
 import { agentNetnsPrefix, type ControlClient } from '@skein/local-cluster';
-import { probeOf, tunnelNetns } from '@skein/vxlan';
+import { probeOf, tunnelNetns } from '@skein/dataplane';
 import type { Committed } from './committed';
 import { addressesIn, fdbOf, namespaces, neighborsOf } from './kernel-view';
 import { bare } from './ledger';

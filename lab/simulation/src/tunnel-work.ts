@@ -8,7 +8,7 @@ import type { Peer } from '@skein/kernel';
 import { Deadline, silentLogger as logger } from '@skein/messaging';
 import { domainOf, FreshView, type DomainParts, type Program } from '@skein/registry';
 import { defaultTunnelPort as port } from '@skein/share';
-import { DesiredState, type TunnelPlan } from '@skein/vxlan';
+import { DesiredState, type TunnelPlan } from '@skein/dataplane';
 import { Random } from './random';
 import { keyOf } from './system/host-tunnel';
 

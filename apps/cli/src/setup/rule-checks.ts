@@ -1,7 +1,7 @@
 // Loads the firewall rules of every feature before `init` and `join` change anything. Each table gets a network namespace that ends with
 // the check. Version numbers would not tell: distributions leave modules out, and nftables changes its syntax.
 
-import { sampleTables, type SampleTable } from '@skein/vxlan';
+import { sampleTables, type SampleTable } from '@skein/dataplane';
 import { refusalOf } from './programs';
 
 /** What a table is for, by the end of its name. No network works without the others. */

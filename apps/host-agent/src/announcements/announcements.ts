@@ -1,7 +1,7 @@
 // Finds the addresses that changes make reachable. Pure.
 
 import type { Change } from '@skein/kernel';
-import { bareAddress, bridgeName } from '@skein/vxlan';
+import { bareAddress, bridgeName } from '@skein/dataplane';
 
 export interface Announcement {
   readonly netns: string;

@@ -6,7 +6,7 @@ import { close } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Logger } from '@skein/messaging';
 import type { Change, KernelFault } from '@skein/kernel';
-import { bridgeName } from '@skein/vxlan';
+import { bridgeName } from '@skein/dataplane';
 import { check, inNamespace, loadLibc, NetlinkKernel, openSocket, type Libc } from '@skein/netlink';
 import { announcementPacket, type Packet } from './announcement-packet';
 import { announcementsOf, createsBridge, type Announcement } from './announcements';

@@ -12,7 +12,7 @@ import {
   type View,
 } from '@skein/names';
 import { changeLoopbackAddress, type Libc } from '@skein/netlink';
-import { isUplinkAddress } from '@skein/vxlan';
+import { isUplinkAddress } from '@skein/dataplane';
 import { FormerNames } from './former-names';
 import { Forwarder, type Via } from './forwarder';
 import { NameserversFile } from './nameservers-file';

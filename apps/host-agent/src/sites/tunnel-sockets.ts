@@ -6,7 +6,7 @@ import { Socket } from 'node:net';
 import type { Logger } from '@skein/messaging';
 import { inNamespace, loadLibc, type Libc } from '@skein/netlink';
 import { tunnelAddress, type TunnelPeer } from '@skein/share';
-import { outerDevice, type TunnelPlan } from '@skein/vxlan';
+import { outerDevice, type TunnelPlan } from '@skein/dataplane';
 import { parseAddress } from '../membership/swim-udp/socket-address';
 import type { Detour } from '../membership/swim-udp/swim-udp';
 import {

@@ -4,7 +4,7 @@ import type { ShareNetwork } from '@skein/contracts';
 import { cidr, containsCidr } from '@skein/ip';
 import { readOwnFile } from '@skein/machine';
 import { searchDomain } from '@skein/names';
-import { hostLinkName } from '@skein/vxlan';
+import { hostLinkName } from '@skein/dataplane';
 import { findProgram, runProgram } from './programs';
 
 /** For each network with host access that overlaps one with a lower VNI: that one. */

@@ -6,7 +6,7 @@ import { atMost, type Time } from '@skein/basics';
 import { noNetwork, type AgentFault, type Share, type ShareNetwork } from '@skein/contracts';
 import { hostLinkPrefix } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
-import { hasOutbound, hasUplink, hostLinkName } from '@skein/vxlan';
+import { hasOutbound, hasUplink, hostLinkName } from '@skein/dataplane';
 import { keepFirewall } from './host-firewall';
 import { hiddenNetworks, keepHostNames } from './host-names';
 import type { UplinkUse } from './iptables-plan';

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError, type HostView } from '@skein/contracts';
 import { netnsOfHost, underlayPort } from '@skein/local-cluster';
 import { setGsoMaxBytes } from '@skein/netlink';
-import { bigTcpBytes } from '@skein/vxlan';
+import { bigTcpBytes } from '@skein/dataplane';
 import type { Place, Places } from '../docker/places';
 import type { BenchStack } from '../stack/bench-stack';
 

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { keys } from '@skein/contracts';
 import { agentNetnsPrefix, netnsOfHost } from '@skein/local-cluster';
-import { tunnelNetns } from '@skein/vxlan';
+import { tunnelNetns } from '@skein/dataplane';
 import { lastingProblems } from '@skein/waiting';
 import type { World } from '../world';
 import { patienceMs, type Host, type Scene } from './scene';

@@ -4,7 +4,7 @@
 import type { RevisionEvents, Share } from '@skein/contracts';
 import { CommittedState } from '@skein/share';
 import { changeOf } from '@skein/registry';
-import { serviceMac } from '@skein/vxlan';
+import { serviceMac } from '@skein/dataplane';
 
 type Change = NonNullable<ReturnType<typeof changeOf>>;
 type Entry<Kind extends Change['kind']> = NonNullable<Extract<Change, { kind: Kind }>['record']>;

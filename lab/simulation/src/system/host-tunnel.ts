@@ -3,7 +3,7 @@
 import type { KeyPair, StoredKey, TunnelStorage } from '@skein/agent';
 import type { ShareNetwork } from '@skein/contracts';
 import type { Peer, PeerStatus } from '@skein/kernel';
-import type { TunnelPlan } from '@skein/vxlan';
+import type { TunnelPlan } from '@skein/dataplane';
 import type { Random } from '../random';
 import type { KernelPlace } from './reach';
 

@@ -16,7 +16,7 @@ import { silentLogger } from '@skein/messaging';
 import { ServiceTransport } from '@skein/service-boot';
 import { createSwim, seededRandom, swimConfig } from '@skein/swim';
 import type { Change } from '@skein/kernel';
-import type { OverlaySettings } from '@skein/vxlan';
+import type { OverlaySettings } from '@skein/dataplane';
 import { ShareController } from '../../../../apps/host-agent/src/share.controller';
 import { TunnelController } from '../../../../apps/host-agent/src/tunnel.controller';
 import type { EventQueue } from '../event-queue';

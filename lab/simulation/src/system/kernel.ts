@@ -26,7 +26,7 @@ import {
   type OverlaySettings,
   type OverlayShare,
   type TunnelPlan,
-} from '@skein/vxlan';
+} from '@skein/dataplane';
 import type { Random } from '../random';
 
 export interface KernelClock {

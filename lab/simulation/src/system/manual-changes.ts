@@ -1,7 +1,7 @@
 // Manual changes of a host's kernel: any object of a network deleted or altered, or a row added. The agent must repair them.
 
 import { keyOf, type KernelObject } from '@skein/kernel';
-import { bridgeName } from '@skein/vxlan';
+import { bridgeName } from '@skein/dataplane';
 import type { Random } from '../random';
 import type { SimulatedKernel } from './kernel';
 

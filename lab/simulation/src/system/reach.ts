@@ -10,7 +10,7 @@ import {
   type OverlayEndpoint,
   type OverlaySettings,
   type OverlayShare,
-} from '@skein/vxlan';
+} from '@skein/dataplane';
 import { bare } from './committed';
 import type { SimulatedKernel } from './kernel';
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import type { EndpointRecord } from '@skein/contracts';
-import { probeOf } from '@skein/vxlan';
+import { probeOf } from '@skein/dataplane';
 import type { AuditedNetwork } from './audit-state';
 import { kernelFindings, registryBeliefsOf, registryFindings } from './beliefs';
 

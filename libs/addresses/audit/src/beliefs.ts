@@ -7,7 +7,7 @@ import { addressFromSortable, cidr, contains, formatAddress, parseAddress } from
 import { specialPrefixes } from '@skein/share';
 import type { BeliefEntry } from '@skein/ipam';
 import { usedAddressesOf } from '@skein/share';
-import { isPluggedRow, probeOf, probePrefix } from '@skein/vxlan';
+import { isPluggedRow, probeOf, probePrefix } from '@skein/dataplane';
 import { addressesOf } from './addresses';
 import type { AuditedNetwork } from './audit-state';
 import { evidenceOf, type Finding, type Row } from './finding';

@@ -2,7 +2,7 @@
 
 import { noNetwork, type AgentFault } from '@skein/contracts';
 import { hostNetns, isTunnelNetns, type Change, type KernelFault } from '@skein/kernel';
-import type { OverlaySettings } from '@skein/vxlan';
+import type { OverlaySettings } from '@skein/dataplane';
 
 export interface FailedChange extends Omit<KernelFault, 'at'> {
   readonly change: Change;

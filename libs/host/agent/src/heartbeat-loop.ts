@@ -13,7 +13,7 @@ import {
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { elapsed, type Time } from '@skein/basics';
-import type { Moment } from './lease';
+import type { Moment } from './overlay/lease';
 
 export interface HeartbeatLoopOptions {
   readonly messenger: Pick<Messenger, 'request'>;

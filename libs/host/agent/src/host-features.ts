@@ -4,7 +4,7 @@
 // but that is much slower than 64 KiB with the card's help. So Skein's devices never take more than the underlay's do now.
 
 import { featureNeeds, type Feature } from '@skein/contracts';
-import { bigTcpBytes } from '@skein/vxlan';
+import { bigTcpBytes } from '@skein/dataplane';
 import type { KernelAbilities } from './kernel-abilities';
 
 /** A device that the underlay's packets pass. */

@@ -5,15 +5,15 @@ export {
   ledgerEntrySchema,
   type LedgerEntry,
   type LedgerStorage,
-} from './endpoint-ledger';
-export { ServiceLedger } from './service-ledger';
-export { FlowCollector } from './flow-collector';
+} from './overlay/endpoint-ledger';
+export { ServiceLedger } from './services/service-ledger';
+export { FlowCollector } from './policy/flow-collector';
 export { HeartbeatLoop, heartbeatMs, type HeartbeatLoopOptions } from './heartbeat-loop';
 export { gsoMaxBytesOf, hostFeatures, underlayTuning, type HostFacts } from './host-features';
 export { limitReports, type HostReports } from './host-reports';
 export { assumedAbilities, tryKernel, type KernelAbilities } from './kernel-abilities';
-export { HostLease, type Moment } from './lease';
-export { LeaseGuard, type LeaseGuardOptions } from './lease-guard';
+export { HostLease, type Moment } from './overlay/lease';
+export { LeaseGuard, type LeaseGuardOptions } from './overlay/lease-guard';
 export type { ChangeWatch, Names } from './ports';
 export {
   Prober,
@@ -21,10 +21,10 @@ export {
   type OpenProbeSocket,
   type ProberOptions,
   type ProbeSocket,
-} from './prober';
+} from './overlay/prober';
 export { Programmer, type ProgramReply, type ProgrammerOptions } from './programmer';
 export { Reconciler, type Look, type ReconcilerOptions } from './reconciler';
-export type { Repair } from './repairs';
+export type { Repair } from './drift/repairs';
 export {
   PushParts,
   ShareIntake,
@@ -32,10 +32,10 @@ export {
   type ServiceChange,
   type ShareChanges,
 } from './share-intake';
-export { statusRows } from './status-rows';
-export type { KeyPair, StoredKey } from './own-keys';
-export { Tunnel, type TunnelStorage } from './tunnel';
-export { planTunnel } from './tunnel-plan';
-export { reviveTunnel } from './tunnel-revival';
-export { LostHosts, type LostHostsOptions } from './lost-hosts';
-export { pingEveryMs } from './path-finder';
+export { statusRows } from './overlay/status-rows';
+export type { KeyPair, StoredKey } from './tunnel/own-keys';
+export { Tunnel, type TunnelStorage } from './tunnel/tunnel';
+export { planTunnel } from './tunnel/tunnel-plan';
+export { reviveTunnel } from './tunnel/tunnel-revival';
+export { LostHosts, type LostHostsOptions } from './services/lost-hosts';
+export { pingEveryMs } from './tunnel/path-finder';

@@ -2,7 +2,7 @@
 
 import type { Change, Kernel } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
-import { trialsOf, type OverlaySettings } from '@skein/vxlan';
+import { trialsOf, type OverlaySettings } from '@skein/dataplane';
 
 export interface KernelAbilities {
   readonly canFence: boolean;

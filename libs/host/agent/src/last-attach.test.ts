@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import type { AgentFault, Share, ShareEndpoint } from '@skein/contracts';
-import { endpoint, hosts, web } from '../../vxlan/test';
+import { endpoint, hosts, web } from '../../dataplane/test';
 import { LastAttach } from './last-attach';
 
 const refused = { code: 'program_failed', message: 'nftables: syntax error' };

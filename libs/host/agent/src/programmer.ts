@@ -14,9 +14,9 @@ import type { Logger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
 import { atMost, type Time } from '@skein/basics';
 import { LastAttach } from './last-attach';
-import { LookBudget } from './look-budget';
+import { LookBudget } from './drift/look-budget';
 import type { Dropped, Reconciler } from './reconciler';
-import type { Repair } from './repairs';
+import type { Repair } from './drift/repairs';
 import {
   PushParts,
   ShareIntake,
@@ -25,7 +25,7 @@ import {
   type Push,
   type ShareChanges,
 } from './share-intake';
-import type { Tunnel } from './tunnel';
+import type { Tunnel } from './tunnel/tunnel';
 
 export type ProgramReply = ReplyOf<typeof programContract>;
 

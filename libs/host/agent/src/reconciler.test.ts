@@ -6,12 +6,12 @@ import type { Share } from '@skein/contracts';
 import { hostNetns, keyOf, type Change, type Kernel } from '@skein/kernel';
 import { silentLogger } from '@skein/messaging';
 import { changeByHand, Random, SimulatedKernel } from '@skein/simulation';
-import { vethName, type OverlayEndpoint, type OverlayShare } from '@skein/vxlan';
-import { a, b, endpoint, hosts, settings, share, web } from '../../vxlan/test';
-import { namespacesPerCheck } from './drift-schedule';
+import { vethName, type OverlayEndpoint, type OverlayShare } from '@skein/dataplane';
+import { a, b, endpoint, hosts, settings, share, web } from '../../dataplane/test';
+import { namespacesPerCheck } from './drift/drift-schedule';
 import type { Names } from './ports';
 import { Reconciler } from './reconciler';
-import type { Repair } from './repairs';
+import type { Repair } from './drift/repairs';
 import type { EndpointChange } from './share-intake';
 
 const atOnce = { after: (_: number, action: () => void) => (action(), () => undefined) } as Time;

@@ -28,14 +28,14 @@ import {
   type Narrowed,
   type OverlaySettings,
   type TunnelPlan,
-} from '@skein/vxlan';
-import { DriftSchedule } from './drift-schedule';
+} from '@skein/dataplane';
+import { DriftSchedule } from './drift/drift-schedule';
 import { agentFaults, isReported, type FailedChange } from './faults';
-import { endForbidden } from './forbidden-connections';
-import { withoutHosts } from './lost-hosts';
-import { mappedPortsOf, withoutMappedPorts } from './mapped-ports';
+import { endForbidden } from './policy/forbidden-connections';
+import { withoutHosts } from './services/lost-hosts';
+import { mappedPortsOf, withoutMappedPorts } from './services/mapped-ports';
 import type { ChangeWatch, Names } from './ports';
-import { repairsOf, type Repair } from './repairs';
+import { repairsOf, type Repair } from './drift/repairs';
 import type { ShareChanges } from './share-intake';
 
 /** The objects that were found, by namespace. */

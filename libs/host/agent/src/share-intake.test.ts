@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import type { Share } from '@skein/contracts';
 import { digestOf } from '@skein/share';
-import { diff } from '../../../messages/share/test/delta';
+import { diff } from '../../../share/test/delta';
 import { ShareIntake } from './share-intake';
 
 const host = (id: string) => ({ id, vtep: '192.0.2.1', live: true });

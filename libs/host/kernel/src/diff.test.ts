@@ -1,8 +1,8 @@
 // The diff, on the objects that the features want for a small share and a kernel in which one of them was changed.
 
 import { describe, expect, it } from '@jest/globals';
-import { DesiredState, ownershipOf, vethName, type OverlayShare } from '@skein/vxlan';
-import { a, b, endpoint, settings, share, web } from '../../vxlan/test';
+import { DesiredState, ownershipOf, vethName, type OverlayShare } from '@skein/dataplane';
+import { a, b, endpoint, settings, share, web } from '../../dataplane/test';
 import { Failures } from './failures';
 import type { Change } from './kernel';
 import { keyOf } from './keys';

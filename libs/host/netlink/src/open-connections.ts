@@ -1,4 +1,4 @@
-// Lists and ends the connections of a network. It reads their direction as the firewall does (libs/host/vxlan/src/features/policy.ts).
+// Lists and ends the connections of a network. It reads their direction as the firewall does (libs/host/dataplane/src/policy/policy.ts).
 
 import { firstClientPort, type ConnectionScope, type Opening, type Protocol } from '@skein/kernel';
 import type { Machine } from './change-run';

@@ -39,7 +39,7 @@ export * from './hosts';
 export * from './registry';
 export * from './first-release';
 export * from './services';
-export * from './ports';
+export * from './published-ports';
 export * from './policies';
 export * from './own-endpoints';
 export * from './docker-swarm';

@@ -19,7 +19,7 @@ import {
   timeSchema,
 } from './names';
 import { page, pageReply } from './page';
-import { publishingSchema } from './ports';
+import { publishingSchema } from './published-ports';
 import { ifRevisionsSchema } from './precondition';
 import { serviceRecordSchema, unreadySchema } from './state';
 

@@ -1,6 +1,6 @@
 // A host's share of the committed state: the networks on which it has endpoints, all endpoints and services of those
 // networks, and their hosts; and the services whose ports it accepts. The registry sends it and the agent programs it.
-// libs/messages/share derives and compares shares.
+// libs/share derives and compares shares.
 
 import * as z from 'zod';
 import { serviceOptionsSchema, sharedOptionsShape, sharedPortSchema } from '@skein/share';

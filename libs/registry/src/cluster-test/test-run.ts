@@ -16,8 +16,8 @@ import { Deadline, type Messenger, type RequestContext } from '@skein/messaging'
 import { defaultTunnelPort, isIndirect, networkMtu, portsOverlap } from '@skein/share';
 import type { Attachments } from '../endpoints/attachments';
 import type { Programmed } from '../feeds/feeds';
-import type { PolicyService } from '../policies/policies';
-import type { PublishedPorts } from '../publishing/published-ports';
+import type { PolicyService } from '../policy/policies';
+import type { PublishedPorts } from '../services/published-ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { TestAgents } from './test-agents';

@@ -4,7 +4,7 @@
 import { maxStatusRows, type ReplyOf, type explainContract } from '@skein/contracts';
 import { spoofingRemedy } from '@skein/errors';
 import { usedAddressesOf } from '@skein/share';
-import { isPluggedRow } from '@skein/vxlan';
+import { isPluggedRow } from '@skein/dataplane';
 import type { NetworkEntry } from '../state/entries';
 import { step, unknownStep, type End, type HostEnd, type Step } from './step';
 import { mtuStep, probeStep } from './way-steps';

@@ -15,7 +15,7 @@ import { cidr, contains, formatAddress, parseAddress, sortableAddress } from '@s
 import type { Messenger, RequestContext } from '@skein/messaging';
 import { formatPort, hasPolicy, networkMtu } from '@skein/share';
 import type { Store } from '@skein/store-client';
-import { entriesOf, familyOfAddress, slotsOf } from '@skein/vxlan';
+import { entriesOf, familyOfAddress, slotsOf } from '@skein/dataplane';
 import type { Feeds } from '../feeds/feeds';
 import type { ServiceCatalog } from '../services/service-catalog';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';

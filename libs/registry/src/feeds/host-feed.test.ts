@@ -3,7 +3,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { silentLogger } from '@skein/messaging';
 import { CommittedState, digestOf, emptyShare, type Share, type ShareDelta } from '@skein/share';
-import { applyDelta } from '../../../messages/share/test/delta';
+import { applyDelta } from '../../../share/test/delta';
 import type { EntryChange, EntryState } from '../state/entries';
 import { endpointRecord, hostRecord, networkRecord, settled } from '../../test/records';
 import type { ProgramReply, ProgramRequest } from './agent-programs';

@@ -23,7 +23,7 @@ import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { Repeats } from '../endpoints/attachments';
 import { unknownOutcome, type SendCommand } from '../network-commands';
-import type { PublishedPorts } from '../publishing/published-ports';
+import type { PublishedPorts } from './published-ports';
 import type { KnownService, NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { serviceView } from './service-view';

@@ -1,4 +1,4 @@
-// A service as users see it. libs/messages/share/src/backends.ts decides which endpoints are its backends, and which of them serve.
+// A service as users see it. libs/share/src/services/backends.ts decides which endpoints are its backends, and which of them serve.
 
 import { addressesOfEachService } from '@skein/address-service';
 import { maxListedBackends, type Backend, type ServiceView } from '@skein/contracts';

@@ -4,7 +4,7 @@
 
 import { cidr, cidrText, contains, overlaps, parseAddress, parseMac } from '@skein/ip';
 import { resolverRoute } from '@skein/names';
-import { sourceName } from '@skein/vxlan';
+import { sourceName } from '@skein/dataplane';
 import { reply, type Action } from './actions';
 import { attach } from './address-calls';
 import type { CallContext } from './call-context';

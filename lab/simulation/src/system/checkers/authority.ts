@@ -3,7 +3,7 @@
 
 import type { ProgramReply } from '@skein/agent';
 import { keyOf, type Change } from '@skein/kernel';
-import { bridgeName } from '@skein/vxlan';
+import { bridgeName } from '@skein/dataplane';
 import type { CommittedHistory } from '../committed';
 import type { Host } from '../host';
 import { netnsPrefix } from '../host';

@@ -4,7 +4,7 @@
 
 import { hostNetns } from '@skein/kernel';
 import type { PublishedPort } from '@skein/share';
-import { familyOfAddress, targetsIn } from '@skein/vxlan';
+import { familyOfAddress, targetsIn } from '@skein/dataplane';
 import { bare, type CommittedHistory } from '../committed';
 import { netnsPrefix, type Host } from '../host';
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from '@jest/globals';
 import type { Kind } from '@skein/kernel';
-import { guardRenewal, vethName } from '@skein/vxlan';
+import { guardRenewal, vethName } from '@skein/dataplane';
 import { isOpen, type KernelPlace } from '../reach';
 import { SmallWorld } from '../testing/small-world';
 import { Authority } from './authority';

@@ -3,7 +3,7 @@
 
 import type { ProgramRequest } from '@skein/agent';
 import { usesTunnel } from '@skein/share';
-import { vxlanName } from '@skein/vxlan';
+import { vxlanName } from '@skein/dataplane';
 import type { CommittedHistory } from '../committed';
 import { netnsPrefix, type Host } from '../host';
 import { isOpen, pluggedOn } from '../reach';

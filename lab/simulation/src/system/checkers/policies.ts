@@ -3,7 +3,7 @@
 
 import { markText } from '@skein/kernel';
 import type { PolicyRule, Selector } from '@skein/share';
-import { policyTable } from '@skein/vxlan';
+import { policyTable } from '@skein/dataplane';
 import { bare, type CommittedHistory, type EndpointEntry } from '../committed';
 import type { SimulatedKernel } from '../kernel';
 import { pluggedOn, type KernelPlace, type Plugged } from '../reach';

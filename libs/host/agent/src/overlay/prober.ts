@@ -1,0 +1,320 @@
+// Measures the paths in the overlay: regularly sends probes to each live host with which this host shares a network,
+// both as large as the overlay allows and small ones. It only measures and changes nothing.
+
+import {
+  hasTestName,
+  type PathFacts,
+  type Reachability,
+  type Share,
+  type ShareNetwork,
+  type TriedWay,
+} from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import type { Time } from '@skein/basics';
+import { probeOf } from '@skein/dataplane';
+import { decodeProbe, encodeProbe, headersBytes, smallestFrameBytes } from './probe-frame';
+import { PathMtu } from './path-mtu';
+
+export interface ProbeSocket {
+  /** Frames that can't be sent are lost. */
+  send(frame: Uint8Array, address: string): void;
+  close(): void;
+}
+
+/** Opens a socket on a probe's address in a network's namespace. `gone`: the socket can't be used any more. */
+export type OpenProbeSocket = (
+  place: { readonly netns: string; readonly address: string },
+  on: { readonly frame: (frame: Uint8Array, from: string) => void; readonly gone: () => void },
+) => Promise<ProbeSocket>;
+
+export interface ProberOptions {
+  readonly self: string;
+  readonly netnsPrefix: string;
+  readonly open: OpenProbeSocket;
+  /** Default: all paths are clear. */
+  readonly pathTo?: (host: string, network: ShareNetwork) => PathFacts | undefined;
+  readonly time: Pick<Time, 'after' | 'monotonicMs'>;
+  readonly logger: Logger;
+}
+
+export const probeEveryMs = 1_000;
+/** Number of latest probes that determine a path's state. */
+const judgedTries = 3;
+/** Paths probed in one round. If there are more, they take turns. */
+const pairsPerRound = 256;
+/**
+ * Failed attempts to open a probe's socket before a warning is logged. There is one attempt a round, and a new network
+ * gets the probe's address within a few.
+ */
+const quietTries = 5;
+
+interface Try {
+  readonly large: number;
+  readonly small: number;
+  readonly sentAt: number;
+  largeCame: 'no' | 'intact' | 'damaged';
+  smallCame: boolean;
+}
+
+interface Path {
+  readonly networkId: string;
+  readonly host: string;
+  readonly address: string;
+  readonly tries: Try[];
+  rttMs: number | null;
+  /** When a frame last returned. */
+  answeredAt: number | null;
+  /** The MTU measurement, while only small frames pass. */
+  size: PathMtu | null;
+}
+
+interface Place {
+  readonly netns: string;
+  network: ShareNetwork;
+  socket: ProbeSocket | null;
+  isOpening: boolean;
+  /** Number of failed attempts in a row to open the socket. */
+  failedTries: number;
+  paths: Map<string, Path>;
+}
+
+export class Prober {
+  readonly #options: ProberOptions;
+  /** By network id. */
+  readonly #places = new Map<string, Place>();
+  #sequence = 0;
+  #next = 0;
+  #cancel: (() => void) | undefined;
+
+  constructor(options: ProberOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#cancel = this.#options.time.after(probeEveryMs, () => {
+      this.start();
+      this.#round();
+    });
+  }
+
+  stop(): void {
+    this.#cancel?.();
+    for (const id of [...this.#places.keys()]) this.#leave(id);
+  }
+
+  /** Call with each programmed share: determines the networks and hosts to probe. */
+  follow(share: Share): void {
+    const { self, netnsPrefix } = this.#options;
+    const live = new Set(share.hosts.filter((host) => host.live).map(({ id }) => id));
+    const met = new Map<string, Set<string>>();
+    for (const { networkId, host } of share.endpoints) {
+      if (host === self || !live.has(host)) continue;
+      const hosts = met.get(networkId);
+      if (hosts === undefined) met.set(networkId, new Set([host]));
+      else hosts.add(host);
+    }
+    const kept = new Set(share.networks.map(({ id }) => id));
+    for (const id of [...this.#places.keys()]) if (!kept.has(id)) this.#leave(id);
+    for (const network of share.networks) {
+      const { id, vni } = network;
+      const place = this.#places.get(id) ?? {
+        netns: `${netnsPrefix}${vni}`,
+        network,
+        socket: null,
+        isOpening: false,
+        failedTries: 0,
+        paths: new Map<string, Path>(),
+      };
+      place.network = network;
+      place.paths = pathsTo(id, met.get(id) ?? new Set(), place.paths);
+      this.#places.set(id, place);
+    }
+  }
+
+  /** Closes the socket in a namespace that will be deleted or created again. */
+  release(netns: string): void {
+    for (const place of this.#places.values()) {
+      if (place.netns !== netns) continue;
+      place.socket?.close();
+      place.socket = null;
+    }
+  }
+
+  /** The worst path to each host; of equal ones, a clear one. Omits hosts without a result. */
+  report(): Reachability[] {
+    const worst = new Map<string, Reachability>();
+    for (const { paths, network: shared } of this.#places.values()) {
+      for (const path of paths.values()) {
+        const state = stateOf(path);
+        if (state === null) continue;
+        const { host, networkId: network, rttMs } = path;
+        const known = worst.get(host);
+        const facts = this.#options.pathTo?.(host, shared);
+        const rank = (each: Reachability['state'], isClear: boolean) =>
+          2 * badness[each] + Number(isClear);
+        if (known && rank(known.state, !known.path) >= rank(state, !facts?.path)) continue;
+        const size = path.size?.settled ?? null;
+        worst.set(host, {
+          ...{ host, network, state, ...facts },
+          ...(rttMs === null ? {} : { rttMs }),
+          ...(size === null ? {} : { mtu: size + headersBytes }),
+        });
+      }
+    }
+    return [...worst.values()];
+  }
+
+  /** All paths in all networks, also those without a result. */
+  ways(): TriedWay[] {
+    const now = this.#options.time.monotonicMs();
+    return [...this.#places.values()].flatMap(({ network, paths }) =>
+      [...paths.values()].map((path) => {
+        const { host, rttMs, answeredAt, tries } = path;
+        const size = path.size?.settled ?? null;
+        const triedAt = tries.at(-1)?.sentAt;
+        return {
+          ...{ networkId: path.networkId, host, state: stateOf(path), mtu: network.mtu },
+          ...this.#options.pathTo?.(host, network),
+          ...(size === null ? {} : { carriesMtu: size + headersBytes }),
+          ...(rttMs === null ? {} : { rttMs }),
+          ...(triedAt === undefined ? {} : { triedAgoMs: round(now - triedAt) }),
+          ...(answeredAt === null ? {} : { answeredAgoMs: round(now - answeredAt) }),
+        };
+      }),
+    );
+  }
+
+  /**
+   * The largest MTU that all paths of this host support, if some support less than their network's MTU. Otherwise
+   * null. The networks of a cluster test don't count, since a test must not change the MTU of the others.
+   */
+  get measuredMtu(): number | null {
+    const places = [...this.#places.values()].filter(({ network }) => !hasTestName(network.name));
+    const sizes = places.flatMap(({ paths }) =>
+      [...paths.values()].flatMap(({ size }) => size?.settled ?? []),
+    );
+    return sizes.length === 0 ? null : Math.min(...sizes) + headersBytes;
+  }
+
+  #round(): void {
+    const open = [...this.#places].filter(([, { paths }]) => paths.size > 0);
+    for (const [id, place] of open) if (place.socket === null) void this.#enter(id, place);
+    const pairs = open.flatMap(([, place]) =>
+      [...place.paths.values()].map((path) => ({ place, path })),
+    );
+    const count = Math.min(pairs.length, pairsPerRound);
+    for (let index = 0; index < count; index += 1) {
+      const pair = pairs[(this.#next + index) % pairs.length];
+      if (pair !== undefined) this.#try(pair.place, pair.path);
+    }
+    this.#next = pairs.length === 0 ? 0 : (this.#next + count) % pairs.length;
+  }
+
+  #try({ socket, network: { mtu } }: Place, path: Path): void {
+    if (socket === null) return;
+    const large = this.#number();
+    const small = this.#number();
+    const sentAt = this.#options.time.monotonicMs();
+    path.tries.push({ large, small, sentAt, largeCame: 'no', smallCame: false });
+    if (path.tries.length > judgedTries + 1) path.tries.shift();
+    socket.send(encodeProbe('ask', large, mtu - headersBytes), path.address);
+    socket.send(encodeProbe('ask', small, smallestFrameBytes), path.address);
+    if (stateOf(path) !== 'small') {
+      path.size = null;
+      return;
+    }
+    path.size ??= new PathMtu(mtu - headersBytes);
+    const sized = path.size.next(this.#number());
+    socket.send(encodeProbe('ask', sized.sequence, sized.size), path.address);
+  }
+
+  #number(): number {
+    this.#sequence = (this.#sequence + 1) >>> 0;
+    return this.#sequence;
+  }
+
+  async #enter(networkId: string, place: Place): Promise<void> {
+    if (place.isOpening) return;
+    place.isOpening = true;
+    const { self, open, logger } = this.#options;
+    const { netns } = place;
+    const gone = (): void => void (place.socket = null);
+    try {
+      const address = probeOf(self).address;
+      const frame = (bytes: Uint8Array, from: string) => this.#heard(place, bytes, from);
+      const socket = await open({ netns, address }, { frame, gone });
+      place.failedTries = 0;
+      if (this.#places.get(networkId) === place) place.socket = socket;
+      else socket.close();
+    } catch (thrown) {
+      place.failedTries += 1;
+      if (place.failedTries === quietTries) {
+        logger.warn({ netns, fault: String(thrown) }, 'failed to open the probe');
+      }
+    }
+    place.isOpening = false;
+  }
+
+  #leave(networkId: string): void {
+    this.#places.get(networkId)?.socket?.close();
+    this.#places.delete(networkId);
+  }
+
+  #heard(place: Place, bytes: Uint8Array, from: string): void {
+    const frame = decodeProbe(bytes);
+    if (frame === null) return;
+    const { kind, sequence, size, isIntact } = frame;
+    if (kind === 'ask') {
+      // The sender must learn of damage in this direction too, so the answer to a damaged frame is damaged.
+      const answer = encodeProbe('answer', sequence, size);
+      if (!isIntact) answer[answer.length - 1] = ~(answer[answer.length - 1] ?? 0);
+      place.socket?.send(answer, from);
+      return;
+    }
+    for (const path of place.paths.values()) {
+      if (path.address !== from) continue;
+      if (isIntact) path.size?.came(sequence);
+      const tried = path.tries.find(({ large, small }) => large === sequence || small === sequence);
+      if (tried === undefined) return;
+      if (tried.small === sequence) tried.smallCame = isIntact;
+      else tried.largeCame = isIntact ? 'intact' : 'damaged';
+      path.answeredAt = this.#options.time.monotonicMs();
+      const tookMs = path.answeredAt - tried.sentAt;
+      path.rttMs = round(path.rttMs === null ? tookMs : path.rttMs + (tookMs - path.rttMs) / 8);
+    }
+  }
+}
+
+function pathsTo(networkId: string, hosts: ReadonlySet<string>, known: Map<string, Path>) {
+  const paths = new Map<string, Path>();
+  for (const host of hosts) {
+    paths.set(
+      host,
+      known.get(host) ?? {
+        ...{ networkId, host, address: probeOf(host).address, tries: [] },
+        ...{ rttMs: null, answeredAt: null, size: null },
+      },
+    );
+  }
+  return paths;
+}
+
+const badness: Readonly<Record<Reachability['state'], number>> = {
+  ok: 0,
+  damaged: 1,
+  small: 2,
+  none: 3,
+};
+
+/** Ignores the latest probe, whose answers may still arrive. Null if there are too few results. */
+function stateOf({ tries }: Path): Reachability['state'] | null {
+  const judged = tries.slice(0, -1).slice(-judgedTries);
+  if (tries.some(({ largeCame }) => largeCame === 'intact')) return 'ok';
+  if (judged.length < judgedTries) return null;
+  if (judged.some(({ largeCame }) => largeCame === 'damaged')) return 'damaged';
+  return judged.some(({ smallCame }) => smallCame) ? 'small' : 'none';
+}
+
+function round(ms: number): number {
+  return Math.round(ms * 1_000) / 1_000;
+}

@@ -1,0 +1,89 @@
+// Finds the hosts of backends that this host cannot reach, so that its balancer avoids them. It needs no registry for that, which is slower,
+// and never notices a broken path between two hosts.
+//
+// Gossip suspects a host, and the registry marks it as down, also if only its agent is away. Its containers then run on (P4). So a host is
+// lost only while its kernel does not answer either.
+
+import { every, type Time } from '@skein/basics';
+import type { Logger } from '@skein/messaging';
+import type { OverlayService } from '@skein/dataplane';
+
+export interface LostHostsOptions {
+  /** The gossip addresses of the other hosts that are suspect, dead or down, by id. */
+  readonly suspects: () => ReadonlyMap<string, string>;
+  readonly services: () => readonly OverlayService[];
+  /** Whether the kernel at this address accepts or refuses a connection. Never rejects. */
+  readonly answers: (address: string) => Promise<boolean>;
+  readonly onChange: (lost: ReadonlySet<string>) => void;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+const checkEveryMs = 1_000;
+
+export class LostHosts {
+  readonly #options: LostHostsOptions;
+  readonly #asked = new Set<string>();
+  readonly #lost = new Set<string>();
+  #cancel: (() => void) | undefined;
+
+  constructor(options: LostHostsOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#cancel = every(this.#options.time, checkEveryMs, () => void this.check());
+  }
+
+  stop(): void {
+    this.#cancel?.();
+  }
+
+  /** Also to be called when gossip begins to suspect a host. */
+  async check(): Promise<void> {
+    const { suspects, services, answers } = this.#options;
+    const addresses = suspects();
+    const used = new Map<string, string>();
+    for (const { backends } of addresses.size === 0 ? [] : services()) {
+      for (const { host, state } of backends) {
+        const address = addresses.get(host);
+        if (address !== undefined && state !== 'gone') used.set(host, address);
+      }
+    }
+    for (const host of this.#lost) if (!used.has(host)) this.#note(host, false);
+    const ask = async ([host, address]: [string, string]): Promise<void> => {
+      if (this.#asked.has(host)) return;
+      this.#asked.add(host);
+      const isSilent = !(await answers(address));
+      this.#asked.delete(host);
+      this.#note(host, isSilent && suspects().has(host));
+    };
+    await Promise.all([...used].map(ask));
+  }
+
+  #note(host: string, isLost: boolean): void {
+    if (this.#lost.has(host) === isLost) return;
+    const { logger, onChange } = this.#options;
+    if (isLost) {
+      this.#lost.add(host);
+      logger.warn({ host }, 'a host does not answer: avoiding its backends');
+    } else this.#lost.delete(host);
+    onChange(new Set(this.#lost));
+  }
+}
+
+/** The service with the backends of lost hosts as gone. If no other serves, only of those that are also down: the others may only seem lost. */
+export function withoutHosts<Service extends OverlayService>(
+  service: Service,
+  lost: ReadonlySet<string>,
+  down: ReadonlySet<string>,
+): Service {
+  const { backends } = service;
+  if (lost.size === 0 || !backends.some(({ host }) => lost.has(host))) return service;
+  const otherServes = backends.some(({ host, state }) => state === 'serving' && !lost.has(host));
+  const isGone = (host: string): boolean => lost.has(host) && (otherServes || down.has(host));
+  return {
+    ...service,
+    backends: backends.map((each) => (isGone(each.host) ? { ...each, state: 'gone' } : each)),
+  };
+}

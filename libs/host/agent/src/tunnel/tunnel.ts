@@ -1,0 +1,244 @@
+// The tunnel of this host over time: follows its peers in the share, reads their handshakes, and plans again. A host without peers has no
+// key, no timer and no plan.
+
+import { atMost, type Time } from '@skein/basics';
+import {
+  noNetwork,
+  type AgentFault,
+  type ParsedRequestOf,
+  type Share,
+  type ShareNetwork,
+  type TunnelStatus,
+  type tunnelStatusContract,
+} from '@skein/contracts';
+import { tunnelNetns, type Kernel, type Peer } from '@skein/kernel';
+import type { TunnelPeer } from '@skein/share';
+import type { PlannedPeer, TunnelPlan } from '@skein/dataplane';
+import { FirstHandshakes } from './first-handshakes';
+import { HandshakeTurns } from './handshake-turns';
+import { keepEncrypted } from './kept-encryption';
+import { OwnKeys, type KeyStorage, type OwnKeysOptions } from './own-keys';
+import { PathFinder } from './path-finder';
+import { PathReport } from '../overlay/path-report';
+import { onSameDevices, planTunnel, reachedPeers, stillIn, usesOldKey } from './tunnel-plan';
+
+/** What outlives the agent and the boot. */
+export interface TunnelStorage extends KeyStorage {
+  readonly encrypted: readonly ShareNetwork[];
+  saveEncrypted(networks: readonly ShareNetwork[]): void;
+  readonly plan: TunnelPlan | undefined;
+  savePlan(plan: TunnelPlan | undefined): void;
+}
+
+export interface TunnelOptions extends OwnKeysOptions {
+  readonly netnsPrefix: string;
+  /** Of the WireGuard devices. */
+  readonly mtu: () => number;
+  readonly storage: TunnelStorage;
+  readonly kernel: Pick<Kernel, 'peers'>;
+  /** Awaited before the kernel is first read or changed. */
+  readonly onFirstShare?: (() => Promise<void>) | undefined;
+  /** Then the kernel may send with other keys than the plan says. */
+  readonly hasOutdatedRows: () => boolean;
+  /** The plan has changed without a new share. */
+  readonly onPlan: () => void;
+  /** After each reading of the handshakes, and when the kernel has got a plan. */
+  readonly onHandshakes?: (() => void) | undefined;
+  readonly time: Pick<Time, 'after' | 'monotonicMs'>;
+}
+
+/** Between readings of the handshakes. While one is awaited, the pause is a part of the time since the last change. */
+const readEveryMs = { least: 15, most: 5_000, betweenSites: 1_000, part: 1 / 4 } as const;
+
+export class Tunnel {
+  readonly paths: PathFinder;
+  readonly #options: TunnelOptions;
+  readonly #keys: OwnKeys;
+  readonly #first: FirstHandshakes;
+  readonly #turns: HandshakeTurns;
+  /** Undefined before the first share. */
+  #peers: readonly TunnelPeer[] | undefined;
+  #overruled: readonly ShareNetwork[] = [];
+  #found: readonly Peer[] = [];
+  #plan: TunnelPlan | undefined;
+  /** The plan that the kernel has, and when it got it. */
+  #programmed: TunnelPlan | undefined;
+  #programmedAt = 0;
+  #reached: ReadonlySet<string> = new Set();
+  #report: PathReport | undefined;
+  readonly #waiting = new Set<() => void>();
+  #cancelReading: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(options: TunnelOptions) {
+    this.#options = options;
+    this.#keys = new OwnKeys(options, () => this.#replan() && options.onPlan());
+    this.#first = new FirstHandshakes(options.hostId, options.time);
+    this.#turns = new HandshakeTurns(options.hostId, options.time);
+    this.#plan = options.storage.plan;
+    this.paths = new PathFinder(this.#plan);
+  }
+
+  get plan(): TunnelPlan | undefined {
+    return this.#plan;
+  }
+
+  /** From the share. */
+  get peers(): readonly TunnelPeer[] {
+    return this.#peers ?? [];
+  }
+
+  get report(): PathReport {
+    return (this.#report ??= new PathReport(this.#programmed, this.#found));
+  }
+
+  /** The kernel's peers, at most a few seconds old. */
+  get found(): readonly Peer[] {
+    return this.#found;
+  }
+
+  /** The ids of the peers with a recent handshake. */
+  get reached(): ReadonlySet<string> {
+    return this.#reached;
+  }
+
+  get faults(): AgentFault[] {
+    return this.#overruled.map(({ name }) => ({
+      vni: noNetwork,
+      code: 'encryption_kept',
+      message: `keeps network ${name} encrypted, although the registry does not: upgrade all managers, or run 'skein network update ${name} --encrypted'`,
+    }));
+  }
+
+  /** The share to program in place of this one (P9). */
+  guard(given: Share): Share {
+    const { storage } = this.#options;
+    const { share, encrypted, overruled } = keepEncrypted(given, storage.encrypted);
+    this.#overruled = overruled;
+    if (JSON.stringify(encrypted) !== JSON.stringify(storage.encrypted))
+      storage.saveEncrypted(encrypted);
+    return share;
+  }
+
+  /** Plans for the peers of a new share. Costs nothing if they are the same list as before. */
+  async follow(peers: readonly TunnelPeer[]): Promise<void> {
+    const { hostId, onFirstShare } = this.#options;
+    if (peers === this.#peers) return;
+    if (this.#peers === undefined) {
+      await onFirstShare?.();
+      if (peers.length > 0) await this.#read();
+    }
+    this.#peers = peers;
+    this.#keys.follow(peers.find(({ id }) => id === hostId));
+    this.#replan();
+  }
+
+  /** The kernel has got this plan. */
+  programmed(plan: TunnelPlan | undefined): void {
+    const { storage, time, onPlan } = this.#options;
+    if (plan === this.#programmed && plan === storage.plan) return;
+    this.#found = stillIn(plan, onSameDevices(this.#found, this.#kernelKeys, plan?.keys));
+    this.#programmed = plan;
+    this.#programmedAt = time.monotonicMs();
+    this.#noteHandshakes();
+    this.#readLater();
+    if (this.#first.endRestarts(plan) && this.#replan()) onPlan();
+    else storage.savePlan(plan);
+  }
+
+  async status(asked: ParsedRequestOf<typeof tunnelStatusContract>): Promise<TunnelStatus> {
+    const { port, storage, hasOutdatedRows } = this.#options;
+    await this.#awaitHandshakes(asked.peers, asked.waitMs);
+    const plan = this.#programmed ?? storage.plan;
+    const isInDoubt = hasOutdatedRows();
+    const old = plan?.peers.filter((peer) => isInDoubt || !this.#hasSettled(plan, peer)) ?? [];
+    // A peer that is gone must not hold up a rotation.
+    return {
+      port,
+      keys: this.#keys.all,
+      unreached: asked.peers.filter((id) => !this.#reached.has(id)),
+      usesOldKeyWith: old.flatMap(({ host }) => (this.#first.hasFailed(host) ? [] : host)),
+      encrypted: storage.encrypted.map(({ id, timesDecrypted }) => ({ id, timesDecrypted })),
+    };
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#keys.stop();
+    this.#cancelReading?.();
+  }
+
+  /** Those of the kernel's devices. */
+  get #kernelKeys(): TunnelPlan['keys'] | undefined {
+    return (this.#programmed ?? this.#options.storage.plan)?.keys;
+  }
+
+  /** Whether this host will keep sending to the peer with the keys that it uses now. */
+  #hasSettled(plan: TunnelPlan, peer: PlannedPeer): boolean {
+    return this.#reached.has(peer.host) && !usesOldKey(plan, peer);
+  }
+
+  async #awaitHandshakes(peers: readonly string[], waitMs: number): Promise<void> {
+    const isDone = () => peers.every((id) => this.#reached.has(id) || this.#first.hasFailed(id));
+    if (waitMs === 0 || isDone()) return;
+    let check = (): void => undefined;
+    const done = new Promise<void>((resolve) => (check = () => void (isDone() && resolve())));
+    this.#waiting.add(check);
+    await atMost(this.#options.time, waitMs, done);
+    this.#waiting.delete(check);
+  }
+
+  /** Returns whether the plan has changed. */
+  #replan(): boolean {
+    const { hostId: self, port, mtu, time } = this.#options;
+    const [peers = [], previous] = [this.#peers, this.#plan];
+    // P4: a registry that does not know encryption sends no peers.
+    if (peers.length === 0 && this.#overruled.length > 0) return false;
+    const keys = this.#keys.all;
+    const found = onSameDevices(this.#found, this.#kernelKeys, keys);
+    const facts = { self, port, mtu: mtu(), keys, peers, found };
+    this.paths.observe(facts.keys, peers, facts.found, time.monotonicMs());
+    const planned = planTunnel({ ...facts, paths: this.paths, previous });
+    const plan = this.#turns.apply(this.#first.withoutRestarting(planned), previous, this.#reached);
+    if (JSON.stringify(plan) === JSON.stringify(previous)) return false;
+    this.#plan = plan;
+    return true;
+  }
+
+  #noteHandshakes(): void {
+    this.#reached = reachedPeers(this.#programmed, this.#found);
+    this.#first.follow(this.#programmed, this.#reached);
+    this.#report = undefined;
+    for (const check of this.#waiting) check();
+    this.#options.onHandshakes?.();
+  }
+
+  async #read(): Promise<void> {
+    const { kernel, netnsPrefix, logger } = this.#options;
+    try {
+      this.#found = await kernel.peers(tunnelNetns(netnsPrefix));
+    } catch (thrown) {
+      if (this.#isStopped) return;
+      logger.warn({ fault: String(thrown) }, 'failed to read the handshakes of the tunnel');
+    }
+  }
+
+  #readLater(): void {
+    const { time, onPlan } = this.#options;
+    const plan = this.#programmed;
+    this.#cancelReading?.();
+    if (plan === undefined || this.#isStopped) return;
+    const isSettled = plan.peers.every((peer) => this.#hasSettled(plan, peer));
+    const { least, betweenSites, part } = readEveryMs;
+    const most = plan.peers.some(({ isIndirect }) => isIndirect) ? betweenSites : readEveryMs.most;
+    const soonMs = Math.max(least, (time.monotonicMs() - this.#programmedAt) * part);
+    const read = async (): Promise<void> => {
+      await this.#read();
+      this.#noteHandshakes();
+      this.#first.restartOverdue();
+      if (this.#replan()) onPlan();
+      this.#readLater();
+    };
+    this.#cancelReading = time.after(isSettled ? most : Math.min(most, soonMs), () => void read());
+  }
+}

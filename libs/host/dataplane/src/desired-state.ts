@@ -1,0 +1,328 @@
+// Keeps a kernel's wanted objects in step with the host's share. It splits the share into parts, and asks the features only about the
+// parts that were added or removed.
+
+import { KernelState, type KernelObject } from '@skein/kernel';
+import { usesTunnel } from '@skein/share';
+import { canonical, isIpv6 } from './address-text';
+import { features } from './features';
+import { uplinkHost } from './uplink/uplink-host';
+import { Policies } from './policy/policies';
+import { hasPort } from './share';
+import type {
+  HostedNetwork,
+  NetworkPart,
+  OverlayEndpoint,
+  OverlayService,
+  OverlaySettings,
+  OverlayShare,
+  RemoteHost,
+  SharePart,
+  TunnelPath,
+} from './share';
+import type { TunnelPlan } from './tunnel/tunnel-plan';
+import { TunnelState } from './tunnel/tunnel-state';
+import { hasUplink } from './uplink/uplink-plan';
+
+/** An endpoint before and after a change. Absent where it did not exist. */
+export interface EndpointChange {
+  readonly before: OverlayEndpoint | undefined;
+  readonly after: OverlayEndpoint | undefined;
+}
+
+/** A service before and after a change. Absent where it did not exist. */
+export interface ServiceChange {
+  readonly before: OverlayService | undefined;
+  readonly after: OverlayService | undefined;
+}
+
+interface KnownNetwork extends HostedNetwork {
+  /** For each other host, the number of reasons that make it a member. */
+  readonly members: Map<string, number>;
+  readonly local: Set<string>;
+  /** The number of members without a direct path. */
+  indirect: number;
+  hasTunnel: boolean;
+}
+
+type Verb = 'want' | 'drop';
+
+export class DesiredState {
+  readonly kernel = new KernelState();
+  readonly policies = new Policies(this.kernel);
+  #settings: OverlaySettings;
+  #hosts = new Map<string, RemoteHost>();
+  readonly #tunnel: TunnelState;
+  #plan: TunnelPlan | undefined;
+  /** By host id, also for peers that are not in the share. */
+  readonly #paths = new Map<string, TunnelPath>();
+  /** The plan, or the list of networks with a device in the tunnel, has changed. */
+  #isTunnelDue = false;
+  #vnis: readonly number[] = [];
+  /** All by id. */
+  readonly #networks = new Map<string, KnownNetwork>();
+  readonly #endpoints = new Map<string, OverlayEndpoint>();
+  readonly #services = new Map<string, OverlayService>();
+
+  constructor(settings: OverlaySettings) {
+    this.#settings = { ...settings, vtep: canonical(settings.vtep) };
+    this.#tunnel = new TunnelState(this.kernel, this.#settings);
+  }
+
+  /** Whether the tunnel namespace is wanted. */
+  get hasTunnel(): boolean {
+    return this.#tunnel.isUsed;
+  }
+
+  get networks(): HostedNetwork[] {
+    return [...this.#networks.values()];
+  }
+
+  /** Networks, endpoints and services that are the same objects as in the last share are not derived again. */
+  setShare(share: OverlayShare): void {
+    const hosts = new Map(
+      share.hosts.map(({ id, vtep }) => [
+        id,
+        { id, vtep: canonical(vtep), tunnel: this.#paths.get(id) },
+      ]),
+    );
+    const hasMoved = (host: string) => hosts.get(host)?.vtep !== this.#hosts.get(host)?.vtep;
+    const networks = new Set(share.networks);
+    const endpoints = new Set(share.endpoints);
+    const services = new Set(share.services);
+    const stale = [...this.#networks.values()].filter(
+      ({ network }) => !networks.has(network) || network.entryHosts?.some(hasMoved) === true,
+    );
+    const staleIds = new Set(stale.map(({ network }) => network.id));
+    for (const service of this.#services.values()) {
+      const isStale = staleIds.has(service.networkId) || !services.has(service);
+      if (isStale || publishedBackends(service).some(({ host }) => hasMoved(host)))
+        this.#removeService(service.id);
+    }
+    for (const endpoint of this.#endpoints.values()) {
+      if (hasMoved(endpoint.host) || staleIds.has(endpoint.networkId) || !endpoints.has(endpoint))
+        this.#remove(endpoint.id);
+    }
+    for (const known of stale) {
+      this.#deriveNetwork('drop', known);
+      this.#networks.delete(known.network.id);
+    }
+    this.#hosts = hosts;
+    this.#setVnis(share.networks.map(({ vni }) => vni).sort((one, other) => one - other));
+    for (const network of share.networks) {
+      if (this.#networks.has(network.id)) continue;
+      const netns = `${this.#settings.netnsPrefix}${network.vni}`;
+      const known: KnownNetwork = {
+        network,
+        netns,
+        members: new Map(),
+        local: new Set(),
+        indirect: 0,
+        hasTunnel: usesTunnel(network),
+      };
+      this.#networks.set(network.id, known);
+      this.#deriveNetwork('want', known);
+    }
+    for (const endpoint of share.endpoints) {
+      if (!this.#endpoints.has(endpoint.id)) this.#add(endpoint);
+    }
+    for (const service of services) {
+      if (!this.#services.has(service.id)) this.#addService(service);
+    }
+    this.#followTunnel();
+  }
+
+  /** Only the peers that differ from the last plan are derived again, with their rows. */
+  setTunnel(plan: TunnelPlan | undefined): void {
+    if (plan === this.#plan) return;
+    this.#plan = plan;
+    const paths = this.#tunnel.setPlan(plan);
+    for (const [id, path] of paths) {
+      if (JSON.stringify(path) === JSON.stringify(this.#paths.get(id))) paths.delete(id);
+    }
+    if (paths.size > 0) this.#changePaths(paths);
+    this.#isTunnelDue = true;
+    this.#followTunnel();
+  }
+
+  /** Returns whether it differs from the one before. */
+  setGsoMaxBytes(gsoMaxBytes: number | undefined): boolean {
+    if (gsoMaxBytes === this.#settings.gsoMaxBytes) return false;
+    const hosts = [...this.#hosts.values()];
+    const networks = this.networks.map(({ network }) => network);
+    const endpoints = [...this.#endpoints.values()];
+    const services = [...this.#services.values()];
+    // Objects must be dropped with the settings from which they were derived.
+    this.setShare({ hosts: [], networks: [], endpoints: [] });
+    this.#settings = { ...this.#settings, gsoMaxBytes };
+    this.setShare({ hosts, networks, endpoints, services });
+    return true;
+  }
+
+  /** Call with the objects that were found in the host's namespace, before they are compared. */
+  followHost(found: readonly KernelObject[]): void {
+    const lanDevices = Object.fromEntries(
+      found.flatMap((each) => (each.kind === 'forwarding' ? [[each.family, each.devices]] : [])),
+    );
+    if (JSON.stringify(lanDevices) === JSON.stringify(this.#settings.lanDevices)) return;
+    const parts = this.networks.filter(({ network }) => hasUplink(network)).map(networkPart);
+    for (const part of parts) this.#derive('drop', part, [uplinkHost]);
+    this.#settings = { ...this.#settings, lanDevices };
+    for (const part of parts) this.#derive('want', part, [uplinkHost]);
+  }
+
+  /** For a share whose hosts and networks are the same as before. */
+  changeEndpoints(changes: readonly EndpointChange[]): void {
+    for (const { before } of changes) if (before !== undefined) this.#remove(before.id);
+    for (const { after } of changes) if (after !== undefined) this.#add(after);
+    this.#followTunnel();
+  }
+
+  /** For a share whose hosts and networks are the same as before. */
+  changeServices(changes: readonly ServiceChange[]): void {
+    for (const { before } of changes) if (before !== undefined) this.#removeService(before.id);
+    for (const { after } of changes) if (after !== undefined) this.#addService(after);
+    this.#followTunnel();
+  }
+
+  /** Derives the rows and the membership of these hosts again. */
+  #changePaths(paths: ReadonlyMap<string, TunnelPath | undefined>): void {
+    const isChanged = ({ host }: OverlayEndpoint): boolean => paths.has(host);
+    const endpoints = [...this.#endpoints.values()].filter(isChanged);
+    for (const service of this.#services.values())
+      endpoints.push(...publishedBackends(service).filter(isChanged));
+    const derive = (verb: Verb): void => {
+      for (const known of this.#networks.values()) {
+        const ids = known.network.entryHosts?.filter((id) => paths.has(id));
+        this.#deriveEntryHosts(verb, known, ids);
+      }
+      for (const endpoint of endpoints) this.#deriveEndpoint(verb, endpoint);
+    };
+    derive('drop');
+    for (const [id, tunnel] of paths) {
+      if (tunnel === undefined) this.#paths.delete(id);
+      else this.#paths.set(id, tunnel);
+      const host = this.#hosts.get(id);
+      if (host !== undefined) this.#hosts.set(id, { ...host, tunnel });
+    }
+    derive('want');
+  }
+
+  /** Gives each network a device in the tunnel while it needs one. */
+  #followTunnel(): void {
+    if (!this.#isTunnelDue) return;
+    this.#isTunnelDue = false;
+    for (const known of this.#networks.values()) {
+      const hasTunnel = usesTunnel(known.network) || known.indirect > 0;
+      if (hasTunnel === known.hasTunnel) continue;
+      this.#derive('drop', networkPart(known));
+      known.hasTunnel = hasTunnel;
+      this.#derive('want', networkPart(known));
+    }
+    this.#tunnel.setNetworks(this.networks.flatMap((each) => (each.hasTunnel ? each.network : [])));
+  }
+
+  #setVnis(vnis: readonly number[]): void {
+    if (vnis.join() === this.#vnis.join()) return;
+    if (this.#vnis.length > 0) this.#derive('drop', { type: 'host', vnis: this.#vnis });
+    if (vnis.length > 0) this.#derive('want', { type: 'host', vnis });
+    this.#vnis = vnis;
+  }
+
+  #add(endpoint: OverlayEndpoint): void {
+    if (!this.#networks.has(endpoint.networkId)) return;
+    this.#endpoints.set(endpoint.id, endpoint);
+    this.#deriveEndpoint('want', endpoint);
+  }
+
+  #remove(id: string): void {
+    const endpoint = this.#endpoints.get(id);
+    if (endpoint === undefined) return;
+    this.#endpoints.delete(id);
+    this.#deriveEndpoint('drop', endpoint);
+  }
+
+  #addService(service: OverlayService): void {
+    if (!this.#networks.has(service.networkId)) return;
+    this.#services.set(service.id, service);
+    this.#deriveService('want', service);
+  }
+
+  #removeService(id: string): void {
+    const service = this.#services.get(id);
+    if (service === undefined) return;
+    this.#services.delete(id);
+    this.#deriveService('drop', service);
+  }
+
+  #deriveNetwork(verb: Verb, known: KnownNetwork): void {
+    this.policies.deriveNetwork(verb, known);
+    this.#isTunnelDue ||= known.hasTunnel;
+    this.#derive(verb, networkPart(known));
+    this.#deriveEntryHosts(verb, known, known.network.entryHosts);
+  }
+
+  #deriveEntryHosts(verb: Verb, known: KnownNetwork, ids: readonly string[] = []): void {
+    for (const id of ids) {
+      const host = id === this.#settings.self ? undefined : this.#hosts.get(id);
+      if (host !== undefined) this.#deriveMember(verb, known, host);
+    }
+  }
+
+  #deriveService(verb: Verb, service: OverlayService): void {
+    const { network, netns } = this.#networks.get(service.networkId) as KnownNetwork;
+    this.#derive(verb, { type: 'service', network, netns, service });
+    for (const backend of publishedBackends(service)) {
+      if (backend.host !== this.#settings.self) this.#deriveEndpoint(verb, backend);
+    }
+  }
+
+  #deriveEndpoint(verb: Verb, endpoint: OverlayEndpoint): void {
+    const known = this.#networks.get(endpoint.networkId) as KnownNetwork;
+    const { network, netns, local } = known;
+    this.policies.deriveEndpoint(verb, endpoint);
+    if (endpoint.host === this.#settings.self) {
+      if (!hasPort(endpoint)) return;
+      if (verb === 'want') local.add(endpoint.id);
+      else local.delete(endpoint.id);
+      return this.#derive(verb, { type: 'local', network, netns, endpoint });
+    }
+    // A share contains every host of its endpoints. Without a host there is no VTEP, so the endpoint gets no row.
+    const host = this.#hosts.get(endpoint.host);
+    if (host === undefined) return;
+    this.#deriveMember(verb, known, host);
+    this.#derive(verb, { type: 'remote', network, netns, endpoint, host });
+  }
+
+  #deriveMember(verb: Verb, known: KnownNetwork, host: RemoteHost): void {
+    const { network, netns, members } = known;
+    const before = members.get(host.id) ?? 0;
+    const after = before + (verb === 'want' ? 1 : -1);
+    if (after === 0) members.delete(host.id);
+    else members.set(host.id, after);
+    if (before !== 0 && after !== 0) return;
+    this.#derive(verb, { type: 'member', network, netns, host });
+    if (host.tunnel?.isIndirect !== true) return;
+    known.indirect += after - before;
+    this.#isTunnelDue = true;
+  }
+
+  /** Features are pure, so a part that is removed gives the objects that it gave when it was added. */
+  #derive(verb: Verb, part: SharePart, asked = features): void {
+    for (const feature of asked) {
+      for (const object of feature(part, this.#settings)) this.kernel[verb](object);
+    }
+  }
+}
+
+function networkPart({ network, netns, hasTunnel }: NetworkPart): SharePart {
+  return { type: 'network', network, netns, ...(hasTunnel && { hasTunnel }) };
+}
+
+/** A host that only publishes a service gets no endpoints (P5), so the rows for its backends come from the service. */
+function publishedBackends({ networkId, ports = [], backends }: OverlayService): OverlayEndpoint[] {
+  if (ports.length === 0) return [];
+  return backends.map(({ endpointId, host, mac, addresses, selectors }) => ({
+    ...{ id: endpointId, networkId, host, mac, selectors },
+    addresses: addresses.map((bare) => `${bare}/${isIpv6(bare) ? 128 : 32}`),
+  }));
+}

@@ -1,0 +1,34 @@
+// Everything that a host programs. A new feature is a file in the folder of its subject, and an entry in this list.
+
+import type { Feature } from './share';
+import { balancer } from './services/balancer';
+import { containerPorts } from './uplink/container-ports';
+import { fencing } from './overlay/fencing';
+import { floating } from './overlay/floating';
+import { memberFilter } from './overlay/member-filter';
+import { overlay } from './overlay/overlay';
+import { policy } from './policy/policy';
+import { probes } from './overlay/probes';
+import { publishedPorts } from './services/published-ports';
+import { returnPath } from './uplink/return-path';
+import { router } from './router';
+import { sourceFilter } from './overlay/source-filter';
+import { uplink } from './uplink/uplink';
+import { uplinkHost } from './uplink/uplink-host';
+
+export const features: readonly Feature[] = [
+  overlay,
+  sourceFilter,
+  memberFilter,
+  fencing,
+  floating,
+  probes,
+  balancer,
+  publishedPorts,
+  containerPorts,
+  router,
+  uplink,
+  uplinkHost,
+  returnPath,
+  policy,
+];

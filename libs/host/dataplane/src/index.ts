@@ -1,0 +1,50 @@
+// What a host's kernel should hold for its share: the features that features.ts lists, as pure functions that return the objects of libs/host/kernel.
+
+export { bareAddress } from './address-text';
+export { slotsOf } from './services/backend-slots';
+export { DesiredState, type EndpointChange, type ServiceChange } from './desired-state';
+export { entriesOf } from './services/entry-plan';
+export { targetsIn } from './services/balancer';
+export {
+  guardedNetworks,
+  guardRenewal,
+  isFormerGuard,
+  type GuardedNetwork,
+} from './overlay/fencing';
+export { receivedIn, strangersIn } from './overlay/member-filter';
+export { policyPurpose, policyTable } from './policy/policy';
+export type { Narrowed } from './policy/policies';
+export { probeDevice, probeOf, probePort, probePrefix, type Probe } from './overlay/probes';
+export { spoofedIn } from './overlay/source-filter';
+export {
+  bridgeName,
+  nestedDevice,
+  outerDevice,
+  serviceMac,
+  sourceName,
+  tunnelVxlanName,
+  vethName,
+  vxlanName,
+} from './names';
+export { tunnelNetns } from '@skein/kernel';
+export { hasClearDevice, mainDevice } from './overlay/paths';
+export { ownershipOf, tablePrefixIn } from './ownership';
+export { isPluggedRow, rowText } from './overlay/row-text';
+export {
+  sampleSettings,
+  sampleShare,
+  sampleTables,
+  sampleTunnel,
+  type SampleTable,
+} from './sample-host';
+export type { OverlayEndpoint, OverlayService, OverlaySettings, OverlayShare } from './share';
+export { bigTcpBytes, trialsOf } from './trials';
+export type { OwnKey, PeerKey, PlannedPeer, Slot, TunnelPlan } from './tunnel/tunnel-plan';
+export {
+  familyOfAddress,
+  hasOutbound,
+  hasUplink,
+  hostLinkName,
+  isUplinkAddress,
+  uplinkOf,
+} from './uplink/uplink-plan';

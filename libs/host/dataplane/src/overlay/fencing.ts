@@ -1,0 +1,97 @@
+// The guard of a fenced network: frames pass only for ports in a set, from which the kernel removes them after a timeout, and never after
+// a time of day. It starts closed, and the agent renews it while the host's lease is valid.
+
+import type { Chain, Change, KernelObject, NamedSet } from '@skein/kernel';
+import { tunnelVxlanName, vethName, vxlanName } from '../names';
+import { vxlanMatch } from './paths';
+import type { Feature, HostedNetwork, NetworkPart } from '../share';
+import { hasUplink } from '../uplink/uplink-plan';
+import { priorities } from '../marks';
+import { probePort } from './probes';
+
+const own = { purpose: 'guard', table: 'bridge skein-guard' };
+const renewedRule = 'meta time';
+const toOtherHosts = (guard: Guard): string => `oifname ${vxlanMatch(guard)}`;
+
+export const fencing: Feature = (part) => {
+  if (part.type !== 'network' || part.network.onHostLoss !== 'fence') return [];
+  const { netns } = part;
+  return [{ kind: 'table', netns, ...own }, setIn(netns), ...chainsIn(guardOf(part))];
+};
+
+interface Guard {
+  readonly netns: string;
+  readonly hasUplink?: true;
+  readonly hasTunnel?: true;
+}
+
+function guardOf({ netns, network, hasTunnel }: NetworkPart): Guard {
+  return { netns, ...(hasUplink(network) && { hasUplink: true }), ...(hasTunnel && { hasTunnel }) };
+}
+
+export interface GuardedNetwork extends Guard {
+  /** Ports of the bridge whose traffic is allowed. All others are silenced. */
+  readonly ports: readonly string[];
+}
+
+export function guardedNetworks(networks: readonly HostedNetwork[]): GuardedNetwork[] {
+  const fenced = networks.filter(({ network }) => network.onHostLoss === 'fence');
+  return fenced.map((hosted) => ({
+    ...guardOf(hosted),
+    // Both devices, so that one that is added works before the next renewal.
+    ports: [vxlanName, tunnelVxlanName, probePort, ...[...hosted.local].map(vethName)],
+  }));
+}
+
+export interface GuardRenewal extends GuardedNetwork {
+  /** Remaining time of the lease. */
+  readonly leftMs: number;
+  /** The time of day at which the lease ends. */
+  readonly endWallMs: number;
+}
+
+/**
+ * The timeouts start when the kernel gets them, which may be late. The time of day, accurate to a second, does not depend on that, so a
+ * delayed renewal can't extend the lease.
+ */
+export function guardRenewal(guard: GuardRenewal): Change[] {
+  const { netns, ports, leftMs, endWallMs } = guard;
+  const set = setIn(netns);
+  const content = ports.map((port) => `"${port}" timeout ${Math.max(1, Math.floor(leftMs))}ms`);
+  const isOver = `${renewedRule} >= ${Math.ceil(endWallMs / 1_000)}`;
+  const renewal = { action: 'put', reason: 'the lease is renewed' } as const;
+  return [
+    { ...renewal, object: { ...set, content }, found: set },
+    ...chainsIn(guard).map((chain): Change => {
+      const only = chain.name === 'output' ? ` ${toOtherHosts(guard)}` : '';
+      const rules = [`${isOver}${only} drop`, ...chain.rules];
+      return { ...renewal, object: { ...chain, rules }, found: chain };
+    }),
+  ];
+}
+
+/** Whether it is the set of a guard that release 0.1.0 wrote. A renewal replaces that guard without closing it. */
+export const isFormerGuard = (found: KernelObject): boolean =>
+  found.kind === 'set' && found.table === own.table && found.name === 'heard';
+
+function setIn(netns: string): NamedSet {
+  const flags = { hasTimeouts: true, keepsElements: true } as const;
+  return { kind: 'set', netns, ...own, name: 'sk-heard', type: 'ifname', ...flags };
+}
+
+function chainsIn(guard: Guard): Chain[] {
+  const { netns, hasUplink: isLinkedToHost } = guard;
+  // As nft prints them, so that a restarted agent leaves an open guard as it is.
+  const chains = {
+    forward: ['iifname != @sk-heard drop', 'oifname != @sk-heard drop'],
+    // What the namespace routes does not pass the bridge's forward hook.
+    output: [`${toOtherHosts(guard)} oifname != @sk-heard drop`],
+    // Only where it is needed: after a return to an earlier release, nothing would renew it.
+    ...(isLinkedToHost && { input: ['iifname != @sk-heard drop'] }),
+  };
+  return Object.entries(chains).map(([name, rules]) => {
+    const priority = name === 'forward' ? priorities.bridge : priorities.filter;
+    const hook = { type: 'filter', name, priority, policy: 'accept' };
+    return { kind: 'chain', netns, ...own, name, hook, rules, renewedRule };
+  });
+}

@@ -1,0 +1,79 @@
+// Floating addresses have no neighbor rows: their endpoints find the holder as on a LAN, so an address moves without any agent (P4). For
+// that, hosts copy to each other the broadcasts about these addresses, and VRRP.
+
+import { address, addressBytes, addressFromBytes, formatAddress } from '@skein/ip';
+import type { Chain, KernelObject } from '@skein/kernel';
+import { floatingAddressesOf } from '@skein/share';
+import { isIpv6 } from '../address-text';
+import { vxlanMatch } from './paths';
+import type { Feature, NetworkPart } from '../share';
+import { floodRows } from './overlay';
+
+const own = { purpose: 'floating', table: 'bridge skein-floating' };
+
+export const floating: Feature = (part) => {
+  if (part.type === 'host' || part.network.hasFloatingAddresses !== true) return [];
+  const { netns } = part;
+  if (part.type === 'network') return ofNetwork(part);
+  if (part.type === 'member') return floodRows(part);
+  if (part.type !== 'local' && part.type !== 'remote') return [];
+  return floatingAddressesOf(part.endpoint).map((text) => ({
+    ...{ kind: 'element', netns, ...own },
+    ...(isIpv6(text)
+      ? { set: 'sk-solicited', key: solicitedNode(text) }
+      : { set: 'sk-ipv4', key: text }),
+  }));
+};
+
+const gratuitous = 'arp saddr ip @sk-ipv4 arp daddr ip @sk-ipv4';
+const advertisement = 'ip6 daddr ff02::1 icmpv6 type nd-neighbor-advert';
+
+/**
+ * Neighbor suppression keeps gratuitous ARP and unsolicited advertisements from other hosts. It decides between `prerouting` and the next
+ * hook, and ignores RARP operations and other ICMP codes. So these frames have one of those for that time.
+ */
+const disguise = [
+  `${gratuitous} arp operation request arp operation set rrequest`,
+  `${gratuitous} arp operation reply arp operation set rreply`,
+  `${advertisement} icmpv6 code 0 icmpv6 code set 1`,
+];
+const restore = [
+  `${gratuitous} arp operation rrequest arp operation set request`,
+  `${gratuitous} arp operation rreply arp operation set reply`,
+  `${advertisement} icmpv6 code 1 icmpv6 code set 0`,
+];
+
+function ofNetwork(part: NetworkPart): KernelObject[] {
+  const { netns, network } = part;
+  const toOtherHosts = `oifname ${vxlanMatch(part)} ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00`;
+  const chain = (name: string, rules: readonly string[], priority?: number): Chain => ({
+    ...{ kind: 'chain', netns, ...own, name, rules },
+    ...(priority !== undefined && { hook: { type: 'filter', name, priority, policy: 'accept' } }),
+  });
+  const copied = [
+    'arp daddr ip @sk-ipv4 accept',
+    'ip6 daddr @sk-solicited accept',
+    `${advertisement} accept`,
+    'meta l4proto 112 accept',
+    'drop',
+  ];
+  const isLimited = network.multicast !== true;
+  return [
+    { kind: 'table', netns, ...own },
+    { kind: 'set', netns, ...own, name: 'sk-ipv4', type: 'ipv4_addr' },
+    { kind: 'set', netns, ...own, name: 'sk-solicited', type: 'ipv6_addr' },
+    chain('prerouting', disguise, 200),
+    chain('input', restore, -250),
+    chain('forward', [...restore, ...(isLimited ? [`${toOtherHosts} goto sk-copied`] : [])], -250),
+    ...(isLimited
+      ? [chain('sk-copied', copied), chain('output', [`${toOtherHosts} drop`], 0)]
+      : []),
+  ];
+}
+
+/** The group to which neighbor solicitations for the address go (RFC 4291, section 2.7.1). */
+function solicitedNode(text: string): string {
+  const group = Uint8Array.from(addressBytes(address('ff02::1:ff00:0')));
+  group.set(addressBytes(address(text)).slice(13), 13);
+  return formatAddress(addressFromBytes(group));
+}

@@ -1,0 +1,172 @@
+// Frames of this host's networks are accepted only from the VTEPs of their members: the hosts with endpoints in them. Frames of other VNIs
+// on the same port pass. The tunnel namespace has the same filter for tunnel addresses.
+// The rules that all networks share are in underlay-rules.ts.
+
+import { countersIn, hostNetns, tunnelNetns, type Chain, type KernelObject } from '@skein/kernel';
+import { addressOfHex, hexOf } from '../address-text';
+import { acceptsClear, acceptsTunnel } from './paths';
+import type { Feature, OverlayNetwork, OverlaySettings, RemoteHost } from '../share';
+import { tableWith, type TablePlace } from '../tables';
+import {
+  dropStranger,
+  families,
+  familyOf,
+  hooks,
+  strangers,
+  tags,
+  underlayRules,
+} from './underlay-rules';
+
+/** Agents of other clusters on this host have another prefix. */
+export const memberTable = (netnsPrefix: string): string => `inet ${netnsPrefix}members`;
+
+export const memberFilter: Feature = (part, settings) => {
+  if (part.type === 'host') return ofHost(part.vnis, settings);
+  if (part.type === 'member') return ofMember(part.network, part.host, settings);
+  if (part.type !== 'network') return [];
+  const { vni } = part.network;
+  // Also without a clear device: clear frames of an encrypted network are then counted.
+  return [
+    ...ofNetwork(vni, inHost('vni', settings)),
+    ...(part.hasTunnel ? ofNetwork(vni, inTunnel(settings)) : []),
+  ];
+};
+
+function ofMember(
+  network: OverlayNetwork,
+  host: RemoteHost,
+  settings: OverlaySettings,
+): KernelObject[] {
+  const { vtep, tunnel } = host;
+  // Also in the tunnel it has the name of the VTEP, so it goes on counting when keys change.
+  const counter = `sk-from-${network.vni}-${hexOf(vtep)}`;
+  const accepted = (own: TablePlace, sources: readonly string[]): KernelObject[] => [
+    { kind: 'counter', ...own, name: counter },
+    ...sources.map((key): KernelObject => ({
+      kind: 'element',
+      ...own,
+      set: `${familyOf(key).name}-${network.vni}`,
+      key,
+      counter,
+    })),
+  ];
+  const own = inHost('member', settings);
+  const objects = acceptsTunnel(network, host)
+    ? accepted(inTunnel(settings), tunnel?.sources ?? [])
+    : [];
+  if (!acceptsClear(network, host)) return objects;
+  return [
+    ...objects,
+    ...accepted(own, [vtep]),
+    { kind: 'element', ...own, set: familyOf(vtep).peers, key: vtep },
+  ];
+}
+
+/** Traffic from a member since it was accepted. */
+export interface Received {
+  readonly vni: number;
+  readonly vtep: string;
+  readonly frames: number;
+  /** Size in the underlay, including the overlay's headers. */
+  readonly bytes: number;
+}
+
+/** From the objects that were found in the host's and the tunnel's namespace. */
+export function receivedIn(found: readonly KernelObject[]): Received[] {
+  const sums = new Map<string, Received>();
+  for (const object of found) {
+    if (object.kind !== 'counter') continue;
+    const [, vni, hex] = /^sk-from-(\d+)-(\w+)$/.exec(object.name) ?? [];
+    if (hex === undefined) continue;
+    const { packets = 0, bytes = 0 } = object.counted ?? {};
+    const sum = sums.get(object.name) ?? {
+      vni: Number(vni),
+      vtep: addressOfHex(hex),
+      frames: 0,
+      bytes: 0,
+    };
+    sums.set(object.name, { ...sum, frames: sum.frames + packets, bytes: sum.bytes + bytes });
+  }
+  return [...sums.values()];
+}
+
+/** Packets that the filter has dropped since it was created. */
+export function strangersIn(found: readonly KernelObject[]): number {
+  return countersIn(found).get(strangers)?.packets ?? 0;
+}
+
+export function inTunnel({ netnsPrefix }: OverlaySettings): TablePlace {
+  return { netns: tunnelNetns(netnsPrefix), purpose: 'tunnel', table: memberTable('skein-') };
+}
+
+export function inHost(purpose: string, { netnsPrefix }: OverlaySettings): TablePlace {
+  return { netns: hostNetns, purpose, table: memberTable(netnsPrefix) };
+}
+
+/** Position of the VNI: after eight bytes of UDP header and VXLAN's flags and reserved bits (RFC 7348 §5). */
+const vniBits = '@th,96,24';
+
+const byNetwork = (vnis: readonly number[]): string =>
+  `${vniBits} vmap { ${vnis.map((vni) => `${vni} : goto sk-vni${vni}`).join(', ')} }`;
+
+/** WireGuard has checked the source address, and no other program uses the port here. */
+export function tunnelFilter(vnis: readonly number[], settings: OverlaySettings): KernelObject[] {
+  const own = inTunnel(settings);
+  const rules = [...(vnis.length > 0 ? [byNetwork(vnis)] : []), dropStranger];
+  return [
+    ...tableWith(own, {
+      input: ['filter', 'input', 0, [`udp dport ${settings.vxlanPort} goto sk-vxlan`]],
+    }),
+    { kind: 'counter', ...own, name: strangers },
+    { kind: 'chain', ...own, name: 'sk-vxlan', rules },
+  ];
+}
+
+function ofHost(vnis: readonly number[], settings: OverlaySettings): KernelObject[] {
+  const { vtep, vxlanPort } = settings;
+  const own = inHost('underlay', settings);
+  const chains = {
+    ...underlayRules(vtep, vxlanPort),
+    'sk-vxlan': [byNetwork(vnis)],
+    'sk-vnis': [`${vniBits} { ${vnis.join(', ')} } ${dropStranger}`],
+  };
+  return [
+    { kind: 'table', ...own },
+    { kind: 'counter', ...own, name: strangers },
+    // A peer stays when it leaves the host's networks: its agent may be away, so that it still accepts this host.
+    ...families.map(({ peers, type }): KernelObject => ({
+      kind: 'set',
+      ...own,
+      name: peers,
+      type,
+      keepsElements: true,
+    })),
+    { kind: 'element', ...own, set: familyOf(vtep).peers, key: vtep },
+    ...Object.entries(chains).map(([name, rules]): Chain => {
+      const priority = hooks[name];
+      const hook =
+        priority === undefined ? undefined : { type: 'filter', name, priority, policy: 'accept' };
+      return { kind: 'chain', ...own, name, rules, ...(hook && { hook }) };
+    }),
+  ];
+}
+
+/**
+ * One map for each address family, from a member's address to its counter. A single set of addresses and VNIs would need nftables 1.0.3,
+ * and Linux 5.7 for counting its elements.
+ */
+function ofNetwork(vni: number, own: TablePlace): KernelObject[] {
+  const accept = `meta priority set ${tags.accepted} accept`;
+  const rules = families.map(
+    ({ name, header }) => `counter name ${header} saddr map @${name}-${vni} ${accept}`,
+  );
+  return [
+    ...families.map(({ name, type }): KernelObject => ({
+      kind: 'set',
+      ...own,
+      name: `${name}-${vni}`,
+      type: `${type} : counter`,
+    })),
+    { kind: 'chain', ...own, name: `sk-vni${vni}`, rules: [...rules, dropStranger] },
+  ];
+}

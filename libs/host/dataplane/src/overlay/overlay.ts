@@ -1,0 +1,239 @@
+// The overlay itself: a namespace for each network with a bridge and its VXLAN devices, a veth for each endpoint of this host, and rows for
+// the endpoints of other hosts. ARCHITECTURE.md has the picture.
+
+import { address, cidr, cidrText, contains } from '@skein/ip';
+import {
+  hostNetns,
+  tunnelNetns,
+  type Destination,
+  type KernelObject,
+  type Port,
+} from '@skein/kernel';
+import { bareAddress, canonical, isIpv6, withPrefixLength } from '../address-text';
+import { bridgeName, gatewayMac, sourceName, tunnelVxlanName, vethName, vxlanName } from '../names';
+import { hasClearDevice, rowTo } from './paths';
+import { routesUsedBy } from './routed';
+import type {
+  Feature,
+  InNetwork,
+  NetworkPart,
+  OverlayEndpoint,
+  OverlaySettings,
+  RemoteHost,
+} from '../share';
+import {
+  defaultPrefix,
+  familiesOf,
+  familyOfAddress,
+  hasOutbound,
+  isWatched,
+} from '../uplink/uplink-plan';
+import { inHost, inTunnel } from './member-filter';
+import type { TablePlace } from '../tables';
+
+export const overlay: Feature = (part, settings) => {
+  switch (part.type) {
+    case 'host':
+    case 'service':
+      return [];
+    case 'network':
+      return [...devices(part), ...vxlanDevices(part, settings), ...gateways(part, settings)];
+    case 'member':
+      return part.network.multicast === true ? floodRows(part) : [];
+    case 'local':
+      return localEndpoint(part, part.endpoint, settings);
+    case 'remote': {
+      const { mac, addresses } = part.endpoint;
+      return remoteRows(part, mac, addresses.map(bareAddress));
+    }
+  }
+};
+
+/**
+ * `br_netfilter`, which Docker loads, sends bridged frames through the IP firewall hooks. Service addresses need that, because the replies
+ * of backends are bridged, and so do policies. It would only slow other networks down.
+ */
+const bridgeNetfilter = ['iptables', 'ip6tables', 'arptables'].map(
+  (tables) => `net/bridge/bridge-nf-call-${tables}`,
+);
+
+function devices({ netns, network }: InNetwork): KernelObject[] {
+  const { id, mtu } = network;
+  const link = { kind: 'link', netns, mtu } as const;
+  return [
+    { kind: 'namespace', netns },
+    ...bridgeNetfilter.map((name): KernelObject => ({
+      kind: 'sysctl',
+      netns,
+      purpose: 'detour',
+      name,
+      value:
+        (network.services === 'vip' || isWatched(network)) && !name.endsWith('arptables')
+          ? '1'
+          : '0',
+    })),
+    {
+      ...link,
+      purpose: 'bridge',
+      type: 'bridge',
+      name: bridgeName,
+      mac: gatewayMac(id),
+      isUp: true,
+    },
+  ];
+}
+
+function vxlanDevices(part: NetworkPart, settings: OverlaySettings): KernelObject[] {
+  const { netns, network, hasTunnel } = part;
+  const { vni, mtu } = network;
+  const [purpose, udpPort] = ['vxlan', settings.vxlanPort];
+  const link = { kind: 'link', netns, purpose, type: 'vxlan', mtu, vni, udpPort } as const;
+  const device = (name: string, underlay: object, filteredBy: TablePlace): KernelObject[] => [
+    { ...link, name, isLearning: false, ...underlay },
+    // Isolated, so that a broadcast of another host is not passed on by the other device.
+    {
+      ...portOf(netns, name),
+      purpose,
+      filteredBy,
+      suppressesNeighbors: true,
+      ...(hasTunnel && { isIsolated: true }),
+    },
+  ];
+  return [
+    ...(hasClearDevice(network)
+      ? device(vxlanName, { local: settings.vtep, ...gsoOf(settings) }, inHost(purpose, settings))
+      : []),
+    ...(hasTunnel
+      ? device(tunnelVxlanName, { underlay: tunnelNetns(settings.netnsPrefix) }, inTunnel(settings))
+      : []),
+  ];
+}
+
+/** Not for the bridge: its limit counts only for packets that it sends itself. */
+function gsoOf({ gsoMaxBytes }: OverlaySettings): { gsoMaxBytes?: number } {
+  return gsoMaxBytes === undefined ? {} : { gsoMaxBytes };
+}
+
+function gateways(
+  { netns, network }: InNetwork,
+  { anycast = [] }: OverlaySettings,
+): KernelObject[] {
+  const onBridge = { netns, purpose: 'gateway', device: bridgeName };
+  return [
+    ...network.subnets.flatMap((subnet): KernelObject[] => {
+      const prefix = cidr(subnet.cidr);
+      const address = `${canonical(subnet.gateway)}/${prefix.prefixLength}`;
+      return [
+        { kind: 'address', ...onBridge, address },
+        { kind: 'route', ...onBridge, address, prefix: cidrText(prefix) },
+      ];
+    }),
+    ...anycast.map((address): KernelObject => ({ kind: 'address', ...onBridge, address })),
+  ];
+}
+
+function localEndpoint(
+  place: InNetwork,
+  endpoint: OverlayEndpoint,
+  settings: OverlaySettings,
+): KernelObject[] {
+  const { id, mac, sandbox, engine } = endpoint;
+  const { mtu } = place.network;
+  const own = { netns: place.netns, endpointId: id };
+  const device = vethName(id);
+  const hasEngine = engine !== undefined;
+  // Until an engine has reported the sandbox, the other end waits for it in the host's namespace.
+  const end =
+    sandbox === undefined
+      ? { netns: hostNetns, name: sourceName(id) }
+      : { netns: sandbox.netns, name: sandbox.interface ?? 'eth%d' };
+  const peer = { ...end, mac, ...(hasEngine && { isMovable: true as const }) };
+  // The id of a process may have been reused, so no interface is created in its namespace.
+  const isOfProcess = hasEngine && end.netns.startsWith('/proc/');
+  return [
+    {
+      ...{ kind: 'link', ...own, purpose: 'veth', type: 'veth', name: device, mtu, peer },
+      ...gsoOf(settings),
+      ...(isOfProcess && { isOptional: true }),
+    },
+    {
+      ...{ kind: 'interface', ...own, device, sandbox: sandbox?.netns ?? null },
+      ...{ mac, mtu, isUp: true, addresses: endpoint.addresses.map(withPrefixLength) },
+      routes: [
+        ...routesOf(place, endpoint, settings),
+        ...defaultRoutesOf(place, endpoint),
+        ...routesUsedBy(place.network, endpoint),
+      ],
+      ...gsoOf(settings),
+      ...(hasEngine && { isOptional: true }),
+    },
+    // For a backend that calls its own service.
+    {
+      ...portOf(own.netns, device),
+      ...own,
+      ...(place.network.services === 'vip' && { isHairpin: true }),
+    },
+    { kind: 'fdb', ...own, mac, port: device },
+  ];
+}
+
+/** Destinations that need no gateway: the network's other subnets, and the addresses that all networks have. */
+function routesOf(
+  { network }: InNetwork,
+  { addresses, engine }: OverlayEndpoint,
+  { anycast = [] }: OverlaySettings,
+): Destination[] {
+  const hasFamilyOf = (text: string): boolean => addresses.map(isIpv6).includes(isIpv6(text));
+  const subnets = network.subnets
+    .map((subnet) => cidr(subnet.cidr))
+    .filter((subnet) => !addresses.some((own) => contains(subnet, address(bareAddress(own)))))
+    .map((subnet) => ({ prefix: cidrText(subnet) }));
+  // An engine sets these routes itself. The metric differs between networks, so that another one takes over if the endpoint leaves this one.
+  const shared =
+    engine === undefined ? anycast.map((prefix) => ({ prefix, metric: network.vni })) : [];
+  return [...subnets, ...shared].filter(({ prefix }) => hasFamilyOf(prefix));
+}
+
+/** An engine sets the default route itself. Skein's comes after any that the sandbox has. */
+function defaultRoutesOf(
+  { network }: InNetwork,
+  { addresses, engine }: OverlayEndpoint,
+): Destination[] {
+  if (engine !== undefined || !hasOutbound(network)) return [];
+  return familiesOf(network).flatMap((family) => {
+    const own = addresses.find((each) => familyOfAddress(each) === family);
+    const subnet = network.subnets.find(
+      (each) => own !== undefined && contains(cidr(each.cidr), address(bareAddress(own))),
+    );
+    return subnet ? [{ prefix: defaultPrefix[family], gateway: canonical(subnet.gateway) }] : [];
+  });
+}
+
+/** Ports neither learn nor flood: the committed state says where each MAC is. */
+export function portOf(netns: string, device: string): Port {
+  const flags = { isUp: true, isLearning: false, isFlooding: false, suppressesNeighbors: false };
+  return { kind: 'port', netns, device, bridge: bridgeName, ...flags };
+}
+
+type ToHost = InNetwork & { readonly host: RemoteHost };
+
+/** The host gets a copy of each broadcast. */
+export function floodRows({ netns, network, host }: ToHost): KernelObject[] {
+  const row = rowTo(network, host);
+  return row === undefined ? [] : [{ kind: 'flood', netns, ...row }];
+}
+
+/** The kernel answers ARP and neighbor discovery from a neighbor entry, but only if the bridge has a row for its MAC too. */
+export function remoteRows(
+  { netns, network, host }: ToHost,
+  mac: string,
+  addresses: readonly string[],
+): KernelObject[] {
+  const tunnel = rowTo(network, host);
+  if (tunnel === undefined) return [];
+  const rows: KernelObject[] = [{ kind: 'fdb', netns, mac, port: tunnel.device, tunnel }];
+  for (const address of addresses) {
+    rows.push({ kind: 'neighbor', netns, device: bridgeName, address, mac });
+  }
+  return rows;
+}

@@ -1,0 +1,229 @@
+// How the kernel finds out whether a rule allows a packet. Rules and endpoints are only elements of shared hash maps, so neither a packet nor
+// a change costs more when there are more of them.
+//
+// Each selector has a number. The selectors of an address form a linked list, (address, 0) → first, (address, first) → second, which ends
+// with `any`. The client's list is walked in the packet's mark and the server's in its priority, and each pair is looked up with the port.
+
+import { cidr, cidrText, familyBits, formatAddress, lastAddress } from '@skein/ip';
+import { markText, type Family, type KernelObject } from '@skein/kernel';
+import type { RulePort } from '@skein/share';
+import type { InNetwork } from '../share';
+import { familyOfAddress, nftNames, uplinkName, uplinkRanges } from '../uplink/uplink-plan';
+import { policyChains, policyPurpose, policyTable } from './policy';
+
+/** Lower numbers stand for the lengths of prefixes. */
+export const selectorNumbers = { any: 0x100, host: 0x101, firstFree: 0x1000 } as const;
+
+const families = ['ipv4', 'ipv6'] as const;
+const sides = {
+  clients: { variable: 'meta mark', type: 'mark' },
+  servers: { variable: 'meta priority', type: 'classid' },
+} as const;
+export type Side = keyof typeof sides;
+
+/** A range of ports is split into blocks of these sizes. */
+const blockSizes = [4_096, 256, 16, 1];
+const protocolNumbers = { tcp: [6], udp: [17], icmp: [1, 58] };
+const multicast = { ipv4: ['224.0.0.0/4', '255.255.255.255'], ipv6: ['ff00::/8'] };
+/** With the network's subnets, the addresses that no prefix of a rule selects. */
+const neverOutside = {
+  ipv4: ['224.0.0.0/3'],
+  ipv6: ['ff00::/8', 'fe80::/10', '::/127', 'fd53:6b65:6970::/48'],
+};
+
+/** All that the chains depend on. It seldom changes. */
+export interface LookupShape {
+  /** No address has more selectors, without `any`. */
+  readonly depth: number;
+  /** The lengths of the rules' prefixes. */
+  readonly lengths: Readonly<Record<`${Side} ${Family}`, readonly number[]>>;
+}
+
+export function lookupObjects(place: InNetwork, shape: LookupShape): KernelObject[] {
+  const types: Record<string, string> = {
+    'sk-routers': 'ether_addr',
+    'sk-pairs': 'mark . classid',
+    'sk-everything': 'mark . classid',
+    'sk-protocols': 'mark . classid . inet_proto',
+  };
+  for (const size of blockSizes)
+    types[`sk-ports-${size}`] = `${types['sk-protocols']} . inet_service`;
+  const chains: Record<string, string[]> = {};
+  for (const family of families) {
+    for (const [side, { type }] of Object.entries(sides))
+      types[`sk-${side}-${family}`] = `${nftNames[family].type} . ${type} : ${type}`;
+  }
+  for (const sender of ['client', 'server'] as const) {
+    const [client, server] = sender === 'client' ? ['saddr', 'daddr'] : ['daddr', 'saddr'];
+    const first = `sk-${sender}`;
+    const ports = `${first}-ports`;
+    chains[ports] = portRules(sender === 'client' ? 'dport' : 'sport');
+    chains[first] = families.map((each) => `meta nfproto ${each} goto ${first}-clients-${each}`);
+    for (const family of families) {
+      const [clients, servers] = [`${first}-clients-${family}`, `${first}-servers-${family}`];
+      Object.assign(
+        chains,
+        walk(place, shape, {
+          name: clients,
+          side: 'clients',
+          family,
+          field: client,
+          next: servers,
+        }),
+        walk(place, shape, { name: servers, side: 'servers', family, field: server, next: ports }),
+      );
+    }
+  }
+  const own = {
+    kind: 'set',
+    netns: place.netns,
+    purpose: policyPurpose,
+    table: policyTable,
+  } as const;
+  return [
+    ...Object.entries(types).map(([name, type]) => ({ ...own, name, type })),
+    ...policyChains(place.netns, chains),
+  ];
+}
+
+interface Walk {
+  readonly name: string;
+  readonly side: Side;
+  readonly family: Family;
+  /** `saddr` or `daddr`. */
+  readonly field: string | undefined;
+  /** The chain that is called for each selector of the address. */
+  readonly next: string;
+}
+
+function walk(
+  { network }: InNetwork,
+  shape: LookupShape,
+  { name, side, family, field, next }: Walk,
+) {
+  const { variable } = sides[side];
+  const address = `${nftNames[family].header} ${field}`;
+  const set = (number: number): string => `${variable} set ${markText(number)}`;
+  const step = (key: string): string =>
+    `${variable} set ${key} . ${variable} map @sk-${side}-${family}`;
+  const subnets = network.subnets.flatMap((each) =>
+    familyOfAddress(each.cidr) === family ? cidr(each.cidr) : [],
+  );
+  const isOpening = side === 'servers' && field === 'daddr';
+  const broadcasts = family === 'ipv4' ? subnets.map(lastAddress).map(formatAddress) : [];
+  const first = [
+    `${set(0)} ${step(address)} goto ${name}-list`,
+    // Any endpoint may receive it.
+    ...(isOpening ? [...multicast[family], ...broadcasts] : []).map(
+      (group) => `${address} ${group} ${set(selectorNumbers.any)} goto ${next}`,
+    ),
+    `${address} ${uplinkRanges[family]} ${set(selectorNumbers.host)} goto ${next}`,
+    ...[...subnets.map(cidrText), ...neverOutside[family]].map((own) => `${address} ${own} return`),
+    // An endpoint would accept a packet to an address that it has in another network.
+    ...(isOpening ? [`oifname != "${uplinkName}" ether daddr != @sk-routers return`] : []),
+    ...shape.lengths[`${side} ${family}`].map(
+      (length) =>
+        `${set(length + 1)} ${step(`${address} & ${maskOf(family, length)}`)} jump ${next}`,
+    ),
+  ];
+  const further = [
+    `${variable} ${markText(selectorNumbers.any)} return`,
+    `${step(address)} jump ${next}`,
+  ];
+  const list = [`jump ${next}`, ...Array.from({ length: shape.depth }, () => further).flat()];
+  return { [name]: first, [`${name}-list`]: list };
+}
+
+function maskOf(family: Family, length: number): string {
+  const number = family === 'ipv4' ? 4 : 6;
+  const bits = BigInt(familyBits(number));
+  return formatAddress({ family: number, value: (1n << bits) - (1n << (bits - BigInt(length))) });
+}
+
+function portRules(field: 'sport' | 'dport'): string[] {
+  const pair = 'meta mark . meta priority';
+  const inBlock = (size: number): string =>
+    `${pair} . meta l4proto . th ${field}${size === 1 ? '' : ` & ${65_536 - size}`} @sk-ports-${size} accept`;
+  return [
+    `${pair} != @sk-pairs return`,
+    inBlock(1),
+    `${pair} @sk-everything accept`,
+    `${pair} . meta l4proto @sk-protocols accept`,
+    ...blockSizes.slice(0, -1).map(inBlock),
+  ];
+}
+
+function element(netns: string, set: string, key: string, value?: string): KernelObject {
+  const own = { kind: 'element', netns, purpose: policyPurpose, table: policyTable } as const;
+  return value === undefined ? { ...own, set, key } : { ...own, set, key, value };
+}
+
+export function addressElements(netns: string, address: string, numbers: readonly number[]) {
+  const list = [0, ...numbers, selectorNumbers.any].map(markText);
+  const family = familyOfAddress(address);
+  return Object.keys(sides).flatMap((side) =>
+    list
+      .slice(1)
+      .map((to, at) => element(netns, `sk-${side}-${family}`, `${address} . ${list[at]}`, to)),
+  );
+}
+
+export function prefixElement(netns: string, side: Side, prefix: string, number: number) {
+  const parsed = cidr(prefix);
+  const key = `${formatAddress(parsed)} . ${markText(parsed.prefixLength + 1)}`;
+  return element(netns, `sk-${side}-${familyOfAddress(prefix)}`, key, markText(number));
+}
+
+/** An endpoint through which outside addresses are reached. */
+export const routerElement = (netns: string, mac: string) => element(netns, 'sk-routers', mac);
+
+export function ruleElements(
+  netns: string,
+  [client, server]: readonly [number, number],
+  ports: readonly RulePort[] | undefined,
+): KernelObject[] {
+  const pair = `${markText(client)} . ${markText(server)}`;
+  const allowed = ports?.flatMap(({ protocol, from, to = from }) =>
+    protocolNumbers[protocol].flatMap((number) =>
+      from === undefined || to === undefined
+        ? element(netns, 'sk-protocols', `${pair} . ${number}`)
+        : blocksOf(from, to).map(([first, size]) =>
+            element(netns, `sk-ports-${size}`, `${pair} . ${number} . ${first}`),
+          ),
+    ),
+  );
+  return [
+    element(netns, 'sk-pairs', pair),
+    ...(allowed ?? [element(netns, 'sk-everything', pair)]),
+  ];
+}
+
+function blocksOf(from: number, to: number): [first: number, size: number][] {
+  const blocks: [number, number][] = [];
+  for (let first = from; first <= to;) {
+    const size = blockSizes.find((each) => first % each === 0 && first + each - 1 <= to) ?? 1;
+    blocks.push([first, size]);
+    first += size;
+  }
+  return blocks;
+}
+
+/** What an address is if no endpoint has it, as the chains decide it. Undefined: no rule selects it. */
+export function kindOfAddress(
+  { network }: InNetwork,
+  address: string,
+): 'group' | 'host' | 'outside' | undefined {
+  const family = familyOfAddress(address);
+  const { value } = cidr(`${address}/${family === 'ipv4' ? 32 : 128}`);
+  const isIn = (prefix: string): boolean => {
+    if (!prefix.includes('/')) return prefix === address;
+    const parsed = cidr(prefix);
+    return parsed.value <= value && value <= lastAddress(parsed).value;
+  };
+  if (multicast[family].some(isIn)) return 'group';
+  if (isIn(uplinkRanges[family])) return 'host';
+  const subnets = network.subnets.flatMap((each) =>
+    familyOfAddress(each.cidr) === family ? each.cidr : [],
+  );
+  return [...subnets, ...neverOutside[family]].some(isIn) ? undefined : 'outside';
+}

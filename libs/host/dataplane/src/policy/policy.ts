@@ -1,0 +1,197 @@
+// Checks each packet that a network's namespace forwards against the network's rules, after destination NAT. Connection tracking only tells
+// which end is the client: it is no permission. So one transaction stops all that a change forbids, and no entry outlives its rule.
+//
+// This file decides what to ask, and what happens then. policy-lookup.ts has the chains `sk-client` and `sk-server`, which accept a packet if a
+// rule allows its sender in that role. What the namespace sends or gets itself, such as names and health checks, is not forwarded.
+
+import { firstClientPort, markText, midwayMark, type KernelObject } from '@skein/kernel';
+import { hasPolicy } from '@skein/share';
+import type { Feature, OverlayNetwork } from '../share';
+import {
+  familyOfAddress,
+  hasEntries,
+  isWatched,
+  nftNames,
+  uplinkName,
+} from '../uplink/uplink-plan';
+import { trackingSettings } from '../services/balancer';
+import { marks, priorities } from '../marks';
+import { probePrefix } from '../overlay/probes';
+import { tableWith } from '../tables';
+import { tags } from '../overlay/underlay-rules';
+
+export const policyTable = 'inet skein-policy';
+export const policyPurpose = 'policy';
+const families = ['ipv4', 'ipv6'] as const;
+
+/** The agent reads these sets more often than their elements expire. */
+const flowLimits = { maxElements: 8_192, timeoutSeconds: 30 };
+type Verdict = 'allowed' | 'audited' | 'denied';
+
+export const policy: Feature = (part) => {
+  if (part.type !== 'network' || !isWatched(part.network)) return [];
+  const { netns, network } = part;
+  const isDeny = network.policy === 'deny';
+  const countsAllowed = network.policy === 'audit' || network.flows === true;
+  const own = { netns, purpose: policyPurpose, table: policyTable };
+  const check = isDeny
+    ? [...impostors(network), ...denying]
+    : hasPolicy(network)
+      ? auditing
+      : [noteMidway];
+  const passed = [
+    ...(countsAllowed ? [`${isFirstPacket} meta mark != ${audited} jump sk-count-allowed`] : []),
+    ...(hasPolicy(network) ? tidying : []),
+  ];
+  return [
+    ...tableWith(own, {
+      'sk-check': ['filter', 'forward', priorities.policy, check],
+      // Not a jump from the lookups: the kernel checks every path through a table when a chain changes.
+      'sk-passed': ['filter', 'forward', priorities.policy + 1, passed],
+    }),
+    ...(hasPolicy(network) ? policyChains(netns, asking) : []),
+    ...(countsAllowed ? flowCounts(netns, 'allowed') : []),
+    ...(hasPolicy(network) ? flowCounts(netns, isDeny ? 'denied' : 'audited') : []),
+    ...(isDeny ? guard(netns) : []),
+    ...trackingSettings(netns),
+  ];
+};
+
+export function policyChains(netns: string, chains: Record<string, string[]>): KernelObject[] {
+  const own = { kind: 'chain', netns, purpose: policyPurpose, table: policyTable } as const;
+  return Object.entries(chains).map(([name, rules]) => ({ ...own, name, rules }));
+}
+
+const [midway, audited] = [markText(midwayMark), markText(marks.audited)];
+const isFirstPacket = 'ct status & confirmed == 0';
+const noteMidway = `tcp flags & syn == 0 ct state new ct mark 0 ct mark set ${midway}`;
+const toClientPort = `th sport < ${firstClientPort} th dport >= ${firstClientPort}`;
+
+/** These return only if no rule allows the packet. */
+const asking = {
+  'sk-ask': [
+    // Whatever is tracked: a stray segment can make an entry, but only a SYN makes a connection.
+    'tcp flags & (syn | ack) == syn goto sk-client',
+    `ct state established ct mark != ${midway} goto sk-tracked`,
+    'ct state related accept',
+    'meta l4proto != tcp goto sk-client',
+    // It is older than the tracking, so only its ports tell who the client is. If they don't, either end may be.
+    noteMidway,
+    `${toClientPort} goto sk-server`,
+    `th sport < ${firstClientPort} jump sk-server`,
+    `th dport >= ${firstClientPort} jump sk-server`,
+    'goto sk-client',
+  ],
+  'sk-tracked': [
+    'ct direction original jump sk-client',
+    'ct direction reply jump sk-server',
+    // The entry may have begun with a packet of the server.
+    `ct direction original meta l4proto tcp ${toClientPort} goto sk-server`,
+    `ct direction original meta l4proto udp ${toClientPort} goto sk-server`,
+    'ct direction original return',
+    'meta l4proto != tcp goto sk-client',
+    `tcp sport >= ${firstClientPort} tcp dport < ${firstClientPort} goto sk-client`,
+  ],
+};
+
+/** What the network itself needs: neighbor discovery, multicast membership, VRRP for floating addresses, and probes. */
+const upkeep = [
+  'icmpv6 type 135-136',
+  'ip6 daddr ff02::/16 icmpv6 type 130-133',
+  'ip6 daddr ff02::/16 icmpv6 type 143',
+  'ip daddr 224.0.0.0/4 meta l4proto 2',
+  'ip daddr 224.0.0.18 meta l4proto 112',
+  'ip6 daddr ff02::12 meta l4proto 112',
+  `ip6 saddr ${probePrefix} ip6 daddr ${probePrefix}`,
+];
+
+const auditing = [
+  'jump sk-ask',
+  `${isFirstPacket} jump sk-count-audited`,
+  `meta mark set ${audited}`,
+];
+
+const denying = [
+  // Twice, since a change of other rules may have cut the first walk through a list.
+  'jump sk-ask',
+  'jump sk-ask',
+  'jump sk-count-denied',
+  ...upkeep.map((match) => `${match} accept`),
+  'tcp flags & rst != 0 accept',
+  'meta mark set 0',
+  'meta l4proto udp reject',
+  'meta l4proto != tcp reject with icmpx type admin-prohibited',
+  // The reset for a bridged packet passes no NAT, so the packet gets back the destination that its sender knows.
+  ...families.flatMap((family) => {
+    const ip = nftNames[family].header;
+    return Object.entries({ original: 'dnat', reply: 'snat' }).map(
+      ([direction, nat]) =>
+        `meta nfproto ${family} ct direction ${direction} ct status ${nat} ${ip} daddr set ct ${direction} ${ip} daddr`,
+    );
+  }),
+  'meta l4proto tcp reject with tcp reset',
+];
+
+/** The client of a published port may have the address of an endpoint. */
+function impostors(network: OverlayNetwork): string[] {
+  return (hasEntries(network) ? network.subnets : []).map(
+    ({ cidr }) =>
+      `iifname "${uplinkName}" ${nftNames[familyOfAddress(cidr)].header} saddr ${cidr} drop`,
+  );
+}
+
+/** The lookups have used the mark and the priority. */
+const tidying = [
+  `meta mark set 0 meta priority set ${tags.checked}`,
+  `ct mark & ${markText(marks.outside)} != 0 ct direction reply meta mark set ct mark`,
+];
+
+/** Invariant (P10): without `br_netfilter` the bridge would forward frames that nothing has checked. */
+function guard(netns: string): KernelObject[] {
+  const own = { netns, purpose: policyPurpose, table: 'bridge skein-policy' };
+  const rules = [`meta priority ${tags.checked} accept`, 'ether type arp accept', 'drop'];
+  return tableWith(own, { forward: ['filter', 'forward', priorities.policyGuard, rules] }).map(
+    (object) => (object.kind === 'chain' ? { ...object, isLate: true } : object),
+  );
+}
+
+/** Counts new connections by source, destination, protocol and port. A full set only counts how many it has missed. */
+function flowCounts(netns: string, verdict: Verdict): KernelObject[] {
+  const own = { netns, purpose: policyPurpose, table: policyTable };
+  const missed = `sk-flows-missed-${verdict}`;
+  const setOf = (name: string, type: string): KernelObject => ({
+    ...{ kind: 'set', ...own, name, type },
+    ...{ hasTimeouts: true, filledByRules: flowLimits },
+  });
+  const ofFamilies = families.map((family) => {
+    const { header: ip, type } = nftNames[family];
+    const [name, key] = [
+      `sk-flows-${verdict}-${family}`,
+      `${ip} saddr . ${ip} daddr . meta l4proto`,
+    ];
+    const withPort = `update @${name}-ports { ${key} . th dport counter } return`;
+    return {
+      sets: [
+        setOf(name, `${type} . ${type} . inet_proto`),
+        setOf(`${name}-ports`, `${type} . ${type} . inet_proto . inet_service`),
+      ],
+      rules: [
+        `meta l4proto tcp ${withPort}`,
+        `meta l4proto udp ${withPort}`,
+        `meta l4proto != tcp meta l4proto != udp update @${name} { ${key} counter } return`,
+      ],
+    };
+  });
+  const rules = [
+    'tcp flags & (syn | ack) != syn return',
+    'meta l4proto != tcp ct direction reply return',
+    ...upkeep.map((match) => `${match} return`),
+    ...ofFamilies.flatMap((each) => each.rules),
+    `counter name ${missed}`,
+  ];
+  return [
+    { kind: 'counter', ...own, name: missed },
+    ...ofFamilies.flatMap(({ sets }) => sets),
+    ...policyChains(netns, { [`sk-count-${verdict}`]: rules }),
+  ];
+}

@@ -1,0 +1,155 @@
+// A host that uses every feature. `init` and `join` load its rules to find out whether a machine takes them, and tests program it.
+
+import { isFirewall, nftScript, type Change } from '@skein/kernel';
+import { parseRule } from '@skein/share';
+import { bareAddress } from './address-text';
+import { DesiredState } from './desired-state';
+import { guardedNetworks, guardRenewal } from './overlay/fencing';
+import type { OverlayEndpoint, OverlayNetwork, OverlayService, OverlayShare } from './share';
+import type { TunnelPlan } from './tunnel/tunnel-plan';
+
+export const sampleSettings = {
+  self: 'h1',
+  vtep: '192.0.2.1',
+  vxlanPort: 4_789,
+  netnsPrefix: 'skein-',
+  hasProbes: true,
+  anycast: ['169.254.83.107/32'],
+} as const;
+
+const base = {
+  mtu: 1_370,
+  subnets: [
+    { cidr: '10.1.0.0/24', gateway: '10.1.0.1' },
+    { cidr: 'fd00:1::/64', gateway: 'fd00:1::1' },
+  ],
+};
+
+const networks: OverlayNetwork[] = [
+  {
+    ...base,
+    id: 'open',
+    vni: 100,
+    services: 'vip',
+    outbound: true,
+    hostAccess: true,
+    entryHosts: ['h1', 'h2'],
+    policy: 'audit',
+    hasFloatingAddresses: true,
+  },
+  {
+    ...base,
+    id: 'closed',
+    vni: 101,
+    onHostLoss: 'fence',
+    encryptionStage: 'moving',
+    entryHosts: ['h1'],
+    policy: 'deny',
+    flows: true,
+  },
+];
+
+function endpointOf(networkId: string, host: string, number: number): OverlayEndpoint {
+  return {
+    id: `${networkId}-${number}`,
+    networkId,
+    host,
+    mac: `02:42:0a:01:00:0${number}`,
+    addresses: [`10.1.0.${number}/24`, `fd00:1::${number}/64`],
+    allowedAddresses: ['10.1.0.100', 'fd00:1::100', '203.0.113.0/24', '2001:db8::/64'],
+    selectors: ['service=app'],
+    engine: 'docker',
+    defaultRoutes: ['ipv4'],
+    hostPorts: [{ protocol: 'udp', port: 8_000 + number, targetPort: 53 }],
+  };
+}
+
+const endpoints = networks.flatMap(({ id }) => [endpointOf(id, 'h1', 5), endpointOf(id, 'h2', 6)]);
+
+const services = networks.map(({ id: networkId, vni, policy }): OverlayService => ({
+  id: `${networkId}/app`,
+  networkId,
+  name: 'app',
+  addresses: ['10.1.0.254', 'fd00:1::fe'],
+  options: policy === 'deny' ? { affinity: 'client' } : undefined,
+  ports: [{ protocol: 'tcp', port: 8_000 + vni, targetPort: 80 }],
+  backends: endpoints
+    .filter((endpoint) => endpoint.networkId === networkId)
+    .map(({ id, host, mac, addresses, selectors }) => ({
+      endpointId: id,
+      host,
+      mac,
+      selectors,
+      addresses: addresses.map(bareAddress),
+      state: 'serving',
+    })),
+}));
+
+export const sampleShare: OverlayShare = {
+  hosts: [1, 2, 3].map((number) => ({ id: `h${number}`, vtep: `192.0.2.${number}` })),
+  networks,
+  endpoints,
+  services,
+  rules: networks.flatMap(({ id: networkId }) =>
+    ['app', 'outside=203.0.113.0/24', 'outside=2001:db8::/64'].map((from) => ({
+      ...parseRule({ from, to: 'app', ports: ['80-96', 'icmp'] }),
+      id: `${networkId}/${from}`,
+      networkId,
+      name: from,
+    })),
+  ),
+};
+
+/** h3 is the relay for h2. `newKey` returns a public key. */
+export function sampleTunnel(newKey: (host: number) => string): TunnelPlan {
+  const ownKey = newKey(1);
+  const peers = [2, 3].map((number) => {
+    const key = {
+      publicKey: newKey(number),
+      slot: 0,
+      endpoint: `192.0.2.${number}:51830`,
+    } as const;
+    const send = { ownKey, peerKey: key.publicKey };
+    return { host: `h${number}`, keys: [key], send, ...(number === 2 && { relay: 'h3' }) };
+  });
+  return { keys: [{ publicKey: ownKey, slot: 0, port: 51_830 }], peers };
+}
+
+/** The changes with which an agent programs the host from nothing, and those with which it then opens the guards. */
+export function sampleChanges(): [programming: Change[], renewal: Change[]] {
+  const desired = new DesiredState(sampleSettings);
+  desired.setTunnel(sampleTunnel((host) => `${String(host).repeat(42)}A=`));
+  desired.setShare(sampleShare);
+  desired.policies.setRules(sampleShare.rules);
+  desired.policies.settle();
+  const renewal = guardedNetworks(desired.networks).flatMap((guard) =>
+    guardRenewal({ ...guard, leftMs: 1_000, endWallMs: 1_000 }),
+  );
+  return [[...desired.kernel.takeChanges().values()].flat(), renewal];
+}
+
+/** The rules of one table, for an empty network namespace. */
+export interface SampleTable {
+  /** Family and name: `inet skein-members`. */
+  readonly table: string;
+  /** The links that must exist first. */
+  readonly devices: readonly string[];
+  /** In the syntax of nft. */
+  readonly script: string;
+}
+
+/** A table that several namespaces have is listed for each. */
+export function sampleTables(): SampleTable[] {
+  const steps = sampleChanges();
+  return steps[0].flatMap(({ object: own }) => {
+    if (own.kind !== 'table') return [];
+    const { netns, table } = own;
+    const isInTable = ({ object }: Change): boolean =>
+      isFirewall(object) && object.netns === netns && object.table === table;
+    const devices = steps[0]
+      .filter(isInTable)
+      .flatMap(({ object }) => (object.kind === 'chain' ? (object.hook?.device ?? []) : []));
+    const script = steps.flatMap((changes) => nftScript(changes.filter(isInTable))).join('\n');
+    return { table, devices, script };
+  });
+}

@@ -1,0 +1,208 @@
+// Sends each new connection to a service address, or to the entry address of a published port, to a backend. Only its destination changes,
+// so the backend sees the client.
+//
+// A service is only elements of shared maps: one leads its address to the chain for its number of slots, and the others lead address and
+// slot to a backend. A chain or a map for each service would make every change slower the more services there are.
+
+import { markText, type Chain, type Family, type KernelObject } from '@skein/kernel';
+import { bareAddress, canonical } from '../address-text';
+import { slotsOf, type Slots } from './backend-slots';
+import { entriesOf, isEntryHost } from './entry-plan';
+import { bridgeName, serviceMac, vethName } from '../names';
+import { mainDevice } from '../overlay/paths';
+import type { Feature, InNetwork, OverlayEndpoint, OverlayService } from '../share';
+import { entryRanges, familyOfAddress, nftNames } from '../uplink/uplink-plan';
+import { marks, priorities } from '../marks';
+import { tableWith } from '../tables';
+
+const purpose = 'balancer';
+const table = 'inet skein-services';
+const bridgeTable = 'bridge skein-services';
+const families = ['ipv4', 'ipv6'] as const;
+
+export const balancer: Feature = (part, { self }) => {
+  if (part.type !== 'network' && part.type !== 'local' && part.type !== 'service') return [];
+  const hasAddresses = part.network.services === 'vip';
+  if (!hasAddresses && !isEntryHost(part.network, self)) return [];
+  switch (part.type) {
+    case 'network':
+      return [
+        ...firewall(part.netns),
+        ...trackingSettings(part.netns),
+        ...(hasAddresses ? bridge(part) : []),
+      ];
+    case 'local':
+      return hasAddresses ? hairpin(part.netns, part.endpoint) : [];
+    case 'service':
+      return ofService(part, part.service, self);
+  }
+};
+
+/** The backends to which the found objects lead each of these addresses. Addresses that they do not balance are left out. */
+export function targetsIn(
+  found: readonly KernelObject[],
+  addresses: readonly string[],
+): Map<string, Set<string>> {
+  const elements = found.flatMap((each) =>
+    each.kind === 'element' && each.table === table ? each : [],
+  );
+  const balanced = elements.filter(
+    ({ set, key }) => set.startsWith('sk-services-') && addresses.includes(key),
+  );
+  const targets = new Map(balanced.map(({ key }) => [key, new Set<string>()]));
+  for (const { set, key, value = '' } of elements) {
+    if (set.startsWith('sk-slots-')) targets.get(key.slice(0, key.indexOf(' ')))?.add(value);
+  }
+  return targets;
+}
+
+function chain(netns: string, name: string, rules: readonly string[]): Chain {
+  return { kind: 'chain', netns, purpose, table, name, rules };
+}
+
+function firewall(netns: string): KernelObject[] {
+  const own = { netns, purpose, table };
+  const each = (rule: (header: string, family: Family) => string): string[] =>
+    families.map((family) => rule(nftNames[family].header, family));
+  const refused = markText(marks.refused);
+  // A packet that is dropped here leaves no tracked connection, so a UDP flow recovers with the first backend.
+  const forward = [
+    'ct state established accept',
+    `meta mark ${refused} goto sk-refuse`,
+    // Not translated: its service is deleted, or it is the end of a connection that is no longer tracked.
+    `ether daddr ${serviceMac} goto sk-refuse`,
+    ...each((ip, family) => `${ip} daddr ${entryRanges[family]} goto sk-refuse`),
+    // The host would route the tunnel's packet by the number of the slot.
+    'ct status dnat meta mark set 0',
+  ];
+  const toServices = each((ip, family) => `${ip} daddr vmap @sk-services-${family}`);
+  // A backend would drop a packet from its own address.
+  const toSelf = each(
+    (ip, family) =>
+      `${ip} saddr . ${ip} daddr @sk-self-${family} snat ${ip} to ct original ${ip} daddr`,
+  );
+  return [
+    ...tableWith(own, {
+      prerouting: ['nat', 'prerouting', priorities.destinationNat, toServices],
+      forward: ['filter', 'forward', priorities.balancerFilter, forward],
+      postrouting: ['nat', 'postrouting', priorities.balancerSourceNat, toSelf],
+    }),
+    ...families.flatMap((family): KernelObject[] => {
+      const { type } = nftNames[family];
+      return [
+        { kind: 'set', ...own, name: `sk-services-${family}`, type: `${type} : verdict` },
+        { kind: 'set', ...own, name: `sk-slots-${family}`, type: `${type} . mark : ${type}` },
+        { kind: 'set', ...own, name: `sk-self-${family}`, type: `${type} . ${type}` },
+      ];
+    }),
+    // The namespace answers a ping itself, so that it does not depend on backends.
+    chain(netns, 'sk-ping', ['meta l4proto 1 redirect', 'meta l4proto 58 redirect']),
+    chain(netns, 'sk-no-backends', ['jump sk-ping', `meta mark set ${refused}`]),
+    chain(netns, 'sk-refuse', [
+      'meta l4proto tcp reject with tcp reset',
+      'meta l4proto udp reject',
+      'drop',
+    ]),
+  ];
+}
+
+/** Below the kernel's limit of 24 days. */
+const idleSeconds = 14 * 86_400;
+
+export function trackingSettings(netns: string): KernelObject[] {
+  const values = {
+    'netfilter/nf_conntrack_tcp_timeout_established': idleSeconds,
+    // The default of a minute would break a connection that is closed in one direction only.
+    'netfilter/nf_conntrack_tcp_timeout_close_wait': 3_600,
+    // With the default of two minutes, 2,000 connections a second fill the table.
+    'netfilter/nf_conntrack_tcp_timeout_time_wait': 10,
+    // A packet outside the window would reach the client from the backend's own address, and the client would reset the connection.
+    'netfilter/nf_conntrack_tcp_be_liberal': 1,
+    // Refusals of UDP are ICMP errors, which must not be rate limited. IPv6 can't take an empty list, and nothing sends type 0.
+    'ipv4/icmp_ratemask': 0,
+    'ipv6/icmp/ratemask': 0,
+  };
+  return Object.entries(values).map(([name, value]) => ({
+    ...{ kind: 'sysctl', netns, purpose },
+    ...{ name: `net/${name}`, value: String(value) },
+  }));
+}
+
+function bridge({ netns, network }: InNetwork): KernelObject[] {
+  const own = { netns, purpose, table: bridgeTable };
+  // A port in hairpin mode would get its own broadcasts back.
+  const rules = ['@ll,0,8 & 0x01 == 0x01 iifname . oifname @sk-hairpins drop'];
+  return [
+    // With this row, the bridge answers for the service addresses as for the endpoints of other hosts. The tunnel has no row for the MAC.
+    { kind: 'fdb', netns, purpose, mac: serviceMac, port: mainDevice(network) },
+    ...tableWith(own, { forward: ['filter', 'forward', priorities.bridge, rules] }),
+    { kind: 'set', ...own, name: 'sk-hairpins', type: 'ifname . ifname' },
+  ];
+}
+
+function hairpin(netns: string, { id, addresses }: OverlayEndpoint): KernelObject[] {
+  const own = { kind: 'element', netns, purpose, endpointId: id } as const;
+  return [
+    { ...own, table: bridgeTable, set: 'sk-hairpins', key: `${vethName(id)} . ${vethName(id)}` },
+    ...addresses.map(bareAddress).map((address) => ({
+      ...{ ...own, table },
+      ...{ set: `sk-self-${familyOfAddress(address)}`, key: `${address} . ${address}` },
+    })),
+  ];
+}
+
+function ofService({ netns, network }: InNetwork, service: OverlayService, self: string) {
+  const addresses = network.services === 'vip' ? service.addresses.map(canonical) : [];
+  const all = [...addresses, ...entriesOf(network, service, self).map(({ address }) => address)];
+  const objects = addresses.map((address): KernelObject => ({
+    kind: 'neighbor',
+    netns,
+    purpose,
+    device: bridgeName,
+    address,
+    mac: serviceMac,
+  }));
+  for (const family of families) {
+    const ofFamily = all.filter((address) => familyOfAddress(address) === family);
+    if (ofFamily.length === 0) continue;
+    const slots = slotsOf(service, family, self);
+    const { choice, targets, serving, draining } = slots;
+    const name =
+      targets.length === 0 ? 'sk-no-backends' : `sk-${choice}-${targets.length}-${family}`;
+    if (targets.length > 0) objects.push(chain(netns, name, pickingRules(family, slots)));
+    const [services, set] = [`sk-services-${family}`, `sk-slots-${family}`];
+    for (const address of ofFamily) {
+      objects.push(
+        {
+          kind: 'element',
+          netns,
+          purpose,
+          table,
+          set: services,
+          key: address,
+          value: `goto ${name}`,
+        },
+        { kind: 'translation', netns, purpose, address, serving, draining },
+      );
+      for (const [slot, value] of targets.entries()) {
+        const key = `${address} . ${markText(slot)}`;
+        objects.push({ kind: 'element', netns, purpose, table, set, key, value });
+      }
+    }
+  }
+  return objects;
+}
+
+/** The slot passes through the packet's mark, because nftables has no name for the type of a random number. */
+function pickingRules(family: Family, { choice, targets: { length } }: Slots): string[] {
+  const ip = nftNames[family].header;
+  const slot =
+    choice === 'client'
+      ? `jhash ${ip} saddr mod ${length} seed 0x534b`
+      : `numgen random mod ${length}`;
+  return [
+    'jump sk-ping',
+    `meta mark set ${slot} dnat ${ip} to ${ip} daddr . meta mark map @sk-slots-${family}`,
+    'goto sk-no-backends',
+  ];
+}

@@ -1,0 +1,151 @@
+// The host's side of published ports: it changes their destination to an entry address (entry-plan.ts), and routes that into the network's
+// namespace. The uplink carries the connection, and the balancer picks the backend.
+
+import { hostLinkPrefix, hostNetns, keyOf, type Claim, type KernelObject } from '@skein/kernel';
+import { anyAddress, entriesOf, type Entry } from './entry-plan';
+import type { Feature, InNetwork, OverlaySettings } from '../share';
+import { nftNames, uplinkName, uplinkOf } from '../uplink/uplink-plan';
+import { priorities } from '../marks';
+import { tableWith } from '../tables';
+
+const purpose = 'published';
+const families = ['ipv4', 'ipv6'] as const;
+const protocolNumbers = { tcp: 6, udp: 17 };
+
+/** Agents of other clusters on this host have another prefix. */
+export const portsTable = (netnsPrefix: string): string => `inet ${netnsPrefix}ports`;
+
+export const publishedPorts: Feature = (part, settings) => {
+  if (part.type !== 'service') return [];
+  const entries = entriesOf(part.network, part.service, settings.self);
+  return entries.length === 0 ? [] : hostSide(part, entries, settings, part.service.id);
+};
+
+/** With `serviceId`, a port is used only while no program has it. */
+export function hostSide(
+  { netns, network }: InNetwork,
+  entries: readonly Entry[],
+  settings: OverlaySettings,
+  serviceId?: string,
+): KernelObject[] {
+  const table = portsTable(settings.netnsPrefix);
+  const routes = uplinkOf(network, settings).families.flatMap(({ family, inner: gateway }) =>
+    entries
+      .filter((entry) => entry.family === family)
+      .map(({ address }): KernelObject => ({
+        ...{ kind: 'route', netns, purpose, device: uplinkName, isOfHostEnd: true },
+        ...{ prefix: `${address}/${family === 'ipv4' ? 32 : 128}`, gateway },
+      })),
+  );
+  return [
+    ...firewall(table),
+    ...entries.flatMap((entry) => ofEntry(table, serviceId, entry)),
+    ...routes,
+  ];
+}
+
+const isEntry = families.map((family) => `${nftNames[family].header} daddr @sk-entries-${family}`);
+
+const toPorts = [
+  // Neither can be forwarded. So the client is refused and need not wait, and one of `localhost` tries IPv4.
+  'ip6 daddr ::1 return',
+  'ip6 saddr fe80::/10 return',
+  'fib daddr type local goto sk-ports',
+];
+
+// The kernel refuses a loopback address from outside only after destination NAT.
+const arriving = ['ip daddr 127.0.0.0/8 return', ...toPorts];
+
+// An entry address leads to all ports of its backends.
+const fromHost = [...isEntry.map((match) => `${match} drop`), ...toPorts];
+
+// While its route is missing, an entry address would take the default route.
+const leaving = [
+  'ct state established accept',
+  ...isEntry.map((match) => `${match} oifname != "${hostLinkPrefix}*" drop`),
+];
+
+// Address and port have a map each, since nftables 0.9.8 refuses one from a concatenation to another.
+const translating = families.flatMap((family) => {
+  const ip = nftNames[family].header;
+  const keys = { bound: `${ip} daddr . meta l4proto . th dport`, any: 'meta l4proto . th dport' };
+  return Object.entries(keys).map(([binding, key]) => {
+    const lookUp = (map: string): string => `${key} map @sk-${binding}-${family}-${map}`;
+    return `meta nfproto ${family} meta l4proto { tcp, udp } dnat ${ip} to ${lookUp('address')} : ${lookUp('port')}`;
+  });
+});
+
+function firewall(table: string): KernelObject[] {
+  const own = { netns: hostNetns, purpose, table };
+  return [
+    ...tableWith(own, {
+      prerouting: ['nat', 'prerouting', priorities.publishedPorts, arriving],
+      output: ['nat', 'output', priorities.publishedPorts, fromHost],
+      postrouting: ['filter', 'postrouting', priorities.filter, leaving],
+    }),
+    ...families.flatMap((family): KernelObject[] => {
+      const { type } = nftNames[family];
+      const keys = {
+        bound: `${type} . inet_proto . inet_service`,
+        any: 'inet_proto . inet_service',
+      };
+      return [
+        ...Object.entries(keys).flatMap(([binding, key]): KernelObject[] => [
+          {
+            kind: 'set',
+            ...own,
+            name: `sk-${binding}-${family}-address`,
+            type: `${key} : ${type}`,
+          },
+          {
+            kind: 'set',
+            ...own,
+            name: `sk-${binding}-${family}-port`,
+            type: `${key} : inet_service`,
+          },
+        ]),
+        { kind: 'set', ...own, name: `sk-entries-${family}`, type },
+      ];
+    }),
+    { kind: 'chain', ...own, name: 'sk-ports', rules: translating },
+  ];
+}
+
+function ofEntry(
+  table: string,
+  serviceId: string | undefined,
+  { family, bound, ports, address }: Entry,
+): KernelObject[] {
+  const own = { netns: hostNetns, purpose };
+  const { protocol, first, count, target } = ports;
+  const claim: Claim | undefined =
+    serviceId === undefined
+      ? undefined
+      : {
+          kind: 'claim',
+          ...own,
+          serviceId,
+          address: bound,
+          ports: { protocol, first, count },
+        };
+  const isAny = bound === anyAddress[family];
+  const set = `sk-${isAny ? 'any' : 'bound'}-${family}`;
+  const element = {
+    kind: 'element',
+    ...own,
+    table,
+    ...(claim && { claim: keyOf(claim) }),
+  } as const;
+  return [
+    ...(claim ? [claim] : []),
+    { kind: 'element', ...own, table, set: `sk-entries-${family}`, key: address },
+    ...Array.from({ length: count }, (_, offset) => {
+      const key = `${isAny ? '' : `${bound} . `}${protocolNumbers[protocol]} . ${first + offset}`;
+      return [
+        { ...element, set: `${set}-address`, key, value: address },
+        { ...element, set: `${set}-port`, key, value: String(target + offset) },
+      ];
+    }).flat(),
+    { kind: 'translation', ...own, address: bound, ports, serving: [address], draining: [] },
+  ];
+}

@@ -1,0 +1,134 @@
+// The uplink: a veth from a network's namespace to the host. Outbound connections are masqueraded twice, here and on the host, so networks
+// may overlap. This file has the network's side; uplink-host.ts has the host's. Each side has guards that hold without the other's.
+
+import { cidr, cidrText } from '@skein/ip';
+import { hostNetns, type KernelObject } from '@skein/kernel';
+import type { Feature, InNetwork, OverlayNetwork, OverlaySettings } from '../share';
+import {
+  defaultPrefix,
+  entryRanges,
+  familyOfAddress,
+  hasOutbound,
+  hasUplink,
+  nftNames,
+  uplinkName,
+  uplinkOf,
+  type Uplink,
+} from './uplink-plan';
+import { priorities } from '../marks';
+import { tableWith } from '../tables';
+import { uplinkTable } from './uplink-host';
+
+const purpose = 'uplink';
+/** Of the host's end. */
+const hostMac = '0a:53:00:00:00:01';
+/** Added to the VNI. The host's own routes win over those to networks, and among networks the lowest VNI does. */
+const accessMetric = 4_096;
+
+export const uplink: Feature = (part, settings) => {
+  if (part.type !== 'network' || !hasUplink(part.network)) return [];
+  const plan = uplinkOf(part.network, settings);
+  return [
+    ...link(part, plan, settings),
+    ...hostRoutes(part, plan),
+    ...firewall(part, plan, settings),
+  ];
+};
+
+function link(
+  { netns, network }: InNetwork,
+  { hostDevice, families }: Uplink,
+  { gsoMaxBytes, netnsPrefix }: OverlaySettings,
+): KernelObject[] {
+  const own = { netns, purpose };
+  const onLink = { ...own, device: uplinkName };
+  const sizes = { mtu: network.mtu, ...(gsoMaxBytes !== undefined && { gsoMaxBytes }) };
+  const peer = { netns: hostNetns, name: hostDevice, mac: hostMac };
+  const hostSettings = {
+    'ipv4/conf/%/forwarding': '1',
+    // For ports that are published on 127.0.0.1. The host's guard drops what a network sends to that range.
+    'ipv4/conf/%/route_localnet': '1',
+    'ipv6/conf/%/disable_ipv6': '0',
+    // The host asks for neighbors from its link-local address, which would be usable only after a second.
+    'ipv6/conf/%/accept_dad': '0',
+  };
+  return [
+    { kind: 'link', ...own, type: 'veth', name: uplinkName, isUp: true, peer, ...sizes },
+    {
+      ...{ kind: 'interface', ...onLink, sandbox: hostNetns, mac: hostMac, isUp: true, ...sizes },
+      filteredBy: { netns: hostNetns, table: uplinkTable(netnsPrefix) },
+      addresses: families.map(({ outer, prefixLength }) => `${outer}/${prefixLength}`),
+      routes: families.map(({ outer, prefixLength }) => ({ prefix: `${outer}/${prefixLength}` })),
+    },
+    ...Object.entries(hostSettings).map(([name, value]): KernelObject => ({
+      ...{ kind: 'sysctl', ...onLink, isOfHostEnd: true },
+      ...{ name: `net/${name.replace('%', hostDevice)}`, value },
+    })),
+    ...families.flatMap(({ family, inner, outer, prefixLength }): KernelObject[] => {
+      const address = `${inner}/${prefixLength}`;
+      return [
+        { kind: 'address', ...onLink, address },
+        { kind: 'route', ...onLink, address, prefix: `${outer}/${prefixLength}` },
+        { kind: 'route', ...onLink, address, prefix: defaultPrefix[family], gateway: outer },
+        { kind: 'neighbor', ...onLink, address: outer, mac: hostMac },
+      ];
+    }),
+  ];
+}
+
+function hostRoutes({ netns, network }: InNetwork, { families }: Uplink): KernelObject[] {
+  if (network.hostAccess !== true) return [];
+  return families.flatMap(({ family, inner }) =>
+    network.subnets
+      .filter((subnet) => familyOfAddress(subnet.cidr) === family)
+      .map((subnet): KernelObject => ({
+        ...{ kind: 'route', netns, purpose, device: uplinkName, isOfHostEnd: true },
+        ...{
+          prefix: cidrText(cidr(subnet.cidr)),
+          gateway: inner,
+          metric: accessMetric + network.vni,
+        },
+      })),
+  );
+}
+
+function firewall(
+  { netns, network }: InNetwork,
+  plan: Uplink,
+  { vxlanPort }: OverlaySettings,
+): KernelObject[] {
+  const [from, to] = [`iifname "${uplinkName}"`, `oifname "${uplinkName}"`];
+  const place = { netns, purpose, table: 'inet skein-uplink' };
+  const leaving = [
+    'ct direction reply accept',
+    // These would not be masqueraded.
+    'ct state invalid drop',
+    // The host would send it from its VTEP, which other hosts trust.
+    `udp dport ${vxlanPort} drop`,
+    ...(hasOutbound(network) ? [] : ['reject with icmpx type admin-prohibited']),
+  ];
+  return [
+    ...tableWith(place, {
+      prerouting: ['filter', 'prerouting', priorities.guard, [`${from} goto sk-entering`]],
+      forward: ['filter', 'forward', priorities.filter, [`${to} goto sk-leaving`]],
+      postrouting: ['nat', 'postrouting', priorities.sourceNat, [`${to} masquerade`]],
+    }),
+    { kind: 'chain', ...place, name: 'sk-entering', rules: enteringRules(network, plan) },
+    { kind: 'chain', ...place, name: 'sk-leaving', rules: leaving },
+  ];
+}
+
+function enteringRules({ hostAccess }: OverlayNetwork, { families }: Uplink): string[] {
+  return [
+    'ct direction reply accept',
+    'icmpv6 type nd-neighbor-solicit accept',
+    ...families.flatMap(({ family, outer }) => {
+      const { header } = nftNames[family];
+      return [
+        `${header} daddr ${entryRanges[family]} accept`,
+        ...(hostAccess === true ? [`${header} saddr ${outer} accept`] : []),
+      ];
+    }),
+    'drop',
+  ];
+}

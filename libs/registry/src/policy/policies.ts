@@ -1,0 +1,137 @@
+// Reads and changes the rules of networks. All rules of a network are one record, so they change at one revision. The answer to a change
+// waits for the hosts (P10).
+
+import {
+  demandRevision,
+  keys,
+  SkeinError,
+  type changePolicyContract,
+  type ParsedRequestOf,
+  type policyContract,
+  type PolicyRecord,
+  type ReplyOf,
+} from '@skein/contracts';
+import type { RequestContext } from '@skein/messaging';
+import { hasPolicy, ruleDifference, ruleText, unmatchedSelectors } from '@skein/share';
+import type { PolicyFact, PolicyRule } from '@skein/share';
+import type { Store } from '@skein/store-client';
+import type { Time } from '@skein/basics';
+import { waitOf } from '../endpoints/attachments';
+import type { Feeds } from '../feeds/feeds';
+import { hostsOf, withDownHosts } from '../networks/network-hosts';
+import type { Fence } from '../ports';
+import type { NetworkEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+import { Mutex } from '../state/mutex';
+import type { FlowQuery } from './flow-query';
+import { planRules } from './rule-changes';
+
+export interface PolicyServiceOptions {
+  readonly store: Store;
+  readonly view: FreshView;
+  readonly feeds: Feeds;
+  readonly flows: Pick<FlowQuery, 'refusedBy'>;
+  readonly time: Pick<Time, 'wallMs'>;
+  readonly fence: Fence;
+  readonly restore: { demandMerged(context: RequestContext): Promise<void> };
+}
+
+type Request = ParsedRequestOf<typeof changePolicyContract>;
+
+const maxAttempts = 3;
+const maxUnmatched = 10;
+
+export class PolicyService {
+  readonly #mutex = new Mutex();
+
+  constructor(private readonly options: PolicyServiceOptions) {}
+
+  async get(reference: string, context: RequestContext): Promise<ReplyOf<typeof policyContract>> {
+    const network = await this.options.view.findNetwork(reference, context.deadline);
+    const { rules, revision } = await this.#current(network, context);
+    return { ...this.#head(network, rules), revision, rules: rules.map(ruleText) };
+  }
+
+  async change(
+    request: Request,
+    context: RequestContext,
+  ): Promise<ReplyOf<typeof changePolicyContract>> {
+    const { view, feeds, flows, restore } = this.options;
+    if (view.isRestored) await restore.demandMerged(context);
+    const { network, rules, rule, added, removed, revision } = await this.#mutex.pass(() =>
+      this.#commit(request, context),
+    );
+    // Also if nothing has changed: a repeated request must not answer earlier than the first one would have.
+    const hosts = () => {
+      const isChecked = hasPolicy(view.state.network(network.id) ?? network);
+      return isChecked && !request.dryRun ? hostsOf(view, network.id) : [];
+    };
+    const { faults: _, ...programmed } = await feeds.programmed(
+      network.id,
+      hosts,
+      revision,
+      waitOf(request, context),
+    );
+    return {
+      ...this.#head(network, rule ? [rule] : added),
+      revision,
+      ...(rule && { rule: ruleText(rule) }),
+      added: added.map(ruleText),
+      removed: removed.map(ruleText),
+      ruleCount: rules.length,
+      ...(request.dryRun && { refused: await flows.refusedBy(network, rules, context) }),
+      ...programmed,
+      behind: withDownHosts(view, programmed.behind, hosts()),
+    };
+  }
+
+  async #commit(request: Request, context: RequestContext) {
+    const { store, view, time, fence } = this.options;
+    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+      const network = await view.findNetwork(request.network, context.deadline);
+      const before = await this.#current(network, context);
+      demandRevision(before.revision, request.ifRevisions);
+      const planned = planRules(network, before.rules, request);
+      const change = { network, ...planned, ...ruleDifference(before.rules, planned.rules) };
+      if (request.dryRun) return { ...change, revision: before.revision };
+      const key = keys.policy(network.id);
+      const cause = { request: context.requestId, at: time.wallMs() };
+      const record: PolicyRecord = { networkId: network.id, rules: [...planned.rules], cause };
+      const isSame = change.added.length + change.removed.length === 0;
+      const { succeeded, revision } = await store.txn(
+        {
+          compare: [
+            fence(),
+            { key, target: 'modRevision', operator: '=', value: before.revision },
+            {
+              key: keys.network(network.id),
+              target: 'modRevision',
+              operator: '=',
+              value: network.revision,
+            },
+          ],
+          success: isSame ? [] : [{ type: 'put', key, value: JSON.stringify(record) }],
+        },
+        { context },
+      );
+      if (succeeded) return { ...change, revision: isSame ? before.revision : revision };
+      await view.refresh(keys.network(network.id), context.deadline);
+    }
+    throw new SkeinError('unavailable', 'Too many concurrent changes of the network: try again');
+  }
+
+  /** Not older than the store's. */
+  async #current({ id }: NetworkEntry, context: RequestContext): Promise<PolicyFact> {
+    const { store, view } = this.options;
+    const { kvs } = await store.range({ key: keys.policy(id), keysOnly: true }, { context });
+    await view.demandReached(kvs[0]?.modRevision ?? 0, context.deadline);
+    return view.state.policyOf(id) ?? { rules: [], revision: 0 };
+  }
+
+  #head(found: NetworkEntry, rules: readonly PolicyRule[]) {
+    const { state } = this.options.view;
+    const { id, name: network, policy = 'allow' } = state.network(found.id) ?? found;
+    const unmatched = unmatchedSelectors(rules, state.endpointsOf(id).values());
+    return { network, policy, unmatched: unmatched.slice(0, maxUnmatched) };
+  }
+}

@@ -1,0 +1,381 @@
+// The committed state with the indices needed for shares, so that the cost of a change depends on what it affects and
+// not on the total size. Each step returns which hosts' shares it affected. Apply changes in revision order.
+
+import { serviceNamesOf } from './services/backends';
+import { addHash, canonicalJson, subtractHash } from './digest';
+import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from './facts';
+import type { PolicyFact, Share, ShareDelta, SharedNetwork, StateChange } from './facts';
+import { splitServiceId } from './facts';
+import { HostShares } from './host-shares';
+import { HostState } from './host-state';
+import { sharedHost } from './items';
+import { NetworkState, ownHashes } from './network-state';
+import { PeerShares } from './tunnel/peer-shares';
+import { hasPolicy } from './policy/policy';
+import { ServiceShares } from './services/service-shares';
+import type { ServiceState } from './services/service-state';
+import { SitePeers } from './tunnel/site-peers';
+import { TouchedByHost, type Touched } from './touched';
+import { isProtected, usesTunnel } from './tunnel/tunnel';
+
+export class CommittedState<
+  Network extends NetworkFact = NetworkFact,
+  Host extends HostFact = HostFact,
+  Endpoint extends EndpointFact = EndpointFact,
+  Service extends ServiceFact = ServiceFact,
+  Ports extends PortsFact = PortsFact,
+> {
+  readonly #networks = new Map<string, NetworkState<Network, Endpoint, Service, Ports>>();
+  readonly #hosts = new Map<string, HostState<Host>>();
+  readonly #endpoints = new Map<string, Endpoint>();
+  readonly peers = new PeerShares((id) => this.host(id));
+  readonly #sites = new SitePeers(this.peers);
+  readonly #services = new ServiceShares({
+    peers: this.peers,
+    hostIds: () => this.#hosts.keys(),
+    host: (id) => this.#hostState(id),
+    network: (id) => this.#networkState(id),
+  });
+  readonly #shares = new HostShares({
+    hosts: this.#hosts,
+    networks: this.#networks,
+    endpoints: this.#endpoints,
+    peers: this.peers,
+    published: this.#services.published,
+    network: (id) => this.#networkState(id),
+  });
+  /** States that may be empty at the end of this step, or have other peers. */
+  readonly #left = { hosts: new Set<string>(), networks: new Set<string>() };
+
+  network(id: string): Network | undefined {
+    return this.#networks.get(id)?.record;
+  }
+
+  /** As its hosts get it. */
+  sharedNetwork(id: string): SharedNetwork | undefined {
+    return this.#networks.get(id)?.shared;
+  }
+
+  host(id: string): Host | undefined {
+    return this.#hosts.get(id)?.record;
+  }
+
+  endpoint(id: string): Endpoint | undefined {
+    return this.#endpoints.get(id);
+  }
+
+  networks(): Network[] {
+    return recordsOf(this.#networks.values());
+  }
+
+  hosts(): Host[] {
+    return recordsOf(this.#hosts.values());
+  }
+
+  endpoints(): IterableIterator<Endpoint> {
+    return this.#endpoints.values();
+  }
+
+  endpointsOf(networkId: string): ReadonlyMap<string, Endpoint> {
+    return this.#networks.get(networkId)?.endpoints ?? new Map();
+  }
+
+  /** Hosts with endpoints on the network, and their number. */
+  participantsOf(networkId: string): ReadonlyMap<string, number> {
+    return this.#networks.get(networkId)?.participants ?? new Map();
+  }
+
+  /** Number of the network's endpoints with an interface on this host. */
+  interfacesOn(networkId: string, hostId: string): number {
+    return this.#networks.get(networkId)?.interfaces.get(hostId) ?? 0;
+  }
+
+  networksOf(hostId: string): ReadonlySet<string> {
+    return this.#hosts.get(hostId)?.networks ?? new Set();
+  }
+
+  /** Whether the host's agent is of a release that would program one of its networks without encryption or without its rules. */
+  wouldOpen(hostId: string): boolean {
+    if (this.#hosts.get(hostId)?.isEarly !== true) return false;
+    const networks = [...this.networksOf(hostId)].flatMap((id) => this.network(id) ?? []);
+    return networks.some(isProtected);
+  }
+
+  /** The endpoint with this name or alias. */
+  holderOf(networkId: string, name: string): Endpoint | undefined {
+    const id = this.#networks.get(networkId)?.holders.get(name);
+    return id === undefined ? undefined : this.#endpoints.get(id);
+  }
+
+  /** By name: those with a record or ports, and those that endpoints imply. */
+  servicesOf(networkId: string): ReadonlyMap<string, ServiceState<Endpoint, Service, Ports>> {
+    return this.#networks.get(networkId)?.services ?? new Map();
+  }
+
+  /** Of all networks. */
+  services(): ServiceState<Endpoint, Service, Ports>[] {
+    return [...this.#networks.values()].flatMap(({ services }) => [...services.values()]);
+  }
+
+  /** Those with a record of ports. */
+  publishedServices(): ReadonlySet<ServiceState<Endpoint, Service, Ports>> {
+    return this.#services.published as Set<ServiceState<Endpoint, Service, Ports>>;
+  }
+
+  /** The hosts that accept a published port of the network. */
+  entryHostsOf(networkId: string): ReadonlySet<string> {
+    return this.#networks.get(networkId)?.entryHosts ?? new Set();
+  }
+
+  /** The rules, whether or not hosts check them. */
+  policyOf(networkId: string): PolicyFact | undefined {
+    return this.#networks.get(networkId)?.policy.record;
+  }
+
+  /** The ids of the networks that have a record of rules. */
+  policies(): string[] {
+    return [...this.#networks].flatMap(([id, { policy }]) => (policy.record ? id : []));
+  }
+
+  selectorsOf({ id, networkId }: Endpoint): string[] | undefined {
+    return this.#networks.get(networkId)?.policy.selectorsOf(id);
+  }
+
+  shareOf(hostId: string): Share {
+    return this.#shares.shareOf(hostId);
+  }
+
+  /**
+   * The affected items as the host sees them now, or their removal. The delta can be applied to any earlier state of
+   * the host if nothing but `touched` has changed since.
+   */
+  deltaOf(hostId: string, touched: Touched): ShareDelta {
+    return this.#shares.deltaOf(hostId, touched);
+  }
+
+  /** Same result as `digestOf(shareOf(hostId))`, without reading its endpoints, services and hosts. */
+  digestOf(hostId: string): string {
+    return this.#shares.digestOf(hostId);
+  }
+
+  /** Applies the changes in order and returns the affected items by host. Other hosts need no update. */
+  apply(
+    changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>,
+  ): ReadonlyMap<string, Touched> {
+    const touched = new TouchedByHost();
+    this.#apply(changes, touched);
+    return touched.byHost;
+  }
+
+  /** Like `apply` without its result, which for a whole state is as large as the shares of all hosts together. */
+  load(changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>): void {
+    this.#apply(changes);
+  }
+
+  #apply(
+    changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>,
+    touched?: TouchedByHost,
+  ): void {
+    for (const change of changes) {
+      switch (change.kind) {
+        case 'network':
+          this.#putNetwork(change.id, change.record ?? undefined, touched);
+          break;
+        case 'host':
+          this.#putHost(change.id, change.record ?? undefined, touched);
+          break;
+        case 'endpoint':
+          this.#putEndpoint(change.id, change.record ?? undefined, touched);
+          break;
+        case 'policy':
+          this.#networkState(change.id).policy.record = change.record ?? undefined;
+          this.#refreshPolicy(change.id, touched);
+          break;
+        case 'service':
+        case 'ports': {
+          const service = this.#serviceState(...splitServiceId(change.id));
+          if (change.kind === 'service') service.record = change.record ?? undefined;
+          else service.published = change.record ?? undefined;
+          this.#services[change.kind === 'service' ? 'changed' : 'portsChanged'](service);
+        }
+      }
+    }
+    const { hosts, networks } = this.#left;
+    for (const id of this.#services.settle(touched)) {
+      this.#refreshNetwork(id, touched);
+      networks.add(id);
+    }
+    for (const id of networks) {
+      const { record = {}, participants } = this.#networkState(id);
+      const members = usesTunnel(record) ? [...participants.keys()] : [];
+      this.peers.setGroup(`network ${id}`, members, members, touched);
+    }
+    for (const id of networks) if (this.#networks.get(id)?.isEmpty) this.#networks.delete(id);
+    for (const id of hosts) if (this.#hosts.get(id)?.isEmpty) this.#hosts.delete(id);
+    networks.clear();
+    hosts.clear();
+  }
+
+  #putNetwork(id: string, record: Network | undefined, touched?: TouchedByHost): void {
+    this.#networkState(id).record = record;
+    this.#refreshNetwork(id, touched);
+    this.#services.networkChanged(id);
+    this.#refreshPolicy(id, touched);
+  }
+
+  #refreshPolicy(id: string, touched?: TouchedByHost): void {
+    const { record = {}, policy, endpoints, participants, entryHosts } = this.#networkState(id);
+    const changes = policy.refresh(id, hasPolicy(record), endpoints.values());
+    for (const endpoint of changes.endpoints) {
+      touched?.touchOnAll(participants.keys(), 'endpoints', endpoint.id);
+      this.#services.endpointChanged(endpoint);
+    }
+    for (const hostId of participants.keys()) touched?.touchAll(hostId, 'rules', changes.rules);
+    for (const hostId of entryHosts) touched?.touchAll(hostId, 'rules', changes.entryRules);
+    this.#left.networks.add(id);
+  }
+
+  #putHost(id: string, record: Host | undefined, touched?: TouchedByHost): void {
+    const host = this.#hostState(id);
+    const before = host.record && sharedHost(host.record);
+    const { hash, isEarly } = host;
+    host.record = record;
+    if (canonicalJson(before) !== canonicalJson(record && sharedHost(record))) {
+      touched?.touch(id, 'hosts', id);
+      const difference = subtractHash(host.hash, hash);
+      for (const other of host.seenBy === 0 ? [] : this.#hosts.values()) {
+        if (!other.met.has(id)) continue;
+        other.metHash = addHash(other.metHash, difference);
+        touched?.touch(other.id, 'hosts', id);
+      }
+    }
+    for (const networkId of [...host.networks, ...host.entries.keys()]) {
+      this.#refreshNetwork(networkId, touched);
+    }
+    if (host.isEarly !== isEarly)
+      for (const each of host.networks) this.#networkState(each).touchAll(id, each, touched);
+    this.#services.hostChanged(id);
+    this.peers.hostChanged(id, touched);
+    this.#sites.hostChanged(id, record, touched);
+    this.#left.hosts.add(id);
+  }
+
+  #putEndpoint(id: string, record: Endpoint | undefined, touched?: TouchedByHost): void {
+    const before = this.#endpoints.get(id);
+    if (before !== undefined) this.#unindex(before);
+    if (record !== undefined) this.#index(record);
+    const stays = record?.host === before?.host && record?.networkId === before?.networkId;
+    if (before !== undefined && record !== undefined && stays) {
+      this.#replaceEndpoint(before, record, touched);
+    } else {
+      if (before !== undefined) this.#removeEndpoint(before, touched);
+      if (record !== undefined) this.#addEndpoint(record, touched);
+    }
+    for (const each of [before, record]) {
+      if (each && this.#networks.get(each.networkId)?.dependsOn(each))
+        this.#refreshNetwork(each.networkId, touched);
+    }
+  }
+
+  /** Enters it under its names, in its services and in its host's hashes. */
+  #index(endpoint: Endpoint): void {
+    const { holders, policy } = this.#networkState(endpoint.networkId);
+    for (const name of [endpoint.name, ...endpoint.aliases]) holders.set(name, endpoint.id);
+    for (const name of serviceNamesOf(endpoint)) {
+      this.#serviceState(endpoint.networkId, name).members.set(endpoint.id, endpoint);
+    }
+    policy.putEndpoint(endpoint.id, endpoint);
+    this.#services.endpointChanged(endpoint);
+    this.#countOwn(addHash, endpoint);
+  }
+
+  #unindex(endpoint: Endpoint): void {
+    const { holders, services, policy } = this.#networkState(endpoint.networkId);
+    for (const name of [endpoint.name, ...endpoint.aliases]) {
+      // An earlier change of this step may have given the name to another endpoint.
+      if (holders.get(name) === endpoint.id) holders.delete(name);
+    }
+    for (const name of serviceNamesOf(endpoint)) services.get(name)?.members.delete(endpoint.id);
+    policy.putEndpoint(endpoint.id);
+    this.#services.endpointChanged(endpoint);
+    this.#countOwn(subtractHash, endpoint);
+  }
+
+  #countOwn(operation: typeof addHash, endpoint: Endpoint): void {
+    const host = this.#hostState(endpoint.host);
+    const { hash, laterHash } = ownHashes(endpoint);
+    host.sandboxesHash = operation(host.sandboxesHash, hash);
+    host.laterHash = operation(host.laterHash, laterHash);
+  }
+
+  #replaceEndpoint(before: Endpoint, after: Endpoint, touched?: TouchedByHost): void {
+    const network = this.#networkState(after.networkId);
+    network.add(after);
+    network.remove(before);
+    network.endpoints.set(after.id, after);
+    this.#endpoints.set(after.id, after);
+    touched?.touchOnAll(network.participants.keys(), 'endpoints', after.id);
+  }
+
+  #addEndpoint(endpoint: Endpoint, touched?: TouchedByHost): void {
+    const { id, networkId, host: hostId } = endpoint;
+    const network = this.#networkState(networkId);
+    this.#endpoints.set(id, endpoint);
+    if (network.add(endpoint)) this.#participate('meet', hostId, networkId, touched);
+    touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
+  }
+
+  #removeEndpoint(endpoint: Endpoint, touched?: TouchedByHost): void {
+    const { id, networkId, host: hostId } = endpoint;
+    const network = this.#networkState(networkId);
+    touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
+    this.#endpoints.delete(id);
+    if (network.remove(endpoint)) this.#participate('part', hostId, networkId, touched);
+    this.#left.networks.add(networkId);
+    this.#left.hosts.add(hostId);
+  }
+
+  /** The host has got its first endpoint on the network, or lost its last one. */
+  #participate(verb: 'meet' | 'part', hostId: string, networkId: string, touched?: TouchedByHost) {
+    const host = this.#hostState(hostId);
+    const network = this.#networkState(networkId);
+    host.networks[verb === 'meet' ? 'add' : 'delete'](networkId);
+    network.touchAll(hostId, networkId, touched);
+    for (const other of network.participants.keys()) {
+      host[verb](this.#hostState(other), touched);
+      this.#hostState(other)[verb](host, touched);
+    }
+    this.#left.networks.add(networkId);
+    for (const other of network.entryHosts) host[verb](this.#hostState(other), touched);
+    this.#refreshNetwork(networkId, touched);
+  }
+
+  #refreshNetwork(networkId: string, touched?: TouchedByHost): void {
+    const network = this.#networkState(networkId);
+    if (!network.refresh((hostId) => this.host(hostId))) return;
+    touched?.touchOnAll(network.participants.keys(), 'networks', networkId);
+    touched?.touchOnAll(network.entryHosts, 'networks', networkId);
+  }
+
+  #serviceState(networkId: string, name: string): ServiceState<Endpoint, Service, Ports> {
+    return this.#networkState(networkId).service(networkId, name, this);
+  }
+
+  #networkState(id: string): NetworkState<Network, Endpoint, Service, Ports> {
+    let network = this.#networks.get(id);
+    if (network === undefined) this.#networks.set(id, (network = new NetworkState()));
+    return network;
+  }
+
+  #hostState(id: string): HostState<Host> {
+    let host = this.#hosts.get(id);
+    if (host === undefined) this.#hosts.set(id, (host = new HostState(id)));
+    return host;
+  }
+}
+
+function recordsOf<Fact>(states: Iterable<{ readonly record: Fact | undefined }>): Fact[] {
+  const records: Fact[] = [];
+  for (const { record } of states) if (record !== undefined) records.push(record);
+  return records;
+}

@@ -1,0 +1,44 @@
+// A share is the part of the committed state that one host needs. This library derives shares, their changes, and
+// digests with which registry and agent check that they have the same.
+
+export { serviceNamesOf, type BackendReason, type ServiceBackend } from './services/backends';
+export { lackedForPorts, selects } from './services/entry-hosts';
+export * from './overlay/allowed-addresses';
+export * from './facts';
+export * from './policy/flows';
+export type { ServiceState } from './services/service-state';
+export { labelOf, withGivenNames, withLabels } from './overlay/given-names';
+export {
+  hostOptionsSchema,
+  optionsOff,
+  sharedOptionsOf,
+  sharedOptionsShape,
+  withOptions,
+  type HostOptions,
+} from './host-options';
+export {
+  defaultOverlayMtu,
+  mtuIn,
+  networkMtu,
+  overheadBytes,
+  overlayMtuOf,
+  sharedNamesOf,
+  tunnelMtuOf,
+  usedAddressesOf,
+} from './items';
+export * from './policy/policy';
+export { matches, unmatchedSelectors, type SelectedFacts } from './policy/policy-match';
+export * from './policy/policy-text';
+export * from './policy/policy-verdict';
+export * from './services/port-text';
+export * from './services/published-port';
+export * from './uplink/reserved-range';
+export * from './services/service-check';
+export * from './services/service-labels';
+export * from './services/service-options';
+export * from './tunnel/tunnel';
+export { isIndirect } from './tunnel/sites';
+export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
+export { KeptShare } from './kept-share';
+export { isUntouched, mergeTouched, nothingTouched, type Touched } from './touched';
+export { CommittedState } from './committed-state';

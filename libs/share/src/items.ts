@@ -1,0 +1,157 @@
+// Converts committed records to the items of a share. Only the endpoint's own host gets its sandbox and engine (P5).
+
+import { floatingAddressesOf } from './overlay/allowed-addresses';
+import type {
+  BackendState,
+  EndpointFact,
+  HostFact,
+  NetworkFact,
+  SharedBackend,
+  SharedEndpoint,
+  SharedHost,
+  SharedNetwork,
+  UnreadyFact,
+} from './facts';
+import { withLabels } from './overlay/given-names';
+import { sharedOptionsOf } from './host-options';
+import {
+  sharedEncryption,
+  tunnelOverheadBytes,
+  usesTunnel,
+  type Encryption,
+} from './tunnel/tunnel';
+
+/** Bytes that VXLAN adds to an IP packet: inner Ethernet 14, VXLAN 8, UDP 8 and the outer IP header. */
+export const overheadBytes = { ipv4: 50, ipv6: 70 } as const;
+
+/** The overlay's MTU while no host takes part, based on an IPv4 underlay of 1500. */
+export const defaultOverlayMtu = 1_450;
+
+type Underlay = Pick<HostFact, 'underlayMtu' | 'vtep' | 'publicAddress'>;
+const familyOf = ({ vtep }: Underlay) => (vtep.includes(':') ? 'ipv6' : 'ipv4');
+
+/** Largest packet that a host can send in the overlay. */
+export function overlayMtuOf(host: Underlay): number {
+  return host.underlayMtu - overheadBytes[familyOf(host)];
+}
+
+/** Of its WireGuard devices. */
+export function tunnelMtuOf(host: Underlay): number {
+  return host.underlayMtu - tunnelOverheadBytes[familyOf(host)];
+}
+
+/** Largest packet that a host can send in this network. Inside the tunnel, VXLAN always uses IPv4. */
+export function mtuIn(network: Encryption, host: Underlay): number {
+  const mayTunnel = usesTunnel(network) || host.publicAddress !== undefined;
+  return mayTunnel ? tunnelMtuOf(host) - overheadBytes.ipv4 : overlayMtuOf(host);
+}
+
+/**
+ * Linux disables IPv6 on interfaces with a smaller MTU. If the underlay's is too small, packets are fragmented (RFC
+ * 8200, section 5).
+ */
+const leastIpv6Mtu = 1_280;
+
+/** The configured MTU, otherwise the smallest one of all hosts on the network. */
+export function networkMtu(network: NetworkFact, hosts: Iterable<HostFact>): number {
+  if (network.mtu !== undefined) return network.mtu;
+  let smallest = Infinity;
+  for (const host of hosts) smallest = Math.min(smallest, mtuIn(network, host));
+  if (smallest === Infinity)
+    return defaultOverlayMtu - (usesTunnel(network) ? tunnelOverheadBytes.ipv4 : 0);
+  const hasIpv6 = network.subnets.some(({ cidr }) => cidr.includes(':'));
+  return hasIpv6 ? Math.max(smallest, leastIpv6Mtu) : smallest;
+}
+
+export function sharedHost(host: HostFact): SharedHost {
+  return { id: host.id, vtep: host.vtep, live: host.state === 'up' };
+}
+
+export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork {
+  const { id, name, vni, internal, subnets } = network;
+  return {
+    id,
+    name,
+    vni,
+    mtu,
+    internal,
+    subnets,
+    ...sharedOptionsOf({ ...network, encrypted: false }),
+    ...sharedEncryption(network),
+    ...(network.isFencePending && { onHostLoss: 'fence' as const }),
+  };
+}
+
+/** For a host that accepts ports of the network but has no endpoint in it. It needs no option that concerns endpoints. */
+export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetwork {
+  const { id, name, vni, mtu, internal, subnets, services, policy, flows } = network;
+  const options = sharedOptionsOf({ services, policy, flows });
+  return {
+    id,
+    name,
+    vni,
+    mtu,
+    internal,
+    subnets,
+    ...options,
+    ...sharedEncryption(network),
+    entryHosts: [hostId],
+  };
+}
+
+export function sharedBackend(
+  endpoint: EndpointFact,
+  state: BackendState,
+  selectors?: string[],
+): SharedBackend {
+  const { id: endpointId, host, mac } = endpoint;
+  const addresses = usedAddressesOf(endpoint).map((text) => text.replace(/\/.*/, ''));
+  return { endpointId, host, mac, addresses, state, ...(selectors && { selectors }) };
+}
+
+/** `hostId`: the host whose share contains the item. */
+export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEndpoint {
+  const { id, networkId, host, name, service, mac } = endpoint;
+  const { sandbox, engine, shared, unready, defaultRoutes, hostPorts } = endpoint;
+  const addresses = usedAddressesOf(endpoint);
+  const aliases = shared ? [...endpoint.aliases, ...sharedNamesOf(endpoint)] : endpoint.aliases;
+  const given: SharedEndpoint = { id, networkId, host, name, aliases, addresses, mac };
+  if (service !== undefined) given.service = service;
+  const item = withLabels(given);
+  if (unready !== undefined) markUnready(item, unready);
+  if (sandbox !== undefined && host === hostId) item.sandbox = sandbox;
+  if (engine !== undefined && host === hostId) item.engine = engine;
+  if (defaultRoutes !== undefined && host === hostId) item.defaultRoutes = defaultRoutes;
+  if (hostPorts !== undefined && host === hostId) item.hostPorts = hostPorts;
+  if (endpoint.allowedAddresses !== undefined) {
+    const allowed = host === hostId ? endpoint.allowedAddresses : floatingAddressesOf(endpoint);
+    if (allowed.length > 0) item.allowedAddresses = [...allowed];
+  }
+  return item;
+}
+
+/** The addresses at which the endpoint can be reached. */
+export function usedAddressesOf({
+  addresses,
+  isIpv6Disabled,
+}: Pick<EndpointFact, 'addresses' | 'isIpv6Disabled'>): string[] {
+  return isIpv6Disabled === true ? addresses.filter((text) => !text.includes(':')) : addresses;
+}
+
+/** The names that an endpoint shares with the endpoints that hold them. */
+export function sharedNamesOf({ shared }: Pick<EndpointFact, 'shared'>): string[] {
+  if (shared === undefined) return [];
+  return shared.name === undefined ? shared.aliases : [shared.name, ...shared.aliases];
+}
+
+/**
+ * A new registry sends nothing to an agent that has the right digest, and the digest cannot cover a new field. So aliases and service move
+ * out of the fields that it covers.
+ */
+function markUnready(item: SharedEndpoint, unready: UnreadyFact): void {
+  const { name, aliases, service } = item;
+  item.given ??= { name, aliases, ...(service === undefined ? {} : { service }) };
+  item.aliases = [];
+  delete item.service;
+  item.unready = unready;
+}

@@ -1,0 +1,172 @@
+// One network in the committed state: its record, its endpoints, its services and the hosts on it, with hashes that are kept up to
+// date.
+
+import { floatingAddressesOf } from './overlay/allowed-addresses';
+import {
+  addHash,
+  canonicalJson,
+  early,
+  hashEarlyFields,
+  hashLaterFields,
+  hashNetwork,
+  subtractHash,
+  zeroHash,
+  type Hash,
+} from './digest';
+import type { EndpointFact, HostFact, NetworkFact, SharedNetwork } from './facts';
+import type { PortsFact, ServiceFact, SharedRoute } from './facts';
+import { networkMtu, sharedEndpoint, sharedNetwork, usedAddressesOf } from './items';
+import { PolicyState } from './policy/policy-state';
+import { ServiceState, type Surroundings } from './services/service-state';
+import type { TouchedByHost } from './touched';
+
+/** No host has this id, so endpoints are converted without their sandbox. */
+const elsewhere = '';
+
+export class NetworkState<
+  Network extends NetworkFact,
+  Endpoint extends EndpointFact,
+  Service extends ServiceFact,
+  Ports extends PortsFact,
+> {
+  record: Network | undefined;
+  readonly endpoints = new Map<string, Endpoint>();
+  /** The id of the endpoint that holds each name and alias. */
+  readonly holders = new Map<string, string>();
+  /** By name. */
+  readonly services = new Map<string, ServiceState<Endpoint, Service, Ports>>();
+  readonly policy = new PolicyState();
+  /** The hosts that accept a published port. */
+  readonly entryHosts = new Set<string>();
+  /** Number of endpoints by host. Invariant: no count is zero. */
+  readonly participants = new Map<string, number>();
+  /** Number of endpoints with an interface, by host. Invariant: no count is zero. */
+  readonly interfaces = new Map<string, number>();
+  /** Number of endpoints by floating address. Invariant: no count is zero. */
+  readonly #floating = new Map<string, number>();
+  /** The network as it appears in shares. Absent while it has no record. */
+  shared: SharedNetwork | undefined;
+  /** Sum of the hashes of the network and its endpoints, without sandboxes, as the first releases calculate them. */
+  hash: Hash = zeroHash;
+  /** Sum of the hashes of their other fields, and of the services without ports. */
+  laterHash: Hash = zeroHash;
+
+  /** Returns true if this is the host's first endpoint on the network. */
+  add(endpoint: Endpoint): boolean {
+    this.endpoints.set(endpoint.id, endpoint);
+    this.#count(addHash, endpoint);
+    for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, 1);
+    if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, 1);
+    return add(this.participants, endpoint.host, 1) === 1;
+  }
+
+  /** Returns true if it was the host's last endpoint on the network. */
+  remove(endpoint: Endpoint): boolean {
+    this.endpoints.delete(endpoint.id);
+    this.#count(subtractHash, endpoint);
+    for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, -1);
+    if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, -1);
+    return add(this.participants, endpoint.host, -1) === 0;
+  }
+
+  /** Adds the service if it is new. */
+  service(id: string, name: string, around: Surroundings<Endpoint>) {
+    const service =
+      this.services.get(name) ?? new ServiceState<Endpoint, Service, Ports>(id, name, around);
+    this.services.set(name, service);
+    return service;
+  }
+
+  /** Updates the shared item. Returns true if it has changed. */
+  refresh(hostOf: (hostId: string) => HostFact | undefined): boolean {
+    const hosts: HostFact[] = [];
+    for (const hostId of [...this.participants.keys(), ...this.entryHosts]) {
+      const host = hostOf(hostId);
+      if (host !== undefined) hosts.push(host);
+    }
+    const before = this.shared;
+    this.shared = this.record && sharedNetwork(this.record, networkMtu(this.record, hosts));
+    if (this.shared && this.entryHosts.size > 0)
+      this.shared.entryHosts = [...this.entryHosts].sort();
+    if (this.shared && this.#floating.size > 0) this.shared.hasFloatingAddresses = true;
+    const routes = this.#routes();
+    if (this.shared && routes.length > 0) this.shared.routes = routes;
+    if (canonicalJson(before) === canonicalJson(this.shared)) return false;
+    for (const [item, operation] of [
+      [before, subtractHash],
+      [this.shared, addHash],
+    ] as const) {
+      if (item === undefined) continue;
+      this.hash = operation(this.hash, hashNetwork(early('network', item)));
+      this.laterHash = operation(this.laterHash, hashLaterFields('network', item));
+    }
+    return true;
+  }
+
+  /** Notes the network and all of its items as changed for the host. */
+  touchAll(hostId: string, networkId: string, touched?: TouchedByHost): void {
+    if (touched === undefined) return;
+    touched.touch(hostId, 'networks', networkId);
+    touched.touchAll(hostId, 'endpoints', this.endpoints.keys());
+    touched.touchAll(hostId, 'rules', this.policy.ruleIds(false));
+    for (const { id, shared } of this.services.values())
+      if (shared) touched.touch(hostId, 'services', id);
+  }
+
+  /** Whether the shared item may change with this endpoint. */
+  dependsOn(endpoint: Endpoint): boolean {
+    if (endpoint.allowedAddresses !== undefined) return true;
+    const routes = this.record?.routes;
+    if (routes === undefined) return false;
+    return Object.values(routes).some(
+      (via) => via === endpoint.name || endpoint.aliases.includes(via),
+    );
+  }
+
+  #routes(): SharedRoute[] {
+    return Object.entries(this.record?.routes ?? {}).flatMap(([prefix, via]) => {
+      const holder = this.endpoints.get(this.holders.get(via) ?? '');
+      const addresses = holder ? usedAddressesOf(holder) : this.#floating.has(via) ? [via] : [];
+      const found = addresses.find((text) => text.includes(':') === prefix.includes(':'));
+      return found === undefined ? [] : { prefix, gateway: found.replace(/\/.*/, '') };
+    });
+  }
+
+  get isEmpty(): boolean {
+    return (
+      (this.record ?? this.policy.record) === undefined &&
+      this.endpoints.size === 0 &&
+      this.services.size === 0
+    );
+  }
+
+  #count(operation: typeof addHash, endpoint: Endpoint): void {
+    const item = sharedEndpoint(endpoint, elsewhere);
+    this.hash = operation(this.hash, hashEarlyFields(item));
+    this.laterHash = operation(this.laterHash, hashLaterFields('endpoint', item));
+  }
+}
+
+export function hasInterface({ sandbox, engine }: Partial<EndpointFact>): boolean {
+  return sandbox !== undefined || engine !== undefined;
+}
+
+/** Returns the new count. */
+function add(counts: Map<string, number>, hostId: string, by: 1 | -1): number {
+  const count = (counts.get(hostId) ?? 0) + by;
+  if (count === 0) counts.delete(hostId);
+  else counts.set(hostId, count);
+  return count;
+}
+
+/** What the endpoint's own host adds to its digest, since it also knows the sandbox. */
+export function ownHashes(endpoint: EndpointFact): { hash: Hash; laterHash: Hash } {
+  const own = sharedEndpoint(endpoint, endpoint.host);
+  const foreign = sharedEndpoint(endpoint, elsewhere);
+  return {
+    hash: hasInterface(endpoint)
+      ? subtractHash(hashEarlyFields(own), hashEarlyFields(foreign))
+      : zeroHash,
+    laterHash: subtractHash(hashLaterFields('endpoint', own), hashLaterFields('endpoint', foreign)),
+  };
+}

@@ -1,0 +1,107 @@
+// Which selectors match an endpoint. The registry decides that for all hosts, so they get the keys of selectors and no labels.
+
+import type { EndpointFact } from '../facts';
+import { isGroup, selectorKey, type GroupSelector, type PolicyRule, type Selector } from './policy';
+
+export type SelectedFacts = Pick<
+  EndpointFact,
+  'name' | 'aliases' | 'service' | 'shared' | 'labels'
+>;
+
+export function matches(selector: Selector, endpoint: SelectedFacts): boolean {
+  if (!isGroup(selector)) return 'any' in selector;
+  const { service, name, labels = {} } = selector;
+  if (service !== undefined && !servicesOf(endpoint).includes(service)) return false;
+  if (name !== undefined && !namesOf(endpoint).includes(name)) return false;
+  const own = endpoint.labels ?? {};
+  return Object.entries(labels).every(
+    ([key, value]) => Object.hasOwn(own, key) && (value === '' || own[key] === value),
+  );
+}
+
+function namesOf({ name, aliases, shared }: SelectedFacts): string[] {
+  return [
+    name,
+    ...(shared?.name === undefined ? [] : [shared.name]),
+    ...aliasesOf(aliases, shared),
+  ];
+}
+
+/** Aliases count, since Swarm and Podman name services by them. An endpoint without a service stands for itself. */
+function servicesOf(endpoint: SelectedFacts): string[] {
+  const { service, aliases, shared } = endpoint;
+  return service === undefined ? namesOf(endpoint) : [service, ...aliasesOf(aliases, shared)];
+}
+
+function aliasesOf(aliases: string[], shared: SelectedFacts['shared']): string[] {
+  return shared === undefined ? aliases : [...aliases, ...shared.aliases];
+}
+
+/** The selectors of rules by service, name or label, by their keys. */
+export function groupsOf(rules: Iterable<PolicyRule>): Map<string, GroupSelector> {
+  const groups = new Map<string, GroupSelector>();
+  for (const { from, to } of rules) {
+    for (const side of [from, to]) if (isGroup(side)) groups.set(selectorKey(side), side);
+  }
+  return groups;
+}
+
+/** The keys of the selectors that match none of the endpoints. */
+export function unmatchedSelectors(
+  rules: Iterable<PolicyRule>,
+  endpoints: Iterable<SelectedFacts>,
+): string[] {
+  const groups = groupsOf(rules);
+  const index = new SelectorIndex(groups);
+  for (const endpoint of endpoints) {
+    if (groups.size === 0) break;
+    for (const key of index.keysOf(endpoint)) groups.delete(key);
+  }
+  return [...groups.keys()].sort();
+}
+
+type Keyed = readonly [key: string, selector: GroupSelector];
+
+/** Finds the selectors of an endpoint without trying all of them. */
+export class SelectorIndex {
+  /** Each selector is listed under one of its terms: its name, else its service, else a label. */
+  readonly #byName = new Map<string, Keyed[]>();
+  readonly #byLabel = new Map<string, Map<string, Keyed[]>>();
+
+  constructor(groups: Iterable<Keyed>) {
+    for (const keyed of groups) {
+      const { service, name = service, labels = {} } = keyed[1];
+      const [[key, value] = ['', '']] = Object.entries(labels);
+      if (name !== undefined) append(this.#byName, name, keyed);
+      else {
+        const values = this.#byLabel.get(key) ?? new Map<string, Keyed[]>();
+        this.#byLabel.set(key, values);
+        append(values, value, keyed);
+      }
+    }
+  }
+
+  /** The sorted keys of those that match. */
+  keysOf(endpoint: SelectedFacts): string[] {
+    const found = new Set<string>();
+    const check = (candidates: readonly Keyed[] = []): void => {
+      for (const [key, selector] of candidates) if (matches(selector, endpoint)) found.add(key);
+    };
+    for (const name of namesOf(endpoint)) check(this.#byName.get(name));
+    if (endpoint.service !== undefined) check(this.#byName.get(endpoint.service));
+    const labels = this.#byLabel.size === 0 ? {} : (endpoint.labels ?? {});
+    for (const key in labels) {
+      const values = this.#byLabel.get(key);
+      if (values === undefined) continue;
+      check(values.get(labels[key] as string));
+      check(values.get(''));
+    }
+    return [...found].sort();
+  }
+}
+
+export function append<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}

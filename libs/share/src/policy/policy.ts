@@ -1,0 +1,88 @@
+// The rules of a network's policy. A rule only allows, so the order of rules does not matter. Selectors and ports are in canonical form:
+// policy-text.ts makes them from what people type.
+
+import * as z from 'zod';
+import { portSchema } from '../services/service-options';
+
+export const policyLimits = {
+  rulesOfNetwork: 2_000,
+  /** A range counts once. */
+  portsOfRule: 64,
+  labelsOfSelector: 8,
+  /** As JSON. The rules of a network are one value of the store, so that they change at one revision. */
+  bytesOfNetwork: 384 * 1_024,
+} as const;
+
+/** Endpoints that have all of these. A label with an empty value matches any value. */
+const groupSchema = z.strictObject({
+  service: z.string().optional(),
+  name: z.string().optional(),
+  labels: z.record(z.string(), z.string()).optional(),
+});
+export type GroupSelector = z.output<typeof groupSchema>;
+
+export const selectorSchema = z.union([
+  groupSchema,
+  /** Every endpoint of the network. */
+  z.strictObject({ any: z.literal(true) }),
+  /** Addresses that are not of the network: a prefix, or `any`. */
+  z.strictObject({ outside: z.string() }),
+  /** Programs on the hosts. */
+  z.strictObject({ host: z.literal(true) }),
+]);
+export type Selector = z.output<typeof selectorSchema>;
+
+/** Without `from`: all ports of the protocol. Without `to`: one port. ICMP has none, and includes ICMPv6. */
+export const rulePortSchema = z.object({
+  protocol: z.enum(['tcp', 'udp', 'icmp']),
+  from: portSchema.optional(),
+  to: portSchema.optional(),
+});
+export type RulePort = z.output<typeof rulePortSchema>;
+
+/** At least one side selects endpoints. */
+export const policyRuleSchema = z.object({
+  name: z.string(),
+  from: selectorSchema,
+  to: selectorSchema,
+  /** Sorted, and without overlaps. Absent: every protocol. */
+  ports: z.array(rulePortSchema).optional(),
+});
+export type PolicyRule = z.output<typeof policyRuleSchema>;
+
+export function isGroup(selector: Selector): selector is GroupSelector {
+  return !('any' in selector || 'outside' in selector || 'host' in selector);
+}
+
+export function selectsEndpoints(selector: Selector): boolean {
+  return !('outside' in selector || 'host' in selector);
+}
+
+/** Whether hosts check the network's rules. */
+export function hasPolicy({ policy }: { readonly policy?: string | undefined }): boolean {
+  return policy === 'audit' || policy === 'deny';
+}
+
+export function prefixesOf({ outside }: { readonly outside: string }): string[] {
+  return outside === 'any' ? ['0.0.0.0/0', '::/0'] : [outside];
+}
+
+/** Equal selectors have equal keys, and others have not. It is also the text that people read and type. */
+export function selectorKey(selector: Selector): string {
+  if ('any' in selector) return 'any';
+  if ('host' in selector) return 'host';
+  if ('outside' in selector) {
+    return selector.outside === 'any' ? 'outside' : `outside=${selector.outside}`;
+  }
+  const { service, name, labels = {} } = selector;
+  const terms = Object.keys(labels)
+    .sort()
+    .map((key) => `label:${quoted(key)}${labels[key] === '' ? '' : `=${quoted(labels[key])}`}`);
+  if (name !== undefined) terms.unshift(`name=${name}`);
+  if (service !== undefined) terms.unshift(`service=${service}`);
+  return terms.join(',');
+}
+
+function quoted(text = ''): string {
+  return /^[\w./@:+-]+$/.test(text) ? text : JSON.stringify(text);
+}

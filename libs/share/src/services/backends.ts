@@ -1,0 +1,79 @@
+// Which endpoints are the backends of a service, and which of them get connections. Shares, `service show` and `explain` all ask here.
+
+import type { BackendState, EndpointFact, HostFact, UnreadyFact } from '../facts';
+import { sharedNamesOf } from '../items';
+import type { ServiceOptions } from './service-options';
+
+/** `check_pending`: its check has no result yet, and another backend passes. */
+export type BackendReason = 'host_down' | UnreadyFact | 'check_failing' | 'check_pending';
+
+export interface ServiceBackend<Endpoint extends EndpointFact = EndpointFact> {
+  readonly endpoint: Endpoint;
+  readonly state: BackendState;
+  /** Why it does not serve, or only for lack of others. */
+  readonly reason?: BackendReason;
+}
+
+/** The services that an endpoint implies: its own, and each name that it shares with the name's holder. */
+export function serviceNamesOf(endpoint: Pick<EndpointFact, 'service' | 'shared'>): string[] {
+  const shared = sharedNamesOf(endpoint);
+  return endpoint.service === undefined ? shared : [endpoint.service, ...shared];
+}
+
+interface Candidates<Endpoint> {
+  readonly name: string;
+  /** The endpoints that imply the service. */
+  readonly members: readonly Endpoint[];
+  /** The endpoint that has the service's name as its own name or as an alias. */
+  readonly holder: Endpoint | undefined;
+  /** It has addresses or published ports, so it is a service even if only one container has its name. */
+  readonly isBalanced: boolean;
+}
+
+/** Sorted by id. */
+export function backendEndpoints<Endpoint extends EndpointFact>(
+  candidates: Candidates<Endpoint>,
+): Endpoint[] {
+  const { members, holder } = candidates;
+  const isAdded = holder !== undefined && !members.includes(holder) && joins(holder, candidates);
+  return [...members, ...(isAdded ? [holder] : [])].sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/** A container that only happens to be named like the service of others is no backend. */
+function joins(holder: EndpointFact, { name, members, isBalanced }: Candidates<EndpointFact>) {
+  if (members.length === 0) return isBalanced;
+  return holder.name !== name || members.some((each) => sharedNamesOf(each).includes(name));
+}
+
+interface Described {
+  readonly name: string;
+  readonly options?: ServiceOptions | undefined;
+  readonly isBalanced: boolean;
+}
+
+export function backendStates<Endpoint extends EndpointFact>(
+  { name, options, isBalanced }: Described,
+  endpoints: readonly Endpoint[],
+  hostOf: (hostId: string) => HostFact | undefined,
+): ServiceBackend<Endpoint>[] {
+  // Hosts check only the services in their share.
+  const isChecked = isBalanced && options?.check !== undefined;
+  const resultOf = ({ checks }: Endpoint) =>
+    isChecked && Object.hasOwn(checks ?? {}, name) ? checks?.[name] : undefined;
+  const ownFaultOf = (endpoint: Endpoint): BackendReason | undefined =>
+    endpoint.unready ?? (resultOf(endpoint) === 'failing' ? 'check_failing' : undefined);
+  const faultOf = (endpoint: Endpoint): BackendReason | undefined =>
+    hostOf(endpoint.host)?.state === 'up' ? ownFaultOf(endpoint) : 'host_down';
+  const onePasses = endpoints.some((each) => resultOf(each) === 'passing' && !faultOf(each));
+  const oneServes = endpoints.some((each) => !faultOf(each));
+  return endpoints.map((endpoint) => {
+    const isPending = onePasses && resultOf(endpoint) === undefined;
+    const reason = faultOf(endpoint) ?? (isPending ? 'check_pending' : undefined);
+    if (reason === undefined) return { endpoint, state: 'serving' };
+    if (endpoint.unready === 'stopped') return { endpoint, state: 'gone', reason };
+    // A host is also down if only its agent has ended, and its containers then run on (P4). Nothing watches them, so they are the last
+    // choice. Each host finds out by itself whether they are gone (libs/host/agent/src/services/lost-hosts.ts).
+    const isLastChoice = isBalanced && !oneServes && !ownFaultOf(endpoint);
+    return { endpoint, state: isLastChoice ? 'serving' : 'draining', reason };
+  });
+}

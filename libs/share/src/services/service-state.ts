@@ -1,0 +1,119 @@
+// One service in the committed state: its records, the endpoints that imply it, and what shares contain of it.
+
+import { backendEndpoints, backendStates, type ServiceBackend } from './backends';
+import { hashService, zeroHash, type Hash } from '../digest';
+import type { EndpointFact, HostFact, PortsFact, ServiceFact, SharedService } from '../facts';
+import { serviceId } from '../facts';
+import { sharedBackend } from '../items';
+import type { SharedPort } from './published-port';
+import { optionsOfLabels } from './service-labels';
+import type { ServiceOptions } from './service-options';
+
+/** Twice the limit of a service, for a redeploy. It keeps an item smaller than a message. */
+const maxSharedBackends = 2_000;
+
+/** What the state around a service knows. */
+export interface Surroundings<Endpoint> {
+  holderOf(networkId: string, name: string): Endpoint | undefined;
+  host(id: string): HostFact | undefined;
+  selectorsOf(endpoint: Endpoint): string[] | undefined;
+}
+
+export class ServiceState<
+  Endpoint extends EndpointFact,
+  Service extends ServiceFact,
+  Ports extends PortsFact,
+> {
+  readonly id: string;
+  record: Service | undefined;
+  published: Ports | undefined;
+  /** The endpoints that imply it, by id. */
+  readonly members = new Map<string, Endpoint>();
+  /** The item without ports. Absent unless it is balanced. */
+  shared: SharedService | undefined;
+  hash: Hash = zeroHash;
+  /** The hosts whose records the item depends on. */
+  sources: ReadonlySet<string> = new Set();
+  /** The hosts of the item's backends. */
+  backendHosts: ReadonlySet<string> = new Set();
+  /** The ports that each host accepts. Invariant: no list is empty. */
+  readonly accepted = new Map<string, SharedPort[]>();
+
+  constructor(
+    readonly networkId: string,
+    readonly name: string,
+    private readonly around: Surroundings<Endpoint>,
+  ) {
+    this.id = serviceId(networkId, name);
+  }
+
+  /** It has addresses or published ports. */
+  get isBalanced(): boolean {
+    return (this.record?.addresses?.length ?? 0) > 0 || (this.published?.ports.length ?? 0) > 0;
+  }
+
+  get isEmpty(): boolean {
+    return this.record === undefined && this.published === undefined && this.members.size === 0;
+  }
+
+  /** The options in effect, and the backends, sorted by the ids of their endpoints. */
+  describe(): { options: ServiceOptions | undefined; backends: ServiceBackend<Endpoint>[] } {
+    const { name, isBalanced } = this;
+    const [members, holder] = [
+      [...this.members.values()],
+      this.around.holderOf(this.networkId, name),
+    ];
+    const endpoints = backendEndpoints({ name, members, holder, isBalanced });
+    const options = optionsOf(this.record, endpoints);
+    const service = { name, options, isBalanced };
+    return { options, backends: backendStates(service, endpoints, (id) => this.around.host(id)) };
+  }
+
+  /** Derives the item again. */
+  refresh(): void {
+    const { options, backends = [] } = this.isBalanced ? this.describe() : {};
+    const { id, networkId, name } = this;
+    const addresses = this.record?.addresses ?? [];
+    // An older agent drops what a publishing host sends to its containers.
+    const usable = backends.filter(
+      ({ endpoint }) =>
+        addresses.length > 0 || this.around.host(endpoint.host)?.features?.includes('ports'),
+    );
+    const listed = withinLimit(usable).map(({ endpoint, state }) =>
+      sharedBackend(endpoint, state, this.published && this.around.selectorsOf(endpoint)),
+    );
+    const item = { id, networkId, name, addresses, ...(options && { options }), backends: listed };
+    this.shared = this.isBalanced ? item : undefined;
+    this.hash = this.shared === undefined ? zeroHash : hashService(this.shared);
+    this.sources = new Set(backends.map(({ endpoint }) => endpoint.host));
+    this.backendHosts = new Set(listed.map(({ host }) => host));
+  }
+
+  /** The item as this host gets it. */
+  sharedWith(hostId: string): SharedService | undefined {
+    const ports = this.accepted.get(hostId);
+    return this.shared && ports ? { ...this.shared, ports } : this.shared;
+  }
+}
+
+/** The record's options, over those of the labels. Among backends that differ, the newest decides, so that a redeploy changes them. */
+function optionsOf(
+  record: ServiceFact | undefined,
+  endpoints: readonly EndpointFact[],
+): ServiceOptions | undefined {
+  const labeled = endpoints
+    .toSorted((a, b) => (a.created?.at ?? 0) - (b.created?.at ?? 0))
+    .map(({ labels = {} }) => optionsOfLabels(labels));
+  const options = Object.assign({}, ...labeled, record?.options) as ServiceOptions;
+  return Object.keys(options).length === 0 ? undefined : options;
+}
+
+/** Leaves out those that do not serve first. */
+function withinLimit<Backend extends ServiceBackend>(
+  backends: readonly Backend[],
+): readonly Backend[] {
+  if (backends.length <= maxSharedBackends) return backends;
+  const ranked = backends.toSorted((a, b) => Number(!!a.reason) - Number(!!b.reason));
+  const kept = new Set(ranked.slice(0, maxSharedBackends));
+  return backends.filter((backend) => kept.has(backend));
+}

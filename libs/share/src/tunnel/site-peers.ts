@@ -1,0 +1,43 @@
+// Makes peers of the hosts of different sites, which need the tunnel for gossip, and of each relay and all hosts. A change of one host costs
+// one look at each other host, and nothing while no host is behind NAT.
+
+import type { HostFact } from '../facts';
+import type { PeerShares } from './peer-shares';
+import { chooseRelay, isIndirect } from './sites';
+import type { TouchedByHost } from '../touched';
+
+export class SitePeers {
+  readonly #hosts = new Map<string, HostFact>();
+  readonly #behindNat = new Set<string>();
+  readonly #relays = new Map<string, HostFact>();
+
+  constructor(private readonly peers: PeerShares) {}
+
+  /** To be called when the committed state has the record. Undefined: the host was removed. */
+  hostChanged(id: string, after: HostFact | undefined, touched?: TouchedByHost): void {
+    const before = this.#hosts.get(id);
+    const hadSites = this.#behindNat.size > 0;
+    if (after === undefined) this.#hosts.delete(id);
+    else this.#hosts.set(id, after);
+    if (after?.publicAddress === undefined) this.#behindNat.delete(id);
+    else this.#behindNat.add(id);
+    if (after?.isRelay === true) this.#relays.set(id, after);
+    else this.#relays.delete(id);
+    const hasSites = this.#behindNat.size > 0;
+    if (!hadSites && !hasSites) return;
+
+    const relay = hasSites ? chooseRelay([...this.#relays.values()]) : undefined;
+    const isRelayNew = relay !== this.peers.relay;
+    this.peers.relay = relay;
+    const hasMoved = before === undefined || after === undefined || isIndirect(before, after);
+    for (const other of hasMoved ? this.#hosts.values() : []) {
+      const [was, is] = [before, after].map((host) => !!host && isIndirect(host, other));
+      if (other.id !== id && was !== is) this.peers.countPair(id, other.id, is ? 1 : -1, touched);
+    }
+    if (hasMoved || before.isRelay !== after.isRelay) {
+      const relays = hasSites ? [...this.#relays.keys()] : [];
+      this.peers.setGroup('relays', relays, relays.length > 0 ? this.#hosts.keys() : [], touched);
+    }
+    for (const each of isRelayNew ? this.#behindNat : []) this.peers.hostChanged(each, touched);
+  }
+}

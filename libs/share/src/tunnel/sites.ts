@@ -1,0 +1,49 @@
+// Which hosts reach each other directly, and how the others find each other. The hosts behind one public address are a site, and all hosts
+// that are not behind NAT are one more. Between sites, everything goes through the tunnel.
+
+import type { HostFact } from '../facts';
+import { sharedPeer, tunnelEndpoint, type TunnelPeer } from './tunnel';
+
+type Placed = Pick<HostFact, 'publicAddress'>;
+
+/** Whether the two have no direct clear path. */
+export const isIndirect = (one: Placed, other: Placed): boolean =>
+  one.publicAddress !== other.publicAddress;
+
+/** The fields in which the item of `peer` differs for this viewer because of their sites. `relay`: that of the cluster. */
+export function siteFields(
+  viewer: HostFact,
+  peer: HostFact,
+  relay: string | undefined,
+): Partial<TunnelPeer> | undefined {
+  if (viewer.id === peer.id) return peer.isRelay && { isRelay: true };
+  if (!isIndirect(viewer, peer)) return undefined;
+  return {
+    isIndirect: true,
+    keys: sharedPeer(peer).keys.map((key) => ({
+      ...key,
+      endpoints: candidates(viewer, peer, key),
+    })),
+    ...(peer.gossip !== undefined && { gossip: peer.gossip }),
+    ...(relay !== undefined && relay !== viewer.id && relay !== peer.id && { relay }),
+  };
+}
+
+function candidates(viewer: HostFact, peer: HostFact, key: TunnelPeer['keys'][number]): string[] {
+  const { publicAddress, publicPorts, tunnel } = peer;
+  if (publicAddress === undefined || tunnel === undefined) return key.endpoints;
+  // The second is for forwarded ports.
+  const ports = new Set([publicPorts?.[key.slot] ?? [], tunnel.port + key.slot].flat());
+  const outside = [...ports].map((port) => tunnelEndpoint(publicAddress, port));
+  // Each candidate costs seconds, and hosts in different ranges seldom share a private path.
+  const isNear = rangeOf(viewer.vtep) === rangeOf(peer.vtep);
+  return isNear ? [...key.endpoints, ...outside] : [...outside, ...key.endpoints];
+}
+
+const rangeOf = (address: string): string => address.split(/[.:]/, 1)[0] ?? '';
+
+/** One that is up, if there is one. The kernel of a relay forwards without its agent too (P4). */
+export function chooseRelay(relays: readonly HostFact[]): string | undefined {
+  const up = relays.filter(({ state }) => state === 'up');
+  return (up.length > 0 ? up : relays).map(({ id }) => id).sort()[0];
+}
