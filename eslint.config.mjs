@@ -21,8 +21,8 @@ const cores = [
 // A domain may be asynchronous, but gets its clock and randomness from outside.
 const domains = ['registry', 'store-server', 'address-service', 'agent'];
 
-// A domain inside an app, with the same rules.
-const domainsInApps = ['apps/host-agent/src/docker/plugin-core/**/*.ts'];
+// A domain inside a component, with the same rules.
+const domainsInComponents = ['libs/host/runtimes/src/docker/plugin-core/**/*.ts'];
 
 // The groups of `libs`, and the groups that each may import besides itself.
 const groups = {
@@ -47,10 +47,12 @@ const types = {
   adapter: base,
   platform: [...base, 'platform'],
   domain: [...base, 'domain'],
+  // A large part of an app, which joins a domain to its adapters without Nest.
+  component: [...base, 'domain', 'component'],
   // The web page runs in a browser.
   page: ['core', 'contract'],
   // Of the lab, only its commands, which the command line loads on demand.
-  app: [...base, 'platform', 'domain', 'commands'],
+  app: [...base, 'platform', 'domain', 'component', 'commands'],
   // The lab: simulations, runs of real clusters, and the commands that start them.
   simulation: [...base, 'platform', 'domain'],
   proof: [...base, 'platform', 'domain', 'simulation'],
@@ -190,7 +192,7 @@ export default tseslint.config(
     },
   },
   {
-    files: [`libs/**/{${[...cores, ...domains].join(',')}}/src/**/*.ts`, ...domainsInApps],
+    files: [`libs/**/{${[...cores, ...domains].join(',')}}/src/**/*.ts`, ...domainsInComponents],
     ignores: ['**/*.test.ts'],
     rules: {
       'no-restricted-globals': [

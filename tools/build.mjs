@@ -11,15 +11,15 @@ for (const app of readdirSync(`${root}apps`)) {
   const main = `${root}apps/${app}/src/main.ts`;
   if (existsSync(main)) entryPoints[app] = main;
 }
-// The worker threads of the Raft log, the history and netlink; the supervisor of a local cluster and the relay for its traces; the relay that holds Docker's
+// The worker threads of the Raft log, the history and netlink; the supervisor of a local cluster and its proxy to the outside; the proxy that holds Docker's
 // plugin calls while the agent restarts; the DNS resolver, which outlives the agent too.
 entryPoints['raft-log-worker'] = `${root}libs/consensus/raft-sqlite/src/log-worker.ts`;
 entryPoints['history-worker'] = `${root}apps/registry/src/history/history-worker.ts`;
 entryPoints['netlink-worker'] = `${root}libs/host/netlink/src/netlink-worker.ts`;
 entryPoints['local-supervisor'] = `${root}libs/local-cluster/src/supervisor-main.ts`;
-entryPoints['plugin-relay'] = `${root}apps/host-agent/src/docker/plugin-relay-main.ts`;
-entryPoints['resolver'] = `${root}apps/host-agent/src/names/resolver-main.ts`;
-entryPoints['local-trace-relay'] = `${root}libs/local-cluster/src/trace-relay-main.ts`;
+entryPoints['plugin-proxy'] = `${root}libs/host/runtimes/src/docker/plugin-proxy-main.ts`;
+entryPoints['resolver'] = `${root}libs/host/resolver/src/resolver-main.ts`;
+entryPoints['local-outside-proxy'] = `${root}libs/local-cluster/src/outside-proxy-main.ts`;
 // Commands that need a clone. Releases leave them out, with all that they alone load.
 entryPoints['lab'] = `${root}lab/commands/src/index.ts`;
 

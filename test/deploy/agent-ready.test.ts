@@ -29,7 +29,7 @@ describeWherePossible(lacking, 'the agent', () => {
     const [notify, plugin] = [join(folder, 'notify'), join(folder, 'plugins/skein.sock')];
     const started: ChildProcess[] = [];
     const nobody = await refusingPort();
-    let relay = 0;
+    let proxy = 0;
     try {
       const systemd = spawn('perl', ['-e', listener, notify], {
         stdio: ['ignore', 'pipe', 'inherit'],
@@ -56,12 +56,12 @@ describeWherePossible(lacking, 'the agent', () => {
       });
       started.push(agent);
       const log = createInterface({ input: agent.stdout })[Symbol.asyncIterator]();
-      relay = await startedRelay(log);
+      proxy = await startedProxy(log);
       expect((await heard.next()).value).toBe('READY=1');
       expect(await call(plugin, 'NetworkDriver.GetCapabilities')).toContain('"Scope":"local"');
-      process.kill(relay, 'SIGKILL');
-      relay = await startedRelay(log);
-      expect(relay).toBeGreaterThan(0);
+      process.kill(proxy, 'SIGKILL');
+      proxy = await startedProxy(log);
+      expect(proxy).toBeGreaterThan(0);
     } finally {
       nobody.close();
       for (const child of started) {
@@ -70,19 +70,19 @@ describeWherePossible(lacking, 'the agent', () => {
         child.kill('SIGKILL');
         await ended;
       }
-      if (relay > 0) process.kill(relay, 'SIGKILL');
+      if (proxy > 0) process.kill(proxy, 'SIGKILL');
       rmSync(folder, { recursive: true, force: true });
     }
   }, 60_000);
 });
 
 /** Process id from the agent's log, or 0 if the agent has exited. */
-async function startedRelay(log: AsyncIterator<string>): Promise<number> {
+async function startedProxy(log: AsyncIterator<string>): Promise<number> {
   for (;;) {
     const { done, value } = await log.next();
     if (done === true) return 0;
-    const { relay } = JSON.parse(value) as { relay?: number };
-    if (relay !== undefined) return relay;
+    const { proxy } = JSON.parse(value) as { proxy?: number };
+    if (proxy !== undefined) return proxy;
   }
 }
 

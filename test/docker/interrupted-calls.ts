@@ -114,33 +114,33 @@ export class InterruptedCalls {
     const socket = join(this.#folder, 'plugin.sock');
     let done: Promise<T> | undefined;
     let previous: AnswerTap | undefined;
-    await this.#signalRelay('STOP');
-    // Ends the connections that the relay already has.
+    await this.#signalProxy('STOP');
+    // Ends the connections that the proxy already has.
     await this.#restartAgent();
     for (const method of methods) {
       const tap = await tapAnswers(socket, method);
       previous?.close();
       previous = tap;
-      await this.#signalRelay('CONT');
+      await this.#signalProxy('CONT');
       done ??= start();
       const dropped = eventually(() => tap.dropped() >= count, limitMs);
       // If the calls fail first, their error says why.
       await Promise.race([dropped, done.then(() => dropped)]);
-      await this.#signalRelay('STOP');
+      await this.#signalProxy('STOP');
       await Promise.all([this.#restartAgent(), meanwhile?.()]);
     }
     previous?.close();
-    await this.#signalRelay('CONT');
+    await this.#signalProxy('CONT');
     return done ?? start();
   }
 
-  /** The relay must not connect to a new agent before its socket is tapped. Engines in Swarm mode make calls at any time. */
-  async #signalRelay(signal: 'STOP' | 'CONT'): Promise<void> {
+  /** The proxy must not connect to a new agent before its socket is tapped. Engines in Swarm mode make calls at any time. */
+  async #signalProxy(signal: 'STOP' | 'CONT'): Promise<void> {
     const { control, record } = this.stack.cluster;
     const log = readFileSync(join(record.dataDir, 'logs', `agent-${this.host}.log`), 'utf8');
     // On a slow machine, the agent may have started more than one.
-    const pids = log.match(/(?<="relay":)\d+/g);
-    if (pids === null) throw new Error(`The agent of ${this.host} has started no relay`);
+    const pids = log.match(/(?<="proxy":)\d+/g);
+    if (pids === null) throw new Error(`The agent of ${this.host} has started no proxy`);
     const argv = ['sh', '-c', `kill -${signal} ${pids.join(' ')}`];
     await control.call('run', { netns: `host-${this.host}`, argv });
   }
@@ -161,7 +161,7 @@ export class InterruptedCalls {
 
 interface AnswerTap {
   dropped(): number;
-  /** Only now does the relay notice that the agent has ended. */
+  /** Only now does the proxy notice that the agent has ended. */
   close(): void;
 }
 
@@ -169,23 +169,23 @@ interface AnswerTap {
 async function tapAnswers(socket: string, method: string): Promise<AnswerTap> {
   const connections: Socket[] = [];
   const unanswered = new Set<Socket>();
-  const server = createServer((relay) => {
+  const server = createServer((proxy) => {
     const agent = createConnection(`${socket}.a`);
-    connections.push(relay, agent);
-    for (const each of [relay, agent]) each.on('error', () => undefined);
+    connections.push(proxy, agent);
+    for (const each of [proxy, agent]) each.on('error', () => undefined);
     let call = '';
-    relay.on('data', (chunk: Buffer) => {
+    proxy.on('data', (chunk: Buffer) => {
       call += String(chunk);
       agent.write(chunk);
     });
     agent.on('data', (chunk: Buffer) => {
       // Swarm also requests the gateway's address, for the first task on a host.
       if (call.startsWith(`POST /${method} `) && !call.includes('com.docker.network.gateway')) {
-        unanswered.add(relay);
+        unanswered.add(proxy);
         return;
       }
       call = '';
-      relay.write(chunk);
+      proxy.write(chunk);
     });
   });
   // A server deletes the path that it was given when it closes. By then, `socket` belongs to the next agent.

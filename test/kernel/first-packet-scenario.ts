@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { silentLogger } from '@skein/messaging';
 import type { OverlayShare } from '@skein/dataplane';
-import { AnnouncingKernel } from '../../apps/host-agent/src/announcements/announcing-kernel';
+import { AnnouncingKernel } from '../../apps/host-agent/src/overlay/announcing-kernel';
 import { ReconciledHost } from './reconciled-host';
 
 function sh(script: string): string {

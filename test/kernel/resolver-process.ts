@@ -1,3 +1,3 @@
 // The unchanged resolver program, bundled for the kernel tests.
 
-import '../../apps/host-agent/src/names/resolver-main';
+import '../../libs/host/resolver/src/resolver-main';

@@ -13,9 +13,9 @@ import packet from 'dns-packet';
 import { hostAgentConfigSchema } from '../../apps/host-agent/src/host-agent.config';
 import { inNamespace, loadLibc } from '@skein/netlink';
 import { eventually } from '@skein/waiting';
-import { bindSockets, clientSocket } from '../../apps/host-agent/src/names/bind-sockets';
-import { withLength } from '../../apps/host-agent/src/names/forwarder';
-import { NameFeed } from '../../apps/host-agent/src/names/name-feed';
+import { bindSockets, clientSocket } from '../../libs/host/resolver/src/bind-sockets';
+import { withLength } from '../../libs/host/resolver/src/forwarder';
+import { NameFeed } from '../../libs/host/resolver/src/name-feed';
 import { installResolver, resolverProgram } from './resolver-program';
 
 function sh(script: string): string {

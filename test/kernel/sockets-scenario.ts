@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readlinkSync } from 'node:fs';
-import { bindSockets, closeSockets } from '../../apps/host-agent/src/names/bind-sockets';
+import { bindSockets, closeSockets } from '../../libs/host/resolver/src/bind-sockets';
 
 function sh(script: string): string {
   return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();

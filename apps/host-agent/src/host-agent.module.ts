@@ -11,7 +11,7 @@ import { HostAgent } from './host-agent';
 import { AgentRuntimesController } from './runtimes.controller';
 import { ShareController } from './share.controller';
 import { AgentStatusController } from './status.controller';
-import { TunnelController } from './tunnel.controller';
+import { TunnelController } from './tunnel/tunnel.controller';
 
 @Module({
   controllers: [

@@ -3,8 +3,8 @@
 import { Controller, Inject } from '@nestjs/common';
 import { awaitNetworkContract, SkeinError, type ParsedRequestOf } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
+import { Runtimes } from '@skein/runtimes';
 import { Serve } from '@skein/service-boot';
-import { Runtimes } from './runtimes/runtimes';
 
 @Controller()
 export class AgentRuntimesController {

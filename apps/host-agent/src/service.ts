@@ -2,12 +2,12 @@
 
 import { service, tellSystemd } from '@skein/service-boot';
 import { systemTime } from '@skein/machine';
+import { NameFeed } from '@skein/resolver';
+import { Runtimes } from '@skein/runtimes';
 import { hostAgentConfigSchema } from './host-agent.config';
 import { HostAgentModule } from './host-agent.module';
 import { identify } from './identity/identify';
-import { NameFeed } from './names/name-feed';
-import { Runtimes } from './runtimes/runtimes';
-import { TunnelStart } from './tunnel-start';
+import { TunnelStart } from './tunnel/tunnel-start';
 import { UnsavedFiles } from './unsaved-files';
 
 export const hostAgent = service({

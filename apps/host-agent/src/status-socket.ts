@@ -5,9 +5,8 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { Programmer } from '@skein/agent';
 import type { LocalStatus, Reachability } from '@skein/contracts';
-import { statusSocketName } from '@skein/machine';
+import { listenAt, statusSocketName } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
-import { listenAt } from './docker/local-socket';
 
 export interface StatusSources {
   readonly hostId: string;

@@ -23,7 +23,7 @@ import {
   wireguardSupport,
   type UnderlayLink,
 } from '@skein/netlink';
-import { hasIpv6 } from './overlay-probes';
+import { hasIpv6 } from './overlay/overlay-probes';
 
 export interface UnderlayOptions {
   /** Address of this host's tunnel endpoint. */

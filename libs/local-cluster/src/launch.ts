@@ -18,7 +18,7 @@ import { findProgram, libraryPath, searchPath } from './programs';
 import * as records from './run-record';
 import { cgroupParentOf } from './service-list';
 import { collectorOf } from './tracing';
-import { relayCommand, traceRelaySocket } from './trace-relay';
+import { proxyCommand, traceProxySocket } from './outside-proxy';
 
 export interface LaunchOptions {
   readonly home: string;
@@ -119,8 +119,8 @@ function spawnSupervisor(
     ...(engines === true ? [cgroupJanitor(cgroupParentOf(layout))] : []),
     ...(tracing === undefined
       ? []
-      : [relayCommand(home, traceRelaySocket(dataDir), collectorOf(tracing))]),
-    ...outsideMembers(layout, dataDir).map((member) => relayCommand(home, member.socket, member)),
+      : [proxyCommand(home, traceProxySocket(dataDir), collectorOf(tracing))]),
+    ...outsideMembers(layout, dataDir).map((member) => proxyCommand(home, member.socket, member)),
   ].map((command) => new Watchdog(command));
   const find = (program: Parameters<typeof findProgram>[0]) => findProgram(program, home, path);
   const programs = {

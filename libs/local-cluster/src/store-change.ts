@@ -7,7 +7,7 @@ import { SkeinError } from '@skein/errors';
 import type { ServiceProcess } from './child-process';
 import { memberAddress } from './etcd';
 import { etcdProcess, ownEtcd, type LocalLayout } from './layout';
-import { relayTo } from './relay';
+import { proxyTo } from './proxy';
 import type { ProcessSpec } from './service-list';
 
 export interface StoreChangePorts {
@@ -95,8 +95,8 @@ export class StoreChange {
       if (this.#listening.has(socket)) continue;
       this.#listening.add(socket);
       rmSync(socket, { force: true });
-      const relay = relayTo(memberAddress(layout, id));
-      await new Promise<void>((resolve) => relay.listen(socket, resolve));
+      const proxy = proxyTo(memberAddress(layout, id));
+      await new Promise<void>((resolve) => proxy.listen(socket, resolve));
     }
     return members;
   }

@@ -31,11 +31,11 @@ import { memoryOf } from './memory';
 import { writeNatsFiles } from './nats-configuration';
 import { netnsOfContainer, Network } from './network';
 import { ensurePrivateFolder, writePrivateFile } from './private-files';
-import { relayTo } from './relay';
+import { proxyTo } from './proxy';
 import { cgroupParentOf, processList, registryDir, type ProcessSpec } from './service-list';
 import { StoreChange } from './store-change';
-import { traceRelayPort } from './tracing';
-import { traceRelaySocket } from './trace-relay';
+import { traceProxyPort } from './tracing';
+import { traceProxySocket } from './outside-proxy';
 
 export interface SupervisorConfig {
   readonly layout: LocalLayout;
@@ -186,10 +186,10 @@ export class Supervisor {
     const members = outsideMembers(layout, dataDir);
     await this.#network.addOutside(members);
     for (const { address, port, socket } of members) {
-      relayTo({ path: socket }).listen(port, address);
+      proxyTo({ path: socket }).listen(port, address);
     }
     if (layout.tracing !== undefined) {
-      relayTo({ path: traceRelaySocket(dataDir) }).listen(traceRelayPort, underlayAddress);
+      proxyTo({ path: traceProxySocket(dataDir) }).listen(traceProxyPort, underlayAddress);
     }
     mkdirSync(resolverDir, { recursive: true });
     await writeNatsFiles(layout, dataDir, natsPort);
@@ -204,9 +204,9 @@ export class Supervisor {
     await serveControl(join(dataDir, 'control.sock'), this.#handlers());
     await portOpen(natsPort);
     // The user reaches NATS through a socket that was bound outside of the namespaces.
-    relayTo({ port: natsPort, host: '127.0.0.1' }).listen({ fd: natsFd });
+    proxyTo({ port: natsPort, host: '127.0.0.1' }).listen({ fd: natsFd });
     if (layout.etcdPort !== undefined) {
-      relayTo(() => this.#etcdAddress()).listen({ fd: etcdFd });
+      proxyTo(() => this.#etcdAddress()).listen({ fd: etcdFd });
     }
     progress(`${layout.store === undefined ? 'managers, ' : ''}services and agents`);
     await Promise.all(first.map((process) => process.ready()));

@@ -13,7 +13,7 @@ export interface Collector {
 }
 
 /** The port at which the cluster's services reach the collector. Also the default port of collectors. */
-export const traceRelayPort = 4318;
+export const traceProxyPort = 4318;
 
 const own = 'OTEL_EXPORTER_OTLP_TRACES_ENDPOINT';
 const forAll = 'OTEL_EXPORTER_OTLP_ENDPOINT';
@@ -55,6 +55,6 @@ export function asSeenInside(settings: TracingSettings): TracingSettings {
   const name = settings[own] === undefined ? forAll : own;
   const { [own]: _own, [forAll]: _forAll, ...others } = settings;
   const { pathname } = new URL(settings[name] ?? '');
-  const inside = `http://${underlayAddress}:${traceRelayPort}${pathname === '/' ? '' : pathname}`;
+  const inside = `http://${underlayAddress}:${traceProxyPort}${pathname === '/' ? '' : pathname}`;
   return { ...others, [name]: inside };
 }

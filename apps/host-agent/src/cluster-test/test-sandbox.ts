@@ -6,10 +6,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { testPorts, type ProbeResult, type TestProbe } from '@skein/contracts';
 import { resolverAddress } from '@skein/names';
 import type { Libc } from '@skein/netlink';
+import { bindSocketsWith, closeSockets, resolverPort, type BoundSockets } from '@skein/resolver';
+import { runCheck } from '@skein/runtimes';
 import packet from 'dns-packet';
-import { runCheck } from '../checks/run-check';
-import { bindSocketsWith, closeSockets, type BoundSockets } from '../names/bind-sockets';
-import { resolverPort } from '../names/resolver';
 
 /** How long a probe is repeated before it fails. */
 const patienceMs = 6_000;

@@ -18,7 +18,7 @@ import { createSwim, seededRandom, swimConfig } from '@skein/swim';
 import type { Change } from '@skein/kernel';
 import type { OverlaySettings } from '@skein/dataplane';
 import { ShareController } from '../../../../apps/host-agent/src/share.controller';
-import { TunnelController } from '../../../../apps/host-agent/src/tunnel.controller';
+import { TunnelController } from '../../../../apps/host-agent/src/tunnel/tunnel.controller';
 import type { EventQueue } from '../event-queue';
 import { GossipMember, type GossipPacket } from '../gossip-member';
 import type { SimulatedNetwork } from '../network';

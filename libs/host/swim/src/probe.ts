@@ -20,7 +20,7 @@ interface RunningProbe {
 }
 
 /** A probe on behalf of another member. */
-interface Relay {
+interface ProbeRequest {
   readonly origin: string;
   readonly originSeq: number;
   nackAt: number | null;
@@ -28,7 +28,7 @@ interface Relay {
 }
 
 /** Simultaneous probes on behalf of others. Further requests are ignored. */
-const maxRelays = 1_024;
+const maxRequests = 1_024;
 
 export class FailureDetector {
   readonly #core: SwimCore;
@@ -36,7 +36,7 @@ export class FailureDetector {
   #running: RunningProbe | null = null;
   #nextAt = Infinity;
   #isHeld = false;
-  readonly #relays = new Map<number, Relay>();
+  readonly #requests = new Map<number, ProbeRequest>();
 
   constructor(core: SwimCore) {
     this.#core = core;
@@ -48,8 +48,8 @@ export class FailureDetector {
 
   get wakeAt(): number {
     let wakeAt = this.#isHeld ? Infinity : this.#probeWakeAt;
-    for (const relay of this.#relays.values()) {
-      wakeAt = Math.min(wakeAt, relay.nackAt ?? Infinity, relay.expiresAt);
+    for (const request of this.#requests.values()) {
+      wakeAt = Math.min(wakeAt, request.nackAt ?? Infinity, request.expiresAt);
     }
     return wakeAt;
   }
@@ -67,16 +67,16 @@ export class FailureDetector {
       if (probe.indirectAt !== null) probe.indirectAt += byMs;
       this.#nextAt = Math.max(this.#nextAt, probe.deadlineAt);
     }
-    for (const relay of this.#relays.values()) {
-      if (relay.nackAt !== null) relay.nackAt += byMs;
-      relay.expiresAt += byMs;
+    for (const request of this.#requests.values()) {
+      if (request.nackAt !== null) request.nackAt += byMs;
+      request.expiresAt += byMs;
     }
   }
 
   tick(isBlocked: boolean, reap: () => void): void {
     this.#isHeld &&= isBlocked;
     if (!this.#isHeld) this.#tickProbe(isBlocked, reap);
-    this.#tickRelays();
+    this.#tickRequests();
   }
 
   #tickProbe(isBlocked: boolean, reap: () => void): void {
@@ -176,10 +176,10 @@ export class FailureDetector {
 
   receivePingReq(request: PingReqMessage, from: string): void {
     const core = this.#core;
-    if (this.#relays.size >= maxRelays) return;
+    if (this.#requests.size >= maxRequests) return;
     const seq = this.#newSeq();
     const waitMs = core.config.probeTimeoutMs * indirectTimeoutRatio;
-    this.#relays.set(seq, {
+    this.#requests.set(seq, {
       origin: from,
       originSeq: request.seq,
       nackAt: core.config.nack ? core.now + waitMs : null,
@@ -191,10 +191,10 @@ export class FailureDetector {
 
   receiveAck(seq: number, from: string, via: 'datagram' | 'stream'): void {
     const core = this.#core;
-    const relay = this.#relays.get(seq);
-    if (relay !== undefined) {
-      this.#relays.delete(seq);
-      return sendPacket(core, relay.origin, [{ kind: 'ack', seq: relay.originSeq }]);
+    const request = this.#requests.get(seq);
+    if (request !== undefined) {
+      this.#requests.delete(seq);
+      return sendPacket(core, request.origin, [{ kind: 'ack', seq: request.originSeq }]);
     }
     const probe = this.#running;
     if (probe === null || probe.seq !== seq) return;
@@ -219,14 +219,14 @@ export class FailureDetector {
     if (this.#running?.seq === seq) this.#running.nacks.add(from);
   }
 
-  #tickRelays(): void {
+  #tickRequests(): void {
     const { now } = this.#core;
-    for (const [seq, relay] of this.#relays) {
-      if (relay.nackAt !== null && now >= relay.nackAt) {
-        relay.nackAt = null;
-        sendPacket(this.#core, relay.origin, [{ kind: 'nack', seq: relay.originSeq }]);
+    for (const [seq, request] of this.#requests) {
+      if (request.nackAt !== null && now >= request.nackAt) {
+        request.nackAt = null;
+        sendPacket(this.#core, request.origin, [{ kind: 'nack', seq: request.originSeq }]);
       }
-      if (now >= relay.expiresAt) this.#relays.delete(seq);
+      if (now >= request.expiresAt) this.#requests.delete(seq);
     }
   }
 

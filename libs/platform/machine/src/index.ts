@@ -1,8 +1,9 @@
-// The machine that a program runs on: its files, terminal and clock, SQLite, and the installed copy of Skein.
+// The machine that a program runs on: its files, terminal and clock, Unix sockets, SQLite, and the installed copy of Skein.
 
 export * from './built-file';
 export * from './files';
 export * from './installation';
+export * from './local-socket';
 export * from './sqlite';
 export * from './system-time';
 export * from './terminal';

@@ -1,0 +1,14 @@
+// The resolver process that answers containers' DNS queries and outlives the agent, and the agent's side of it.
+
+export {
+  bindSockets,
+  bindSocketsWith,
+  clientSocket,
+  closeSockets,
+  sendByDevice,
+  type BoundSockets,
+} from './bind-sockets';
+export { NameFeed } from './name-feed';
+export { NameserversFile } from './nameservers-file';
+export { resolverPort } from './resolver';
+export type { Sandbox } from './resolver-protocol';

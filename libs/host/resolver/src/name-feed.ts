@@ -1,0 +1,293 @@
+// Tells the resolver process which names and containers this host has. A new share is applied in two steps: names are withdrawn before
+// forwarding rows are deleted, and announced after rows are added. Until the first share, the process keeps the names that it has.
+
+import { join } from 'node:path';
+import type { Names, ServiceChange } from '@skein/agent';
+import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import { resolverSocket, type NamedService } from '@skein/names';
+import { atMost } from '@skein/basics';
+import { systemTime } from '@skein/machine';
+import { ResolverLink } from './resolver-link';
+import type { ResolverChange, Sandbox } from './resolver-protocol';
+
+/** How long the agent's start, or a call of Docker, waits for the process. Both go on without it. */
+const waitLimitMs = 2_000;
+
+/** The agent's settings that concern names. */
+export interface NameSettings {
+  readonly hostId: string;
+  readonly netnsDir: string;
+  readonly netnsPrefix: string;
+  readonly resolvConf: string;
+  readonly hostResolver: boolean;
+  readonly dockerSocket?: string;
+}
+
+interface Entry {
+  readonly netns: string;
+  network: ShareNetwork;
+  /** By id. Null until they are announced. */
+  endpoints: Map<string, ShareEndpoint> | null;
+  /** Those with addresses, by name. */
+  services: Map<string, ShareService>;
+  isOpen: boolean;
+}
+
+export class NameFeed implements Names {
+  readonly #config: NameSettings;
+  readonly #link: ResolverLink;
+  /** By namespace. */
+  readonly #entries = new Map<string, Entry>();
+  /** By key. Null until the Docker plugin has read its state. */
+  #sandboxes: ReadonlyMap<string, Sandbox> | null = null;
+  #live: ReadonlySet<string> = new Set();
+  #isAnnounced = false;
+
+  constructor(config: NameSettings, logger: Logger) {
+    const { netnsDir, netnsPrefix, resolvConf, hostResolver, dockerSocket } = config;
+    this.#config = config;
+    const socket = resolverSocket(netnsDir, netnsPrefix);
+    this.#link = new ResolverLink({
+      settings: { socket, resolvConf, hostResolver, dockerSocket },
+      state: () => this.#state(),
+      isStateWhole: () => this.#isAnnounced,
+      logger,
+    });
+  }
+
+  async start(): Promise<void> {
+    await atMost(systemTime, waitLimitMs, this.#link.connect());
+  }
+
+  stop(): void {
+    this.#link.stop();
+  }
+
+  withdraw(share: Share): void {
+    const networks = this.#namesOf(share);
+    const known = this.#entries.size;
+    for (const entry of this.#entries.values()) {
+      const next = networks.get(entry.netns)?.endpoints;
+      if (next === undefined) this.#entries.delete(entry.netns);
+      else this.#change(entry, [], idsWithout(entry.endpoints, next));
+    }
+    if (this.#isAnnounced && this.#entries.size === known) return;
+    this.#link.send({ kind: 'keepNetworks', kept: [...networks.keys()] });
+  }
+
+  prepare(share: Share): void {
+    for (const network of share.networks) this.#entryOf(network);
+  }
+
+  announce(share: Share): void {
+    this.#live = liveHosts(share, this.#config.hostId);
+    for (const { network, endpoints, services } of this.#namesOf(share).values()) {
+      const entry = this.#entryOf(network);
+      const known = entry.endpoints;
+      if (known === null) {
+        entry.endpoints = endpoints;
+        entry.services = services;
+        // First, or a query in between would get a backend's address, and its client might keep that.
+        this.#link.send(wholeServices(entry));
+        this.#link.send(wholeNames(entry.netns, endpoints));
+      } else {
+        // A changed item is another object.
+        const changed = [...services.values()].filter(
+          (each) => entry.services.get(each.name) !== each,
+        );
+        this.#changeServices(entry, changed, idsWithout(entry.services, services));
+        const put = [...endpoints.values()].filter((each) => known.get(each.id) !== each);
+        this.#change(entry, put, idsWithout(known, endpoints));
+      }
+    }
+    if (this.#isAnnounced) return;
+    this.#isAnnounced = true;
+    // The networks of an earlier agent are not built again, so nothing else would open them in a new process.
+    void this.openAll();
+    void this.#link.connect();
+  }
+
+  withdrawEndpoints(endpoints: readonly ShareEndpoint[]): void {
+    for (const [entry, own] of this.#byNetwork(endpoints)) {
+      const ids = own.map(({ id }) => id);
+      this.#change(entry, [], ids);
+    }
+  }
+
+  announceEndpoints(endpoints: readonly ShareEndpoint[]): void {
+    const live = endpoints.filter(({ host }) => this.#live.has(host));
+    for (const [entry, own] of this.#byNetwork(live)) this.#change(entry, own, []);
+  }
+
+  changeServices(changes: readonly ServiceChange[]): void {
+    const ids = new Set(changes.map(({ before, after }) => (after ?? before)?.networkId));
+    for (const entry of this.#entries.values()) {
+      if (!ids.has(entry.network.id)) continue;
+      const own = (service?: ShareService): ShareService[] =>
+        service?.networkId === entry.network.id && service.addresses.length > 0 ? [service] : [];
+      const gone = changes.flatMap(({ before, after }) =>
+        own(after).length > 0 ? [] : own(before),
+      );
+      const put = changes.flatMap(({ after }) => own(after));
+      this.#changeServices(
+        entry,
+        put,
+        gone.map(({ name }) => name),
+      );
+    }
+  }
+
+  open(netns: string): Promise<void> {
+    this.#setOpen(netns, true);
+    return this.#link.applied();
+  }
+
+  openAll(): Promise<void> {
+    for (const { netns, isOpen } of this.#entries.values()) if (!isOpen) this.#setOpen(netns, true);
+    return this.#link.applied();
+  }
+
+  release(netns: string): void {
+    this.#setOpen(netns, false);
+    void this.#link.applied();
+  }
+
+  /** Takes all Docker containers on Skein's networks. Resolves when those that exist get their answers from Skein. */
+  async serveSandboxes(sandboxes: readonly Sandbox[]): Promise<void> {
+    const known = this.#sandboxes;
+    const next = new Map(sandboxes.map((sandbox) => [sandbox.key, sandbox]));
+    this.#sandboxes = next;
+    if (known === null || idsWithout(known, next).length > 0) {
+      this.#link.send({ kind: 'keepSandboxes', kept: [...next.keys()] });
+    }
+    const changed = sandboxes.filter(
+      (sandbox) => JSON.stringify(sandbox) !== JSON.stringify(known?.get(sandbox.key)),
+    );
+    for (const sandbox of changed) {
+      this.#link.send({ kind: 'sandbox', sandbox, isJoining: known !== null });
+    }
+    if (changed.length > 0) await atMost(systemTime, waitLimitMs, this.#link.applied());
+  }
+
+  /** Names come before sockets, so that a new process never answers without them. */
+  #state(): ResolverChange[] {
+    const changes: ResolverChange[] = [];
+    if (this.#isAnnounced) changes.push({ kind: 'keepNetworks', kept: [...this.#entries.keys()] });
+    for (const entry of this.#entries.values()) {
+      const { netns, network, endpoints, isOpen } = entry;
+      changes.push(this.#networkChange(netns, network));
+      if (endpoints !== null) changes.push(wholeServices(entry), wholeNames(netns, endpoints));
+      if (isOpen) changes.push({ kind: 'sockets', netns, isOpen });
+    }
+    if (this.#sandboxes === null) return changes;
+    changes.push({ kind: 'keepSandboxes', kept: [...this.#sandboxes.keys()] });
+    for (const sandbox of this.#sandboxes.values()) {
+      changes.push({ kind: 'sandbox', sandbox, isJoining: false });
+    }
+    return changes;
+  }
+
+  #entryOf(network: ShareNetwork): Entry {
+    const netns = this.#netnsOf(network);
+    const known = this.#entries.get(netns);
+    if (known?.network === network) return known;
+    const entry = known ?? { netns, network, endpoints: null, services: new Map(), isOpen: false };
+    entry.network = network;
+    this.#entries.set(netns, entry);
+    this.#link.send(this.#networkChange(netns, network));
+    return entry;
+  }
+
+  #networkChange(netns: string, network: ShareNetwork): ResolverChange {
+    return { kind: 'network', netns, path: join(this.#config.netnsDir, netns), network };
+  }
+
+  #change({ netns, endpoints }: Entry, put: readonly ShareEndpoint[], removed: string[]): void {
+    if (endpoints === null || put.length + removed.length === 0) return;
+    for (const id of removed) endpoints.delete(id);
+    for (const endpoint of put) endpoints.set(endpoint.id, endpoint);
+    this.#link.send({ kind: 'names', netns, put, removed });
+  }
+
+  #changeServices({ netns, services }: Entry, put: ShareService[], removed: string[]): void {
+    if (put.length + removed.length === 0) return;
+    for (const name of removed) services.delete(name);
+    for (const service of put) services.set(service.name, service);
+    this.#link.send({ kind: 'services', netns, put: put.map(namedService), removed });
+  }
+
+  #setOpen(netns: string, isOpen: boolean): void {
+    const entry = this.#entries.get(netns);
+    if (entry === undefined) return;
+    entry.isOpen = isOpen;
+    this.#link.send({ kind: 'sockets', netns, isOpen });
+  }
+
+  *#byNetwork(endpoints: readonly ShareEndpoint[]): Generator<[Entry, ShareEndpoint[]]> {
+    const ids = new Set(endpoints.map(({ networkId }) => networkId));
+    for (const entry of ids.size === 0 ? [] : this.#entries.values()) {
+      const { id } = entry.network;
+      if (ids.has(id)) yield [entry, endpoints.filter(({ networkId }) => networkId === id)];
+    }
+  }
+
+  #netnsOf({ vni }: ShareNetwork): string {
+    return `${this.#config.netnsPrefix}${vni}`;
+  }
+
+  /** The networks by namespace, with their endpoints on live hosts by id, and their services with addresses by name. */
+  #namesOf(share: Share) {
+    const live = liveHosts(share, this.#config.hostId);
+    const networks = new Map(
+      share.networks.map((network) => [
+        network.id,
+        {
+          network,
+          endpoints: new Map<string, ShareEndpoint>(),
+          services: new Map<string, ShareService>(),
+        },
+      ]),
+    );
+    for (const endpoint of share.endpoints) {
+      if (!live.has(endpoint.host)) continue;
+      networks.get(endpoint.networkId)?.endpoints.set(endpoint.id, endpoint);
+    }
+    for (const service of share.services ?? []) {
+      if (service.addresses.length > 0)
+        networks.get(service.networkId)?.services.set(service.name, service);
+    }
+    return new Map([...networks.values()].map((each) => [this.#netnsOf(each.network), each]));
+  }
+}
+
+/** Always with this host. After a long stop of the agent it may still count as down, but its containers reach each other. */
+function liveHosts({ hosts }: Share, self: string): ReadonlySet<string> {
+  return new Set([self, ...hosts.filter((host) => host.live).map(({ id }) => id)]);
+}
+
+function wholeNames(netns: string, endpoints: ReadonlyMap<string, ShareEndpoint>): ResolverChange {
+  return { kind: 'names', netns, put: [...endpoints.values()], removed: 'others' };
+}
+
+function wholeServices({ netns, services }: Entry): ResolverChange {
+  return {
+    kind: 'services',
+    netns,
+    put: [...services.values()].map(namedService),
+    removed: 'others',
+  };
+}
+
+function namedService({ name, addresses, backends }: ShareService): NamedService {
+  const serving = backends.flatMap((each) => (each.state === 'serving' ? each.addresses : []));
+  return { name, addresses, serving };
+}
+
+/** The keys of `known` that `next` lacks. */
+function idsWithout(
+  known: ReadonlyMap<string, unknown> | null,
+  next: ReadonlyMap<string, unknown>,
+): string[] {
+  return [...(known?.keys() ?? [])].filter((id) => !next.has(id));
+}

@@ -1,0 +1,228 @@
+// Answers the calls of container runtimes that start a program for each container: CNI runtimes, and Podman with netavark. Each has
+// its own format; attaching and detaching is the same for all.
+
+import { asksForRetry, SkeinError, type EnrolledNetwork } from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import { systemTime } from '@skein/machine';
+import { interfacesOf } from '@skein/netlink';
+import { NameserversFile } from '@skein/resolver';
+import { passingCodes } from '../docker/failed-starts';
+import type { Declaration } from '../docker/plugin-core';
+import type { HostEndpoints, TimeLimit } from '../host-endpoints';
+import type { ClusterSide, RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
+import { CallFolder, type Answered, type FolderCall } from './call-folder';
+import { addressesIn, CniError, cniCodes, readCall, resultOf, type CniCall } from './cni-call';
+import { demandReady } from './cni-status';
+import {
+  ContainerInterfaces,
+  type ContainerInterfacesOptions,
+  type InterfaceSpec,
+} from './container-interfaces';
+import { LeftoverSweep } from './leftover-sweep';
+import { createdNetwork, declarationOfCall, readContainer, statusOf } from './netavark-call';
+import { PodmanNetworks } from './podman-networks';
+import { PodmanRestarts } from './podman-restarts';
+import { interfaceFault } from './sandbox-checks';
+
+export interface CniPluginOptions extends ContainerInterfacesOptions {
+  /** The folder through which the plugin's script calls. */
+  readonly path: string;
+  readonly stateDir: string;
+}
+
+/** Below the time that the plugin's script waits for STATUS and `create`. */
+const lookupMs = 8_000;
+/** Podman's calls have lower case names. */
+const netavarkCommands: ReadonlySet<string> = new Set(['create', 'setup', 'teardown']);
+
+/** Undefined if the agent has no folder for the calls. */
+export function openCniPlugin(
+  { hostId, cniDir: path, resolvConf, podmanSocket, stateDir }: RuntimeSettings,
+  endpoints: HostEndpoints,
+  logger: Logger,
+): CniPlugin | undefined {
+  if (path === undefined) return undefined;
+  const file = new NameserversFile(resolvConf);
+  const searchDomains = (): readonly string[] => file.searchDomains();
+  const plugin = new CniPlugin({
+    hostId,
+    path,
+    endpoints,
+    searchDomains,
+    podmanSocket,
+    stateDir,
+    logger,
+    time: systemTime,
+  });
+  plugin.start();
+  return plugin;
+}
+
+export class CniPlugin implements RuntimePlugin {
+  readonly #options: CniPluginOptions;
+  readonly #folder: CallFolder;
+  readonly #interfaces: ContainerInterfaces;
+  readonly #sweep: LeftoverSweep;
+  readonly #networks: PodmanNetworks;
+  readonly #restarts: PodmanRestarts;
+
+  constructor(options: CniPluginOptions) {
+    const { path, endpoints, logger, time } = options;
+    this.#options = options;
+    this.#interfaces = new ContainerInterfaces(options);
+    this.#sweep = new LeftoverSweep(options);
+    this.#networks = new PodmanNetworks(options);
+    const isClusterUp = (): boolean => endpoints.isConnected && endpoints.untilOutageMs > 0;
+    this.#restarts = new PodmanRestarts({ ...options, isClusterUp });
+    this.#folder = new CallFolder({
+      ...{ path, logger, time },
+      answer: (call) => this.#answer(call),
+    });
+  }
+
+  get enrolmentMark(): string | undefined {
+    return this.#networks.enrolmentMark;
+  }
+
+  start(): void {
+    this.#folder.start();
+  }
+
+  stop(): void {
+    this.#folder.stop();
+    this.#sweep.stop();
+    this.#networks.stop();
+    this.#restarts.stop();
+  }
+
+  connect(side: ClusterSide): void {
+    this.#sweep.start(side);
+    this.#networks.connect(side);
+  }
+
+  followEnrolment(): void {
+    this.#networks.followEnrolment();
+  }
+
+  sendAgain(): void {
+    this.#networks.sendAgain();
+  }
+
+  awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
+    return this.#networks.awaitNetwork(networkId, limit);
+  }
+
+  #answer(call: FolderCall): Promise<Answered> {
+    const command = call.text.slice(0, call.text.indexOf('\0'));
+    return netavarkCommands.has(command) ? this.#answerNetavark(call) : this.#answerCni(call);
+  }
+
+  async #answerCni(asked: FolderCall): Promise<Answered> {
+    let version = '1.0.0';
+    try {
+      const call = readCall(asked.text);
+      ({ version } = call);
+      if (call.command === 'ADD') return await this.#attach(call, asked, resultOf);
+      await this.#executeCni(call, asked);
+      return { exitCode: 0 };
+    } catch (thrown) {
+      const { code, message, details } = cniErrorOf(thrown);
+      this.#refused(asked, message);
+      return { exitCode: 1, body: { cniVersion: version, code, msg: message, details } };
+    }
+  }
+
+  async #executeCni(call: CniCall, { isRunning }: FolderCall): Promise<void> {
+    switch (call.command) {
+      case 'ADD':
+        return;
+      case 'DEL':
+        return this.#interfaces.detach(call);
+      case 'CHECK':
+        return this.#check(call);
+      case 'GC': {
+        const { configName, valid } = call;
+        if (valid === undefined) return;
+        const kept = valid.map(({ containerID: containerId, ifname }) => ({
+          ...{ configName, containerId, ifname },
+        }));
+        return this.#interfaces.keepOnly(configName, kept, isRunning);
+      }
+      case 'STATUS':
+        return demandReady(call, this.#options.endpoints, this.#lookupLimit());
+    }
+  }
+
+  async #check(call: CniCall): Promise<void> {
+    const [endpoint] = await this.#interfaces.endpointsOf(call);
+    if (endpoint === undefined) {
+      throw new CniError(cniCodes.refused, `${call.ifname} is not attached to ${call.network}`);
+    }
+    const expected = { ...endpoint, addresses: [...addressesIn(call), ...endpoint.addresses] };
+    const fault = interfaceFault(call, expected, await interfacesOf(call.netns));
+    if (fault !== null) throw new CniError(cniCodes.refused, fault);
+  }
+
+  #lookupLimit(): TimeLimit {
+    const { time } = this.#options;
+    const endMs = time.monotonicMs() + lookupMs;
+    return { remainingMs: () => endMs - time.monotonicMs() };
+  }
+
+  async #answerNetavark(asked: FolderCall): Promise<Answered> {
+    const [command, , netns = '', , , ...rest] = asked.text.split('\0');
+    const text = rest.join('\0');
+    try {
+      if (command === 'create') {
+        const find = (name: string): Promise<EnrolledNetwork> =>
+          this.#options.endpoints.findNetwork(name, this.#lookupLimit());
+        return { exitCode: 0, body: await createdNetwork(text, find) };
+      }
+      const container = readContainer(text, netns, command === 'setup');
+      if (command === 'setup')
+        return await this.#attach(container, asked, statusOf, declarationOfCall(text));
+      await this.#interfaces.detach(container);
+      return { exitCode: 0 };
+    } catch (thrown) {
+      const { code, message } = SkeinError.from(thrown);
+      this.#refused(asked, message);
+      return { exitCode: 1, body: { error: `${code}: ${message}` } };
+    }
+  }
+
+  async #attach<Spec extends InterfaceSpec>(
+    spec: Spec,
+    { id, isAwaited }: FolderCall,
+    describe: (spec: Spec, attached: Parameters<typeof resultOf>[1]) => object,
+    declaration?: Declaration,
+  ): Promise<Answered> {
+    const startLater = (): void => void this.#restarts.failed(spec.containerId);
+    try {
+      if (declaration !== undefined && isAwaited())
+        await this.#networks.declare(declaration, {
+          remainingMs: () => (isAwaited() ? lookupMs : 0),
+        });
+      const attached = await this.#interfaces.attach(spec, id, isAwaited);
+      if (attached === undefined) {
+        startLater();
+        return { exitCode: 0 };
+      }
+      // A runtime that has given up may not detach the container.
+      const onUnread = () => this.#interfaces.detach(spec, id).then(startLater);
+      return { exitCode: 0, body: describe(spec, attached), onUnread };
+    } catch (thrown) {
+      if (passingCodes.has(SkeinError.from(thrown).code)) startLater();
+      throw thrown;
+    }
+  }
+
+  #refused({ id }: FolderCall, fault: string): void {
+    this.#options.logger.warn({ call: id, fault }, 'refused a call of a container runtime');
+  }
+}
+
+function cniErrorOf(thrown: unknown): CniError {
+  if (thrown instanceof CniError) return thrown;
+  const { code, message } = SkeinError.from(thrown);
+  return new CniError(asksForRetry({ code }) ? cniCodes.tryAgain : cniCodes.refused, message, code);
+}

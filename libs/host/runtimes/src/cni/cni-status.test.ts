@@ -1,0 +1,38 @@
+import { expect, it } from '@jest/globals';
+import { SkeinError, type ErrorCode } from '@skein/contracts';
+import { silentLogger } from '@skein/messaging';
+import { systemTime } from '@skein/machine';
+import { HostEndpoints } from '../host-endpoints';
+import type { ClusterSide } from '../runtime-plugin';
+import { readCall, type CniError } from './cni-call';
+import { demandReady } from './cni-status';
+
+/** The code of STATUS if the registry answers with this error. Without one, the agent has not reached the cluster. */
+function status(error: ErrorCode | undefined, config: object = { type: 'skein' }): Promise<number> {
+  const endpoints = new HostEndpoints({ hostId: 'h1', time: systemTime, logger: silentLogger });
+  if (error !== undefined) {
+    const request = (): Promise<never> => Promise.reject(new SkeinError(error, 'Refused'));
+    endpoints.connect({ messenger: { request } } as unknown as ClusterSide);
+  }
+  const text = ['STATUS', '', '', '', '', JSON.stringify({ name: 'web', ...config })].join('\0');
+  return demandReady(readCall(text), endpoints, { remainingMs: () => 300 }).then(
+    () => 0,
+    ({ code }: CniError) => code,
+  );
+}
+
+it.each([
+  [undefined, 50],
+  ['network_not_found', 50],
+  ['host_not_enrolled', 50],
+  ['unavailable', 51],
+  ['host_not_found', 51],
+  // An older registry does not know the question.
+  ['invalid_request', 0],
+] as const)('answers %s with code %i', async (error, code) => {
+  expect(await status(error)).toBe(code);
+});
+
+it('looks up no network for a configuration that is not for the plugin', async () => {
+  expect(await status('network_not_found', {})).toBe(0);
+});

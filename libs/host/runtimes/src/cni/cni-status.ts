@@ -1,0 +1,35 @@
+// CNI's STATUS: whether this host can attach containers to a network. A runtime takes the host out of service while it fails, so a
+// restart of the registry must not fail it.
+
+import { SkeinError } from '@skein/contracts';
+import type { HostEndpoints, TimeLimit } from '../host-endpoints';
+import { CniError, cniCodes, type CniCall } from './cni-call';
+
+/** These concern only new containers. After any other error, running ones may miss changes on other hosts. */
+const networkErrors: ReadonlySet<string> = new Set([
+  'network_not_found',
+  'network_not_attachable',
+  'host_not_enrolled',
+]);
+
+export async function demandReady(
+  { network, isForPlugin }: CniCall,
+  endpoints: Pick<HostEndpoints, 'isConnected' | 'findNetwork'>,
+  limit: TimeLimit,
+): Promise<void> {
+  if (!endpoints.isConnected) {
+    throw new CniError(cniCodes.notReady, 'The agent has not reached its cluster');
+  }
+  if (!isForPlugin) return;
+  try {
+    await endpoints.findNetwork(network, limit);
+  } catch (thrown) {
+    const { code, message } = SkeinError.from(thrown);
+    if (code === 'version_unsupported') return;
+    throw new CniError(
+      networkErrors.has(code) ? cniCodes.notReady : cniCodes.cutOff,
+      message,
+      code,
+    );
+  }
+}

@@ -1,0 +1,340 @@
+// Interfaces of this host's containers: the endpoints, and their names, for runtimes that start the plugin's script. An
+// endpoint's id says which container it belongs to, so the host's share is all the state that is needed.
+
+import { createHash } from 'node:crypto';
+import {
+  describeOwnContract,
+  newEndpointNameSchema,
+  SkeinError,
+  type ContainerReference,
+  type ShareEndpoint,
+} from '@skein/contracts';
+import { address, cidr, contains } from '@skein/ip';
+import type { Logger } from '@skein/messaging';
+import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
+import { hasPolicy } from '@skein/share';
+import type { Time } from '@skein/basics';
+import { endpointNames } from '../docker/plugin-core';
+import { skeinLabels } from '../container-labels';
+import {
+  noLimit,
+  type AttachRequest,
+  type CommittedEndpoint,
+  type HostEndpoints,
+  type TimeLimit,
+} from '../host-endpoints';
+import { portLabels, type PublishedPort } from '../services/published-ports';
+import { podmanLabels } from './podman-events';
+import { hasInterface } from './sandbox-checks';
+import { reportWayOut } from './way-out';
+
+/** An interface of a container, as its runtime names it. */
+export interface InterfaceKey {
+  /** Name of the runtime's configuration or network. */
+  readonly configName: string;
+  readonly containerId: string;
+  readonly ifname: string;
+}
+
+export interface InterfaceSpec extends InterfaceKey {
+  readonly runtime: ContainerReference['runtime'];
+  /** Path of the container's network namespace. */
+  readonly netns: string;
+  /** Name or id of the Skein network. */
+  readonly network: string;
+  readonly name: string | undefined;
+  readonly aliases: readonly string[];
+  readonly addresses: readonly string[];
+  readonly mac: string | undefined;
+  readonly ports: readonly PublishedPort[];
+  /** Podman passes none: `PodmanReporter` sends them. */
+  readonly labels?: Readonly<Record<string, string>>;
+}
+
+export interface AttachedInterface {
+  /** With prefix lengths. */
+  readonly addresses: readonly string[];
+  /** The gateway of each address's subnet. */
+  readonly gateways: readonly (string | undefined)[];
+  /** The gateways of its default routes. */
+  readonly defaultGateways: readonly string[];
+  readonly mac: string;
+  readonly mtu: number;
+  readonly dns: { readonly nameservers: readonly string[]; readonly search: readonly string[] };
+}
+
+export interface ContainerInterfacesOptions {
+  readonly hostId: string;
+  readonly endpoints: HostEndpoints;
+  /** Of the host. */
+  readonly searchDomains?: () => readonly string[];
+  readonly podmanSocket?: string | undefined;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+/** Below the time that the plugin's script waits for an attach. */
+const callLimitMs = 50_000;
+/** How long the registry waits until the hosts of the network have programmed a change. */
+const programWaitMs = 5_000;
+const maxAliases = 16;
+
+export class ContainerInterfaces {
+  readonly #options: ContainerInterfacesOptions;
+  /** The last call for each interface, by the start of the endpoint's id. The next call for the interface waits for it. */
+  readonly #lastCalls = new Map<string, Promise<unknown>>();
+
+  constructor(options: ContainerInterfacesOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Repeating it with the same `callId` returns the same interface. Undefined if `isWanted` says that the caller has ended. Then nothing
+   * stays attached.
+   */
+  attach(
+    spec: InterfaceSpec,
+    callId: string,
+    isWanted: () => boolean,
+  ): Promise<AttachedInterface | undefined> {
+    return this.#inOrder(spec, () => this.#attach(spec, idOf(spec, callId), isWanted));
+  }
+
+  /**
+   * Detaches the interface, or only what the call `callId` has attached. Also succeeds if nothing is attached any more. Waits for a cluster
+   * that does not answer, since the caller may not try again.
+   */
+  detach(key: InterfaceKey, callId = ''): Promise<void> {
+    return this.#inOrder(key, async () => {
+      for (const { id, networkId } of await this.endpointsOf(key)) {
+        if (id.startsWith(idOf(key, callId))) await this.#detach(id, networkId, noLimit);
+      }
+    });
+  }
+
+  #inOrder<T>(key: InterfaceKey, call: () => Promise<T>): Promise<T> {
+    const prefix = idPrefixes(key).ofInterface;
+    const earlier = this.#lastCalls.get(prefix) ?? Promise.resolve();
+    const result = earlier.then(call, call);
+    const forget = (): void => {
+      if (this.#lastCalls.get(prefix) === result) this.#lastCalls.delete(prefix);
+    };
+    this.#lastCalls.set(prefix, result);
+    result.then(forget, forget);
+    return result;
+  }
+
+  endpointsOf(key: InterfaceKey): Promise<ShareEndpoint[]> {
+    return this.#options.endpoints.list(idPrefixes(key).ofInterface);
+  }
+
+  /** Detaches all other interfaces of the configuration. The list is valid only while `isCurrent`: afterwards, the runtime starts containers again. */
+  async keepOnly(
+    configName: string,
+    kept: readonly InterfaceKey[],
+    isCurrent: () => boolean,
+  ): Promise<void> {
+    const prefixes = new Set(kept.map((key) => idPrefixes(key).ofInterface));
+    const { ofConfig } = idPrefixes({ configName, containerId: '', ifname: '' });
+    const attached = await this.#options.endpoints.list(ofConfig);
+    if (!isCurrent()) return;
+    for (const { id, networkId } of attached) {
+      const prefix = id.slice(0, id.lastIndexOf('-') + 1);
+      if (!prefixes.has(prefix) && !this.#lastCalls.has(prefix)) await this.#detach(id, networkId);
+    }
+  }
+
+  async #attach(
+    spec: InterfaceSpec,
+    endpointId: string,
+    isWanted: () => boolean,
+  ): Promise<AttachedInterface | undefined> {
+    const { runtime, containerId, netns, ifname, network, mac, addresses } = spec;
+    /** After a refusal the id cannot be used again, so the attempt without names has another one. */
+    const ids = { named: endpointId, unnamed: `${endpointId}u` };
+    const detachOwn = async (): Promise<void> => {
+      for (const id of Object.values(ids)) await this.#detach(id, network, noLimit);
+    };
+    if (!isWanted()) {
+      // An earlier run of the agent may have begun the call.
+      await detachOwn();
+      return undefined;
+    }
+    const known = await this.endpointsOf(spec);
+    const others = known.filter(({ id }) => !Object.values(ids).includes(id));
+    if (others.some(({ sandbox }) => sandbox?.netns === netns)) {
+      throw new SkeinError(
+        'endpoint_attached',
+        `${ifname} is attached already and must be detached first`,
+      );
+    }
+    for (const { id, networkId } of others) await this.#detach(id, networkId);
+    // A repeated call finds its own interface.
+    if (others.length === known.length && (await hasInterface(netns, ifname))) {
+      const message = `${netns} already has an interface ${ifname}: choose another name`;
+      throw new SkeinError('invalid_request', message, { field: 'interface' });
+    }
+    const { ofInterface } = idPrefixes(spec);
+    const former = this.#options.endpoints.former
+      .list()
+      .find(({ id }) => id.startsWith(ofInterface));
+    const preferred = former === undefined ? {} : { preferredAddresses: [...former.addresses] };
+    const request = {
+      network,
+      waitMs: programWaitMs,
+      container: { runtime, id: containerId },
+      sandbox: { netns, interface: ifname },
+      labels: { ...skeinLabels(spec.labels ?? {}), ...portLabels(spec.ports) },
+      ...(addresses.length === 0 ? preferred : { addresses: [...addresses] }),
+      ...(mac === undefined ? {} : { mac: mac.toLowerCase() }),
+    };
+    const ask = (more: { endpointId: string; name?: string; aliases?: string[] }) =>
+      this.#plug({ ...request, name: defaultName(more.endpointId), ...more }, isWanted);
+    try {
+      const isUnnamed = known.some(({ id }) => id === ids.unnamed);
+      const endpoint = await (isUnnamed
+        ? ask({ endpointId: ids.unnamed })
+        : ask({ endpointId: ids.named, ...usableNames(spec) }).catch((thrown: unknown) => {
+            if (SkeinError.from(thrown).code !== 'endpoint_name_taken') throw thrown;
+            return ask({ endpointId: ids.unnamed });
+          }));
+      if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed, isWanted);
+      await this.#introduce(endpoint, containerId, request.labels, isWanted);
+      await reportWayOut(this.#options, endpoint, spec, this.#withinLimit(isWanted));
+      return this.#describe(endpoint, runtime);
+    } catch (thrown) {
+      await detachOwn().catch(() => undefined);
+      if (!isWanted()) return undefined;
+      throw forRuntime(thrown);
+    }
+  }
+
+  async #introduce(
+    endpoint: CommittedEndpoint,
+    containerId: string,
+    given: Readonly<Record<string, string>>,
+    isWanted: () => boolean,
+  ): Promise<void> {
+    const { endpoints, podmanSocket } = this.#options;
+    if (podmanSocket === undefined || !hasPolicy(endpoints.network(endpoint.networkId) ?? {}))
+      return;
+    const find = async () => {
+      const labels = await podmanLabels(podmanSocket, containerId);
+      const { names } = endpointNames({ name: '', aliases: [], labels: labels ?? {} });
+      return labels && { service: names.service, labels: { ...names.labels, ...given } };
+    };
+    await endpoints.introduce(endpoint, find, this.#withinLimit(isWanted));
+  }
+
+  /** An attach is refused if another endpoint has one of its names. A description shares them with that endpoint. */
+  async #shareNames(
+    spec: InterfaceSpec,
+    endpointId: string,
+    isWanted: () => boolean,
+  ): Promise<void> {
+    const { hostId: host, endpoints, logger } = this.#options;
+    const request = { host, network: spec.network, endpointId, ...usableNames(spec) };
+    const { taken } = await endpoints.ask(
+      ({ messenger }, timeoutMs) => messenger.request(describeOwnContract, request, { timeoutMs }),
+      this.#withinLimit(isWanted),
+    );
+    if (!taken.some(({ name }) => name === request.name)) return;
+    const facts = { container: spec.containerId, taken };
+    logger.warn(facts, 'another endpoint has the name of a container too');
+  }
+
+  #describe(
+    { networkId, addresses, mac }: CommittedEndpoint,
+    runtime: InterfaceSpec['runtime'],
+  ): AttachedInterface {
+    const network = this.#options.endpoints.network(networkId);
+    const subnets = network?.subnets ?? [];
+    const gateways = addresses.map((prefixed) => {
+      const own = address(prefixed.slice(0, prefixed.indexOf('/')));
+      return subnets.find((subnet) => contains(cidr(subnet.cidr), own))?.gateway;
+    });
+    const own = gateways.filter((each) => each !== undefined);
+    const gateway = own.find((each) => !each.includes(':')) ?? own[0] ?? resolverAddress;
+    // With netavark, Podman leaves out the host's search domains if a network has one.
+    const ofHost = runtime === 'podman' ? (this.#options.searchDomains?.() ?? []) : [];
+    const dns = { nameservers: nameserversFor(gateway), search: [searchDomain, ...ofHost] };
+    const defaultGateways = network?.outbound === true && !network.internal ? own : [];
+    return { addresses, gateways, defaultGateways, mac, mtu: network?.mtu ?? 0, dns };
+  }
+
+  async #plug(request: AttachRequest, isWanted: () => boolean): Promise<CommittedEndpoint> {
+    const { endpoints } = this.#options;
+    const limit = this.#withinLimit(isWanted);
+    const endpoint = await endpoints.attach(request, limit);
+    await endpoints.waitUntilPlugged(request, limit);
+    return endpoint;
+  }
+
+  #detach(
+    endpointId: string,
+    network: string,
+    limit: TimeLimit = this.#withinLimit(() => true),
+  ): Promise<void> {
+    return this.#options.endpoints.detach({ endpointId, network, waitMs: programWaitMs }, limit);
+  }
+
+  #withinLimit(isWanted: () => boolean): TimeLimit {
+    const { time } = this.#options;
+    const endMs = time.monotonicMs() + callLimitMs;
+    return { remainingMs: () => (isWanted() ? endMs - time.monotonicMs() : 0) };
+  }
+}
+
+/** The registry's default is made from the start of the id, which is the same for all containers of a configuration. */
+function defaultName(endpointId: string): string {
+  return `ep-${digest(endpointId, 12)}`;
+}
+
+/** Runtimes allow names that cannot be resolved. */
+function usableNames({ name, aliases }: InterfaceSpec): { name?: string; aliases: string[] } {
+  const usable = (text: string): string[] => {
+    const { data } = newEndpointNameSchema.safeParse(text);
+    return data === undefined ? [] : [data];
+  };
+  const [own] = name === undefined ? [] : usable(name);
+  const others = new Set(aliases.flatMap(usable).filter((alias) => alias !== own));
+  return {
+    ...(own === undefined ? {} : { name: own }),
+    aliases: [...others].slice(0, maxAliases),
+  };
+}
+
+/** Registries of release 0.1.0 attach only endpoints of Docker. */
+function forRuntime(thrown: unknown): unknown {
+  const { code, field } = SkeinError.from(thrown);
+  if (code !== 'invalid_request' || field !== 'engine') return thrown;
+  const message = 'The registry is too old for containers of this runtime: upgrade the managers';
+  return new SkeinError('version_unsupported', message, { cause: thrown });
+}
+
+export const idStart = 'cni-';
+
+/** Ids of a configuration's endpoints begin with `ofConfig`, those of one interface of one container with `ofInterface`. */
+export function idPrefixes({ configName, containerId, ifname }: InterfaceKey): {
+  readonly ofConfig: string;
+  readonly ofInterface: string;
+} {
+  const ofConfig = `${idStart}${digest(configName, 8)}-`;
+  return { ofConfig, ofInterface: `${ofConfig}${interfaceDigest(containerId, ifname)}-` };
+}
+
+export function interfaceDigest(containerId: string, ifname: string): string {
+  return digest(`${containerId}/${ifname}`, 20);
+}
+
+export function interfaceDigestIn(endpointId: string): string {
+  return endpointId.split('-')[2] ?? '';
+}
+
+function idOf(key: InterfaceKey, callId: string): string {
+  return `${idPrefixes(key).ofInterface}${callId.replace(/\W/g, '')}`;
+}
+
+function digest(text: string, length: number): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, length);
+}

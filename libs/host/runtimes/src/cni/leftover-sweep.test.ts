@@ -1,0 +1,71 @@
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { silentLogger } from '@skein/messaging';
+import { systemTime } from '@skein/machine';
+import type { Time } from '@skein/basics';
+import { HostEndpoints } from '../host-endpoints';
+import type { ClusterSide } from '../runtime-plugin';
+import { LeftoverSweep } from './leftover-sweep';
+
+let committed: object[];
+let lost: string[];
+let detached: string[];
+let timers: (() => void)[];
+let now: number;
+let sweep: LeftoverSweep;
+
+beforeEach(() => {
+  [committed, lost, detached, timers, now] = [[], [], [], [], 0];
+  const time: Time = {
+    ...systemTime,
+    monotonicMs: () => now,
+    after: (_ms, run) => (timers.push(run), () => undefined),
+  };
+  const request = async (_: unknown, { endpointId }: { endpointId: string }): Promise<void> =>
+    void detached.push(endpointId);
+  const side = {
+    messenger: { request },
+    share: () => ({ endpoints: committed }),
+    isShareKnown: () => true,
+    committed: () => undefined,
+    faults: () => lost.map((endpointId) => ({ endpointId, code: 'sandbox_not_found' })),
+  } as unknown as ClusterSide;
+  const endpoints = new HostEndpoints({ hostId: 'h1', time, logger: silentLogger });
+  endpoints.connect(side);
+  sweep = new LeftoverSweep({ endpoints, time, logger: silentLogger });
+  sweep.start(side);
+});
+afterEach(() => sweep.stop());
+
+function endpoint(id: string, netns = '/run/netns/a'): object {
+  return { id, host: 'h1', networkId: 'n1', sandbox: { netns } };
+}
+
+async function sweepAt(ms: number): Promise<void> {
+  now = ms;
+  timers.pop()?.();
+  await new Promise((resolve) => setImmediate(resolve));
+}
+
+it('detaches an endpoint a minute after its network namespace is gone, and no other', async () => {
+  committed = ['cni-a-b-1', 'cni-a-c-1', 'other'].map((id) => endpoint(id));
+  committed.push({ ...endpoint('cni-a-b-2'), host: 'h2' });
+  lost = ['cni-a-b-1', 'cni-a-b-2', 'other'];
+  await sweepAt(10_000);
+  lost = [];
+  await sweepAt(50_000);
+  lost = ['cni-a-b-1', 'cni-a-b-2', 'other'];
+  await sweepAt(60_000);
+  await sweepAt(110_000);
+  expect(detached).toEqual([]);
+  await sweepAt(120_000);
+  expect(detached).toEqual(['cni-a-b-1']);
+});
+
+it('detaches the endpoint of an ended process before the kernel has removed its interface', async () => {
+  committed = [
+    endpoint('cni-ended', '/proc/99999999/ns/net'),
+    endpoint('cni-running', `/proc/${process.pid}/ns/net`),
+  ];
+  await sweepAt(2_000);
+  expect(detached).toEqual(['cni-ended']);
+});

@@ -1,0 +1,62 @@
+// Detaches the endpoints of containers that have ended without a call of their runtime.
+
+import { existsSync } from 'node:fs';
+import type { Logger } from '@skein/messaging';
+import { every, type Time } from '@skein/basics';
+import type { HostEndpoints } from '../host-endpoints';
+import type { ClusterSide } from '../runtime-plugin';
+import { idStart } from './container-interfaces';
+
+export interface LeftoverSweepOptions {
+  readonly endpoints: HostEndpoints;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+/** How long an endpoint stays after its network namespace is gone. */
+const leftoverMs = 60_000;
+const sweepMs = 2_000;
+
+export class LeftoverSweep {
+  /** When each endpoint was first seen without its network namespace. */
+  readonly #lostSince = new Map<string, number>();
+  #cancel: (() => void) | undefined;
+
+  constructor(private readonly options: LeftoverSweepOptions) {}
+
+  start(cluster: ClusterSide): void {
+    this.#cancel = every(this.options.time, sweepMs, () => void this.#sweep(cluster));
+  }
+
+  stop(): void {
+    this.#cancel?.();
+  }
+
+  async #sweep(cluster: ClusterSide): Promise<void> {
+    const { endpoints, time, logger } = this.options;
+    if (!cluster.isShareKnown()) return;
+    const now = time.monotonicMs();
+    const lost = new Set(
+      cluster
+        .faults()
+        .flatMap(({ code, endpointId = [] }) => (code === 'sandbox_not_found' ? endpointId : [])),
+    );
+    for (const id of this.#lostSince.keys()) if (!lost.has(id)) this.#lostSince.delete(id);
+    for (const id of lost) if (!this.#lostSince.has(id)) this.#lostSince.set(id, now);
+    for (const { id, networkId, sandbox } of await endpoints.list(idStart)) {
+      const lostForMs = now - (this.#lostSince.get(id) ?? now);
+      if (lostForMs < leftoverMs && !isOfEndedProcess(sandbox?.netns ?? '')) continue;
+      logger.info({ endpoint: id }, 'detaching an endpoint whose container is gone');
+      await endpoints.tryDetach(id, networkId);
+    }
+  }
+}
+
+/**
+ * `ctr` names a namespace by its process. It never returns, and a new process with the same id must not get the interface. The check for
+ * drift may notice much later, since a namespace can outlive its processes.
+ */
+function isOfEndedProcess(netns: string): boolean {
+  const [folder] = /^\/proc\/\d+\//.exec(netns) ?? [];
+  return folder !== undefined && !existsSync(folder);
+}

@@ -1,0 +1,227 @@
+// A call of Podman 5 and later to its network plugin
+// (https://github.com/containers/netavark/blob/main/plugin-API.md).
+
+import { dockerNetworkLabel, SkeinError, type EnrolledNetwork } from '@skein/contracts';
+import * as z from 'zod';
+import { declarationOf, networkNameOf, readOptions, type Declaration } from '../docker/plugin-core';
+import type { PublishedPort } from '../services/published-ports';
+import type { AttachedInterface, InterfaceSpec } from './container-interfaces';
+
+const networkSchema = z.looseObject({
+  name: z.string(),
+  options: z.record(z.string(), z.string()).nullish(),
+  ipam_options: z.record(z.string(), z.string()).nullish(),
+  internal: z.boolean().nullish(),
+  ipv6_enabled: z.boolean().nullish(),
+  subnets: z
+    .array(
+      z.looseObject({
+        subnet: z.string(),
+        gateway: z.string().nullish(),
+        lease_range: z.looseObject({}).nullish(),
+      }),
+    )
+    .nullish(),
+});
+type Network = z.output<typeof networkSchema>;
+
+/** Marks a network whose first container creates the Skein network. An option, since netavark 1 passes no labels with a container. */
+const declaresOption = 'io.skein.declares';
+const composeLabel = 'com.docker.compose.project';
+
+/** The options of `podman network create`. Programs in Go write addresses in their canonical form, as Skein does. */
+const newNetworkSchema = networkSchema.extend({
+  network_interface: z.string().nullish(),
+  network_dns_servers: z.array(z.string()).nullish(),
+  routes: z.array(z.unknown()).nullish(),
+  labels: z.record(z.string(), z.string()).nullish(),
+});
+type NewNetwork = z.output<typeof newNetworkSchema>;
+
+export const portsSchema = z.object({
+  host_ip: z.string().optional(),
+  host_port: z.int(),
+  container_port: z.int(),
+  /** One or several, with commas. */
+  protocol: z.string(),
+  /** The number of consecutive ports. */
+  range: z.int().max(65_535).default(1),
+});
+
+const containerSchema = z.looseObject({
+  container_id: z.string(),
+  container_name: z.string(),
+  port_mappings: z.array(portsSchema).nullish(),
+  network: networkSchema,
+  network_options: z.looseObject({
+    aliases: z.array(z.string()).nullish(),
+    interface_name: z.string(),
+    options: z.record(z.string(), z.string()).nullish(),
+    static_ips: z.array(z.string()).nullish(),
+    static_mac: z.string().nullish(),
+  }),
+});
+
+/** The network as Podman stores it. The Skein network need not exist yet, unless options must be compared with it. */
+export async function createdNetwork(
+  text: string,
+  find: (network: string) => Promise<EnrolledNetwork>,
+): Promise<object> {
+  const network = parsed(newNetworkSchema, text);
+  refuseUnsupported(network);
+  // Podman would otherwise choose addresses itself, separately on each host.
+  const stored = { ...network, ipam_options: { driver: 'none' } };
+  if (declares(network)) {
+    const marked = { ...stored, options: { ...network.options, [declaresOption]: 'true' } };
+    // Refuses wrong options now.
+    declarationIn(marked);
+    return marked;
+  }
+  if (network.internal || network.ipv6_enabled || network.subnets?.length) {
+    refuseDifferent(network, await find(skeinNetworkOf(network)));
+  }
+  return stored;
+}
+
+/** Whether it describes a network, instead of naming one that `skein network create` makes. */
+function declares({ labels, options }: NewNetwork): boolean {
+  const { network, ...others } = options ?? {};
+  if (Object.keys(others).length > 0) return true;
+  return network === undefined && composeLabel in (labels ?? {});
+}
+
+export function skeinNetworkOf({ name, options }: Pick<Network, 'name' | 'options'>): string {
+  const { network, net = network, [declaresOption]: isDeclared } = options ?? {};
+  return net ?? (isDeclared === undefined ? name : networkNameOf(name));
+}
+
+/** Undefined if the network must exist already. As with Docker, it goes with its last user unless an option names it. */
+function declarationIn(network: Network): Declaration | undefined {
+  const {
+    network: named,
+    net = named,
+    [declaresOption]: isDeclared,
+    ...given
+  } = network.options ?? {};
+  if (isDeclared === undefined) return undefined;
+  const read = readOptions(given);
+  if ('kind' in read) throw new SkeinError(read.code, read.message);
+  const declaration = declarationOf(skeinNetworkOf(network), read.options, {
+    internal: network.internal === true,
+    subnets: (network.subnets ?? []).map(({ subnet, gateway }) => ({
+      cidr: subnet,
+      gateway: gateway ?? undefined,
+    })),
+    ...(network.ipv6_enabled === true && { isIpv4: !network.subnets?.length, isIpv6: true }),
+  });
+  if (net !== undefined) return declaration;
+  return { ...declaration, labels: { ...declaration.labels, [dockerNetworkLabel]: network.name } };
+}
+
+/** The network that the container of this call needs, if its engine creates it. */
+export function declarationOfCall(text: string): Declaration | undefined {
+  return declarationIn(parsed(containerSchema, text).network);
+}
+
+function refuseUnsupported(network: NewNetwork): void {
+  const { driver = '', ...ipamOptions } = network.ipam_options ?? {};
+  const [ipamOption] = Object.keys(ipamOptions);
+  const allocates = 'Skein allocates the addresses';
+  if (ipamOption !== undefined) throw unsupported(`The IPAM option ${ipamOption}`, allocates);
+  if (!['', 'none', 'host-local'].includes(driver)) {
+    throw unsupported(`--ipam-driver ${driver}`, allocates);
+  }
+  if (network.subnets?.some(({ lease_range }) => lease_range)) {
+    throw unsupported('--ip-range', 'set the range with skein network create');
+  }
+  if (network.routes?.length) {
+    throw unsupported('--route', 'Skein adds routes only to the subnets of its network');
+  }
+  if (network.network_dns_servers?.length) {
+    throw unsupported('--dns', "containers use Skein's resolver, which forwards other names");
+  }
+  if (network.network_interface) {
+    throw unsupported('--interface-name', 'the network has no interface on the host');
+  }
+}
+
+function refuseDifferent(asked: NewNetwork, { name, internal, subnets }: EnrolledNetwork): void {
+  const differs = (fact: string, option: string): SkeinError =>
+    new SkeinError('network_differs', `Network '${name}' ${fact}: leave out ${option}`);
+  if (asked.internal && !internal) throw differs('is not internal', '--internal');
+  if (asked.ipv6_enabled && !subnets.some(({ cidr }) => cidr.includes(':'))) {
+    throw differs('has no IPv6 subnet', '--ipv6');
+  }
+  for (const { subnet, gateway } of asked.subnets ?? []) {
+    const same = subnets.find(({ cidr }) => cidr === subnet);
+    if (same === undefined) {
+      throw differs(`has ${subnets.map(({ cidr }) => cidr).join(', ')}, not ${subnet}`, '--subnet');
+    }
+    if (gateway && gateway !== same.gateway) {
+      throw differs(`has the gateway ${same.gateway}, not ${gateway}`, '--gateway');
+    }
+  }
+}
+
+function unsupported(option: string, reason: string): SkeinError {
+  return new SkeinError('invalid_request', `${option} is not supported: ${reason}`);
+}
+
+/** `isNew`: the container is to be attached. A detach is not refused for its options. */
+export function readContainer(text: string, netns: string, isNew: boolean): InterfaceSpec {
+  const { container_id, container_name, port_mappings, network, network_options } = parsed(
+    containerSchema,
+    text,
+  );
+  const [option] = Object.keys(network_options.options ?? {});
+  if (isNew && option !== undefined) {
+    throw unsupported(
+      `--network ${network.name}:${option}`,
+      'use only alias, ip, ip6, mac and interface_name',
+    );
+  }
+  return {
+    runtime: 'podman',
+    configName: network.name,
+    containerId: container_id,
+    ifname: network_options.interface_name,
+    netns,
+    network: skeinNetworkOf(network),
+    name: container_name,
+    aliases: (network_options.aliases ?? []).filter((alias) => alias !== container_name),
+    addresses: network_options.static_ips ?? [],
+    mac: network_options.static_mac ?? undefined,
+    ports: (port_mappings ?? []).flatMap(portsOf),
+  };
+}
+
+export function portsOf(ports: z.output<typeof portsSchema>): PublishedPort[] {
+  return ports.protocol.split(',').flatMap((protocol) =>
+    Array.from({ length: ports.range }, (_, at) => ({
+      hostPort: ports.host_port + at,
+      containerPort: ports.container_port + at,
+      protocol,
+      hostAddress: ports.host_ip,
+    })),
+  );
+}
+
+export function statusOf({ ifname }: InterfaceSpec, attached: AttachedInterface): object {
+  const { addresses, gateways, mac, dns } = attached;
+  const subnets = addresses.map((ipnet, at) => ({ ipnet, gateway: gateways[at] }));
+  return {
+    interfaces: { [ifname]: { mac_address: mac, subnets } },
+    dns_server_ips: dns.nameservers,
+    dns_search_domains: dns.search,
+  };
+}
+
+function parsed<S extends z.ZodType>(schema: S, text: string): z.output<S> {
+  try {
+    return schema.parse(JSON.parse(text));
+  } catch (cause) {
+    throw new SkeinError('invalid_request', `Podman's request is not valid: ${String(cause)}`, {
+      cause,
+    });
+  }
+}

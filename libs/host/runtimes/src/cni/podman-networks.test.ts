@@ -1,0 +1,126 @@
+// The networks that the agent gives to Podman, with a simulated registry. test/docker has the real one, and Podman.
+
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { cniConfigurationOf, type Time } from '@skein/basics';
+import { SkeinError } from '@skein/contracts';
+import { systemTime } from '@skein/machine';
+import { silentLogger } from '@skein/messaging';
+import { HostEndpoints, noLimit } from '../host-endpoints';
+import type { ClusterSide } from '../runtime-plugin';
+import { PodmanNetworks } from './podman-networks';
+
+const network = (name: string, labels = {}) => ({ id: `n-${name}`, name, labels });
+const ofCompose = network('shop-default', { 'skein.docker-network': 'shop_default' });
+let stateDir: string;
+let folder: string;
+let enrolled: object[] | SkeinError;
+let joined: object[];
+let sent: object[];
+let networks: PodmanNetworks;
+
+beforeEach(() => {
+  stateDir = mkdtempSync(join(tmpdir(), 'skein-podman-'));
+  folder = join(stateDir, 'networks');
+  mkdirSync(folder);
+  [enrolled, joined, sent] = [[network('web')], [], []];
+  const request = async ({ verb }: { verb: string }, body: object): Promise<object> => {
+    if (verb !== 'enrolment') return (sent.push({ verb, ...body }), {});
+    if (enrolled instanceof SkeinError) throw enrolled;
+    return { networks: enrolled, mark: 'm' };
+  };
+  const side = {
+    messenger: { request },
+    share: () => ({ networks: joined }),
+    isShareKnown: () => true,
+  } as unknown as ClusterSide;
+  const time: Time = { ...systemTime, after: () => () => undefined };
+  const common = { hostId: 'h1', time, logger: silentLogger };
+  const endpoints = new HostEndpoints(common);
+  endpoints.connect(side);
+  networks = new PodmanNetworks({ ...common, stateDir, endpoints });
+  networks.connect(side);
+});
+afterEach(() => {
+  networks.stop();
+  rmSync(stateDir, { recursive: true });
+});
+
+const connect = (backend: string): void =>
+  writeFileSync(join(stateDir, 'podman.json'), JSON.stringify({ backend, folder }));
+const put = (file: string, content: object): void =>
+  writeFileSync(join(folder, file), JSON.stringify(content));
+
+async function filesWith(list: typeof enrolled, awaited = 'n-web'): Promise<string[]> {
+  enrolled = list;
+  await networks.awaitNetwork(awaited, noLimit);
+  return readdirSync(folder).toSorted();
+}
+
+it('writes nothing on a host that neither init nor join has connected', async () => {
+  expect(await filesWith([network('web')])).toEqual([]);
+});
+
+it.each([
+  ['netavark', 'web.json', { name: 'web', driver: 'skein', ipam_options: { driver: 'none' } }],
+  ['cni', 'zz-skein-web.conflist', { name: 'web', plugins: [{ type: 'skein', network: 'web' }] }],
+])(
+  'with %s, keeps %s while the network exists or has containers',
+  async (backend, file, content) => {
+    connect(backend);
+    expect(await filesWith([network('web'), ofCompose])).toEqual([file]);
+    expect(JSON.parse(readFileSync(join(folder, file), 'utf8'))).toMatchObject(content);
+    rmSync(join(folder, file));
+    expect(await filesWith([network('web')])).toEqual([file]);
+    await expect(filesWith(new SkeinError('forbidden', 'no'))).rejects.toThrow('no');
+    joined = [network('web')];
+    expect(await filesWith([])).toEqual([file]);
+    joined = [];
+    expect(await filesWith([])).toEqual([]);
+  },
+);
+
+it('neither replaces nor removes the networks of a user', async () => {
+  connect('netavark');
+  put('web.json', { name: 'web', driver: 'skein' });
+  put('db.json', { name: 'db', driver: 'bridge' });
+  writeFileSync(join(folder, 'broken.json'), '{');
+  const all = ['web', 'db', 'copy', 'podman'].map((name) => network(name));
+  await expect(filesWith(all, 'n-db')).rejects.toThrow('Podman has another network named db');
+  renameSync(join(folder, 'copy.json'), join(folder, 'mine.json'));
+  await expect(filesWith([network('broken')])).rejects.toThrow('EEXIST');
+  expect(await filesWith([])).toEqual(['broken.json', 'db.json', 'mine.json', 'web.json']);
+});
+
+it('gives way to the configuration of `skein cni install`', async () => {
+  connect('cni');
+  await filesWith([network('web')]);
+  put('10-skein-web.conflist', cniConfigurationOf('web', 'web'));
+  expect(await filesWith([network('web')])).toEqual(['10-skein-web.conflist']);
+});
+
+it('lists a network of podman-compose as used until Podman has removed it', async () => {
+  connect('netavark');
+  const options = { 'io.skein.declares': 'true' };
+  put('shop_default.json', { name: 'shop_default', driver: 'skein', options });
+  await networks.declare({ name: 'shop-default' }, noLimit);
+  await filesWith([ofCompose]);
+  await filesWith([ofCompose]);
+  rmSync(join(folder, 'shop_default.json'));
+  await filesWith([ofCompose]);
+  expect(sent).toMatchObject([
+    { verb: 'declare-network', engine: 'podman', network: { name: 'shop-default' } },
+    { verb: 'use-networks', engine: 'podman', networks: [ofCompose.id] },
+    { verb: 'use-networks', engine: 'podman', networks: [] },
+  ]);
+});

@@ -1,0 +1,206 @@
+// Keeps Podman's networks in line with the cluster: gives it one for each network that the host may attach to, creates the networks that
+// podman-compose declares, and tells the registry which of those Podman still has. Podman tells no plugin when it removes a network, so
+// its folder is read regularly.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { every, type Time } from '@skein/basics';
+import {
+  creationOf,
+  declareNetworkContract,
+  goesWithLastUser,
+  podmanSetupName,
+  podmanSetupSchema,
+  SkeinError,
+  useNetworksContract,
+  type EnrolledNetwork,
+  type PodmanSetup,
+} from '@skein/contracts';
+import { readOwnFile } from '@skein/machine';
+import type { Logger } from '@skein/messaging';
+import { Enrolment } from '../enrolment';
+import type { Declaration } from '../docker/plugin-core';
+import type { HostEndpoints, TimeLimit } from '../host-endpoints';
+import type { ClusterSide } from '../runtime-plugin';
+import { PodmanFolder, type PodmanNetwork } from './podman-folder';
+
+export interface PodmanNetworksOptions {
+  readonly hostId: string;
+  readonly stateDir: string;
+  readonly podmanSocket?: string | undefined;
+  readonly endpoints: Pick<HostEndpoints, 'ask'>;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+const passEveryMs = 2_000;
+/** For a host that was connected with `skein cni install`. The agent writes nothing there. */
+const usualSetup: PodmanSetup = { backend: 'netavark', folder: '/etc/containers/networks' };
+
+export class PodmanNetworks {
+  readonly #options: PodmanNetworksOptions;
+  #cluster: { readonly side: ClusterSide; readonly enrolment: Enrolment } | undefined;
+  #isOutdated = true;
+  /** The last list of used networks that the registry has confirmed. */
+  #reported: string | undefined;
+  /** One task at a time: a list from before a declaration would delete the new network. */
+  #lastTask: Promise<unknown> = Promise.resolve();
+  #isPassDue = false;
+  #cancel: (() => void) | undefined;
+  /** The last error, to log it only once. */
+  #fault: string | undefined;
+
+  constructor(options: PodmanNetworksOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined until the list has been fetched, which a host without Podman never does. */
+  get enrolmentMark(): string | undefined {
+    return this.#cluster?.enrolment.mark || undefined;
+  }
+
+  connect(side: ClusterSide): void {
+    const { hostId, logger, time } = this.#options;
+    const enrolment = new Enrolment({
+      ...{ hostId, logger, messenger: side.messenger },
+      joined: () => [],
+      onChange: () => undefined,
+    });
+    this.#cluster = { side, enrolment };
+    this.#cancel = every(time, passEveryMs, () => this.#passSoon());
+    this.#passSoon();
+  }
+
+  stop(): void {
+    this.#cancel?.();
+    this.#cluster = undefined;
+  }
+
+  followEnrolment(): void {
+    this.#isOutdated = true;
+    this.#passSoon();
+  }
+
+  sendAgain(): void {
+    this.#reported = undefined;
+  }
+
+  /** Resolves when Podman has the network, or at once if the agent does not keep Podman's networks. */
+  async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
+    const setup = this.#readSetup();
+    if (setup === undefined) return;
+    this.#isOutdated = true;
+    await this.#options.endpoints.ask(() => this.#inTurn(() => this.#pass()), limit);
+    const network = this.#cluster?.enrolment.networks?.find(({ id }) => id === networkId);
+    if (network === undefined || goesWithLastUser(network)) return;
+    if (new PodmanFolder(setup).list().some((each) => standsFor(each, network))) return;
+    const { name } = network;
+    const message = `Podman has another network named ${name}: remove it, or choose another name`;
+    throw new SkeinError('network_name_taken', message);
+  }
+
+  /** Creates the network unless it exists. To be called for each container, since another host may have removed the network last. */
+  async declare(declaration: Declaration, limit: TimeLimit): Promise<void> {
+    const { hostId: host, endpoints } = this.#options;
+    const body = { host, engine: 'podman', network: creationOf(declaration) } as const;
+    const send = ({ messenger }: ClusterSide, timeoutMs: number) =>
+      this.#inTurn(() => {
+        this.#isOutdated = true;
+        this.#reported = undefined;
+        return messenger.request(declareNetworkContract, body, { timeoutMs });
+      });
+    await endpoints.ask(send, limit).catch((cause: unknown) => {
+      const { code, message } = SkeinError.from(cause);
+      if (code !== 'invalid_request' || !/\bengine\b/.test(message)) throw cause;
+      const advice = 'The registry is too old to create networks for Podman: upgrade the managers';
+      throw new SkeinError('version_unsupported', advice, { cause });
+    });
+  }
+
+  #inTurn<T>(task: () => Promise<T>): Promise<T> {
+    const result = this.#lastTask.then(task, task);
+    this.#lastTask = result.catch(() => undefined);
+    return result;
+  }
+
+  #passSoon(): void {
+    if (this.#isPassDue) return;
+    this.#isPassDue = true;
+    void this.#inTurn(async () => {
+      this.#isPassDue = false;
+      const fault = await this.#pass().then(() => undefined, String);
+      if (fault !== undefined && fault !== this.#fault)
+        this.#options.logger.warn({ fault }, 'failed to update the networks of Podman');
+      this.#fault = fault;
+    });
+  }
+
+  async #pass(): Promise<void> {
+    if (this.#cluster === undefined) return;
+    const { side, enrolment } = this.#cluster;
+    const setup = this.#readSetup();
+    const folder = new PodmanFolder(setup ?? usualSetup);
+    if (setup === undefined && (this.#options.podmanSocket === undefined || !folder.exists)) return;
+    if (this.#isOutdated) {
+      this.#isOutdated = false;
+      await enrolment.refresh().catch((thrown: unknown) => {
+        this.#isOutdated = true;
+        throw thrown;
+      });
+    }
+    const networks = enrolment.networks ?? [];
+    if (setup !== undefined) this.#update(folder, networks, side);
+    await this.#report(folder, networks.filter(goesWithLastUser));
+  }
+
+  #update(folder: PodmanFolder, networks: readonly EnrolledNetwork[], side: ClusterSide): void {
+    const { logger, time } = this.#options;
+    const found = folder.list();
+    const wanted = new Set(networks.filter((each) => !goesWithLastUser(each)).map(nameOf));
+    // Podman needs the file to detach a container.
+    const joined = new Set(side.share().networks.map(nameOf));
+    const ofUsers = new Set(found.filter(({ isKept }) => !isKept).map(nameOf));
+    for (const { name } of found.filter(({ isKept }) => isKept)) {
+      const isNeeded = wanted.has(name) || joined.has(name) || !side.isShareKnown();
+      if (isNeeded && !ofUsers.has(name)) continue;
+      folder.remove(name);
+      logger.info({ network: name }, 'removed a network from Podman');
+    }
+    for (const name of found.map(nameOf)) wanted.delete(name);
+    const faults: unknown[] = [];
+    for (const name of wanted) {
+      try {
+        folder.add(name, time.wallMs());
+        logger.info({ network: name }, 'added a network to Podman');
+      } catch (thrown) {
+        faults.push(thrown);
+      }
+    }
+    if (faults.length > 0) throw faults[0];
+  }
+
+  async #report(folder: PodmanFolder, shared: readonly EnrolledNetwork[]): Promise<void> {
+    if (shared.length === 0) return;
+    const { hostId: host, endpoints } = this.#options;
+    const found = folder.list();
+    const used = shared.filter((network) => found.some((each) => standsFor(each, network)));
+    const networks = used.map(({ id }) => id).toSorted();
+    if (networks.join() === this.#reported) return;
+    await endpoints.ask(({ messenger }, timeoutMs) =>
+      messenger.request(useNetworksContract, { host, engine: 'podman', networks }, { timeoutMs }),
+    );
+    this.#reported = networks.join();
+  }
+
+  /** Read each time, since `init` and `join` write it after they have started the agent. */
+  #readSetup(): PodmanSetup | undefined {
+    const path = join(this.#options.stateDir, podmanSetupName);
+    return existsSync(path) ? podmanSetupSchema.parse(JSON.parse(readOwnFile(path))) : undefined;
+  }
+}
+
+const nameOf = ({ name }: { readonly name: string }): string => name;
+
+function standsFor({ network }: PodmanNetwork, { id, name }: EnrolledNetwork): boolean {
+  return network === id || network?.toLowerCase() === name;
+}

@@ -1,0 +1,191 @@
+// Reports what Podman does not tell its network plugin: whether a container can serve, its Compose service, its labels, and a new name. Reads the list
+// of containers from Podman's API again and again, because Podman has no event for the start of a stop.
+
+import { existsSync } from 'node:fs';
+import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import { systemTime } from '@skein/machine';
+import type { Time } from '@skein/basics';
+import { Client } from 'undici';
+import * as z from 'zod';
+import { endpointNames } from '../docker/plugin-core';
+import { endpointLabels } from '../container-labels';
+import { containerReadiness } from '../container-readiness';
+import { describeEndpoint, isCommitted } from '../describe-endpoint';
+import type { HostEndpoints } from '../host-endpoints';
+import { portLabels } from '../services/published-ports';
+import type { ClusterSide, RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
+import { idStart, interfaceDigest, interfaceDigestIn } from './container-interfaces';
+import { portsOf, portsSchema } from './netavark-call';
+
+export interface PodmanReporterOptions {
+  readonly hostId: string;
+  readonly socket: string;
+  readonly endpoints: Pick<HostEndpoints, 'list'>;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+const containerSchema = z.object({
+  Id: z.string(),
+  Names: z.array(z.string()),
+  State: z.string(),
+  /** The result of its health check. */
+  Status: z.string().default(''),
+  Labels: z.record(z.string(), z.string()).nullish(),
+  Ports: z.array(portsSchema).nullish(),
+  /** It holds the namespaces of its pod. */
+  IsInfra: z.boolean().default(false),
+  Pod: z.string().default(''),
+  PodName: z.string().default(''),
+});
+type Container = z.output<typeof containerSchema>;
+
+const leastPauseMs = 1_000;
+/** Podman needs about 3 ms to list a container. So the lists take a tenth of a core at most. */
+const pausePerContainerMs = 30;
+const callTimeoutMs = 10_000;
+const aliveStates: ReadonlySet<string> = new Set(['running', 'paused', 'stopping']);
+
+export class PodmanReporter implements RuntimePlugin {
+  readonly #options: PodmanReporterOptions;
+  readonly #client: Client;
+  #cancel: (() => void) | undefined;
+  #listed = 0;
+  /** The labels that were sent, by endpoint. The share has none. */
+  #sentLabels = new Map<string, string>();
+  /** The last error, to log it only once. */
+  #fault: string | undefined;
+
+  constructor(options: PodmanReporterOptions) {
+    this.#options = options;
+    const timeouts = { headersTimeout: callTimeoutMs, bodyTimeout: callTimeoutMs };
+    this.#client = new Client('http://podman', { socketPath: options.socket, ...timeouts });
+  }
+
+  connect(cluster: ClusterSide): void {
+    if (this.#client.destroyed) return;
+    const pauseMs = Math.max(leastPauseMs, this.#listed * pausePerContainerMs);
+    this.#cancel = this.#options.time.after(pauseMs, () => {
+      void this.reportAll(cluster).then(() => this.connect(cluster));
+    });
+  }
+
+  sendAgain(): void {
+    this.#sentLabels.clear();
+  }
+
+  async stop(): Promise<void> {
+    this.#cancel?.();
+    await this.#client.destroy();
+  }
+
+  /** Never rejects. Does not call Podman without need, since a call starts its service. */
+  async reportAll({ messenger }: Pick<ClusterSide, 'messenger'>): Promise<void> {
+    const { hostId: host, socket, endpoints } = this.#options;
+    if (!existsSync(socket)) return;
+    const own = await endpoints.list(idStart);
+    const ids = new Set(own.map(({ id }) => id));
+    this.#sentLabels = new Map([...this.#sentLabels].filter(([id]) => ids.has(id)));
+    if (own.length === 0) return;
+    const containers = await this.#containers().catch((thrown: unknown) => this.#log(thrown));
+    for (const [endpoint, container] of withContainers(own, containers ?? [])) {
+      const {
+        IsInfra: isInfra,
+        PodName: pod,
+        Names: [name = ''],
+        Labels: labels,
+      } = container;
+      const { names } = endpointNames({
+        name: isInfra ? pod : name,
+        aliases: [],
+        labels: labels ?? {},
+      });
+      const members = isInfra
+        ? (containers ?? []).filter(({ Pod }) => Pod === container.Pod)
+        : [container];
+      const description = {
+        ...{ host, network: endpoint.networkId, endpointId: endpoint.id },
+        ...{ name: names.name, service: names.service },
+        labels: labelsOf(container, members),
+        readiness: readinessOf(container, members),
+      };
+      const text = JSON.stringify(description.labels ?? {});
+      const hasLabels = (this.#sentLabels.get(endpoint.id) ?? '{}') === text;
+      if (hasLabels && isCommitted(description, endpoint)) continue;
+      try {
+        await describeEndpoint(messenger, description);
+        this.#sentLabels.set(endpoint.id, text);
+      } catch (thrown) {
+        if (SkeinError.from(thrown).code !== 'endpoint_not_found') this.#log(thrown);
+      }
+    }
+  }
+
+  async #containers(): Promise<Container[]> {
+    const path = '/v4.0.0/libpod/containers/json?all=true';
+    const { statusCode, body } = await this.#client.request({ method: 'GET', path });
+    const text = await body.text();
+    if (statusCode !== 200) throw new Error(`Podman answered ${statusCode}: ${text.slice(0, 500)}`);
+    const containers = z.array(containerSchema).parse(JSON.parse(text));
+    this.#listed = containers.length;
+    return containers;
+  }
+
+  #log(thrown: unknown): undefined {
+    const fault = String(thrown);
+    if (fault === this.#fault || this.#client.destroyed) return;
+    this.#fault = fault;
+    this.#options.logger.warn({ fault }, 'failed to report the containers of Podman');
+  }
+}
+
+/** Leaves out the endpoints of other runtimes. */
+function withContainers(
+  endpoints: readonly ShareEndpoint[],
+  containers: readonly Container[],
+): [ShareEndpoint, Container][] {
+  const byDigest = new Map<string, Container>();
+  for (const ifname of new Set(endpoints.map(({ sandbox }) => sandbox?.interface ?? ''))) {
+    for (const each of containers) byDigest.set(interfaceDigest(each.Id, ifname), each);
+  }
+  return endpoints.flatMap((endpoint): [ShareEndpoint, Container][] => {
+    const container = byDigest.get(interfaceDigestIn(endpoint.id));
+    return container === undefined ? [] : [[endpoint, container]];
+  });
+}
+
+/** Undefined if the container has no label, so that it causes no write. A pod has those of all its containers. */
+function labelsOf({ Ports: ports }: Container, members: readonly Container[]) {
+  const own = endpointLabels(
+    Object.fromEntries(members.flatMap(({ Labels }) => Object.entries(Labels ?? {}))),
+  );
+  if (Object.keys(own).length === 0) return undefined;
+  return { ...own, ...portLabels((ports ?? []).flatMap(portsOf)) };
+}
+
+/** A pod can serve if all its running containers can. */
+function readinessOf(container: Container, members: readonly Container[]): Readiness {
+  if (!aliveStates.has(container.State)) {
+    return ['exited', 'stopped'].includes(container.State) ? 'stopped' : 'starting';
+  }
+  const states = members
+    .filter(({ State }) => aliveStates.has(State))
+    .map(({ State: state, Status: health, Labels: labels }) =>
+      containerReadiness({
+        ...{ isPaused: state === 'paused', isStopping: state === 'stopping' },
+        ...{ health, labels: labels ?? {} },
+      }),
+    );
+  return states.find((state) => state !== 'ready') ?? 'ready';
+}
+
+/** Undefined if the agent does not know Podman's socket. */
+export function openPodmanReporter(
+  { hostId, podmanSocket: socket }: RuntimeSettings,
+  endpoints: HostEndpoints,
+  logger: Logger,
+): PodmanReporter | undefined {
+  if (socket === undefined) return undefined;
+  return new PodmanReporter({ hostId, socket, endpoints, logger, time: systemTime });
+}

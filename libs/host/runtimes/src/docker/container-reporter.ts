@@ -1,0 +1,261 @@
+// Reports the engine's containers to the registry: their names, their sandboxes, and whether they can serve. An event only says which
+// container to inspect, and `EngineLink` regularly asks for all of them, so a missed event is corrected.
+
+import {
+  asksForRetry,
+  SkeinError,
+  type Readiness,
+  type Share,
+  type ShareEndpoint,
+} from '@skein/contracts';
+import type { Logger, Messenger } from '@skein/messaging';
+import { systemTime } from '@skein/machine';
+import { isNamespace } from '@skein/netlink';
+import { containerReadiness } from '../container-readiness';
+import { routesField } from '../default-routes';
+import { describeEndpoint, isCommitted, type Description } from '../describe-endpoint';
+import { portLabels } from '../services/published-ports';
+import type { Container, ContainerSummary, EngineApi, EngineEvent } from './engine-api';
+import { endpointNames, type Hold, type PluginState } from './plugin-core';
+import { StopSignals } from './stop-signals';
+
+export interface ContainerReporterOptions {
+  readonly hostId: string;
+  readonly api: EngineApi;
+  readonly messenger: Pick<Messenger, 'request'>;
+  readonly pluginState: PluginState;
+  readonly share: () => Share | undefined;
+  /** An endpoint of this host's share. */
+  readonly committed: (endpointId: string) => ShareEndpoint | undefined;
+  /** Called with each running container that was inspected. */
+  readonly onRunning: (container: Container) => void;
+  readonly onFault: (thrown: unknown) => void;
+  readonly logger: Logger;
+}
+
+/** The engine sends the events of a connect and a pause some milliseconds before it has finished them. */
+const finishMs = 25;
+const retryMs = 1_000;
+const changingActions = /^(start|rename|pause|unpause|kill|health_status.*)$/;
+
+export class ContainerReporter {
+  readonly #options: ContainerReporterOptions;
+  readonly #signals = new StopSignals();
+  /** The last description that was sent of an endpoint. */
+  readonly #sent = new Map<string, string>();
+  /** The last warning about the names of an endpoint. */
+  readonly #warnings = new Map<string, string>();
+  /** By container. Reports of one container run one after the other, so that an older one never replaces a newer one. */
+  readonly #reporting = new Map<string, Promise<void>>();
+  /** Containers that were paused when they were last seen. */
+  #paused = new Set<string>();
+  readonly #due = new Set<string>();
+  readonly #timers = new Map<string, NodeJS.Timeout>();
+  #isStopped = false;
+
+  constructor(options: ContainerReporterOptions) {
+    this.#options = options;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const timer of this.#timers.values()) clearTimeout(timer);
+  }
+
+  forgetSent(): void {
+    this.#sent.clear();
+  }
+
+  handle({ Type: type, Action: action, Actor: actor, timeNano }: EngineEvent): void {
+    const { container: connected, signal } = actor.Attributes;
+    // The engine's client is waiting, but not for the names. Committing them later leaves the CPU to the engine.
+    if (type === 'network' && action === 'connect' && connected !== undefined) {
+      this.#reportAfter(finishMs, connected);
+    }
+    if (type !== 'container' || !changingActions.test(action)) return;
+    if (action === 'kill') this.#signals.note(actor.ID, Number(signal), timeNano / 1e6);
+    if (action === 'pause') this.#paused.add(actor.ID);
+    if (action === 'unpause' || action === 'rename') this.#paused.delete(actor.ID);
+    this.#reportAfter(action === 'pause' ? finishMs : 0, actor.ID);
+  }
+
+  /** A container that cannot be reported does not keep the others from it. */
+  async reportAll(containers: readonly ContainerSummary[]): Promise<void> {
+    const { pluginState, onFault } = this.#options;
+    for (const known of [this.#sent, this.#warnings]) {
+      for (const id of known.keys()) if (!pluginState.holds.has(id)) known.delete(id);
+    }
+    this.#signals.forgetOld(systemTime.wallMs());
+    this.#paused = new Set(containers.filter(isPaused).map(({ Id }) => Id));
+    for (const container of containers.filter(isRunning)) {
+      const isAttached = engineIdsOf(container).some((id) => this.#holdOf(id) !== undefined);
+      if (isAttached) await this.#report(container.Id).catch(onFault);
+    }
+    await this.#reportStopped(containers);
+  }
+
+  #reportAfter(delayMs: number, containerId: string): void {
+    if (this.#isStopped) return;
+    clearTimeout(this.#timers.get(containerId));
+    const report = (): void => {
+      this.#timers.delete(containerId);
+      this.#report(containerId).catch((thrown: unknown) => {
+        this.#options.onFault(thrown);
+        if (asksForRetry(SkeinError.from(thrown))) this.#reportAfter(retryMs, containerId);
+      });
+    };
+    this.#timers.set(containerId, setTimeout(report, delayMs));
+  }
+
+  #report(containerId: string): Promise<void> {
+    this.#due.add(containerId);
+    const reporting = this.#reporting.get(containerId) ?? this.#reportWhileDue(containerId);
+    if (!this.#isStopped) this.#reporting.set(containerId, reporting);
+    return reporting;
+  }
+
+  async #reportWhileDue(containerId: string): Promise<void> {
+    try {
+      while (this.#due.delete(containerId) && !this.#isStopped) await this.#inspect(containerId);
+    } finally {
+      this.#due.delete(containerId);
+      this.#reporting.delete(containerId);
+    }
+  }
+
+  /** Only for running containers: before that, the engine is still setting up the sandbox. */
+  async #inspect(containerId: string): Promise<void> {
+    const { api, onRunning } = this.#options;
+    if (this.#paused.has(containerId) && (await this.#reportPaused(containerId))) return;
+    const container = await api.container(containerId);
+    if (container?.State.Running !== true) return;
+    for (const { EndpointID: engineId, Aliases, DNSNames } of container.NetworkSettings.Networks) {
+      const hold = this.#holdOf(engineId);
+      const aliases = [...(Aliases ?? []), ...(DNSNames ?? [])];
+      if (hold === undefined) continue;
+      await this.#describe(hold, container, aliases).catch((thrown: unknown) => {
+        // Otherwise the container has just left the network.
+        if (this.#holdOf(engineId) !== undefined) throw thrown;
+      });
+    }
+    onRunning(container);
+  }
+
+  /**
+   * Docker 20.10 does not answer an inspection while a container is paused in the middle of its health check. It still lists it. Returns
+   * false if the container must be inspected: it runs again, or its names were never sent.
+   */
+  async #reportPaused(containerId: string): Promise<boolean> {
+    const { hostId: host, api, messenger, committed } = this.#options;
+    const [listed] = await api.containers(containerId);
+    if (listed === undefined || !isPaused(listed)) return false;
+    const holds = engineIdsOf(listed).flatMap((id) => this.#holdOf(id) ?? []);
+    if (holds.some(({ id }) => committed(id)?.sandbox === undefined)) return false;
+    for (const { id: endpointId, network } of holds) {
+      const unready = committed(endpointId)?.unready;
+      if (unready === 'paused' || unready === 'stopping') continue;
+      this.#sent.delete(endpointId);
+      await describeEndpoint(messenger, { host, network, endpointId, readiness: 'paused' });
+    }
+    return true;
+  }
+
+  async #describe(hold: Hold, container: Container, aliases: readonly string[]): Promise<void> {
+    const { hostId: host, messenger, committed, share } = this.#options;
+    const { Id: id, Name: name, Config: config } = container;
+    const { names, refused } = endpointNames({ name, aliases, labels: config.Labels });
+    const netns = sandboxPath(container);
+    const network = share()?.networks.find((each) => each.id === hold.network);
+    const description: Description = {
+      ...{ host, network: hold.network, endpointId: hold.id, ...names },
+      // Otherwise a container that gets an unusable name would keep its former one.
+      name: names.name ?? `ep-${hold.id.slice(0, 8)}`,
+      labels: { ...names.labels, ...portLabels(container.NetworkSettings.Ports) },
+      container: { runtime: 'docker', id },
+      ...(netns === null ? {} : { sandbox: { netns } }),
+      // With the names, so that a backend's first connections show their clients.
+      ...(await routesField(network, netns, hold.mac)),
+      readiness: this.#readinessOf(container, hold),
+    };
+    const text = JSON.stringify(description);
+    const endpoint = committed(hold.id);
+    // The store may have lost a description, as in a restore.
+    const isKept = endpoint === undefined || isCommitted(description, endpoint);
+    if (isKept && this.#sent.get(hold.id) === text) return;
+    this.#sent.delete(hold.id);
+    const { taken } = await describeEndpoint(messenger, description);
+    this.#sent.set(hold.id, text);
+    this.#warn(hold, name, { taken: taken.filter((each) => each.name === names.name), refused });
+  }
+
+  #readinessOf(container: Container, hold: Hold): Readiness {
+    const { Id: id, State: state, Config: config } = container;
+    const nowMs = systemTime.wallMs();
+    if (this.#options.committed(hold.id)?.unready === 'stopping') this.#signals.resume(id, nowMs);
+    return containerReadiness({
+      isPaused: state.Paused,
+      isStopping: this.#signals.isStopping(container, nowMs),
+      health: state.Health?.Status,
+      labels: config.Labels,
+    });
+  }
+
+  /** An engine that was killed has not released the endpoints of its containers. They are released as orphans, but much later. */
+  async #reportStopped(containers: readonly ContainerSummary[]): Promise<void> {
+    const { hostId: host, api, messenger, pluginState, committed } = this.#options;
+    const described = [...pluginState.holds.values()].filter(({ id }) => {
+      const endpoint = committed(id);
+      return endpoint?.sandbox !== undefined && endpoint.unready !== 'stopped';
+    });
+    const suspects = withoutContainer(described, containers);
+    if (suspects.length === 0) return;
+    // A container may have started since the first list.
+    for (const { id: endpointId, network } of withoutContainer(suspects, await api.containers())) {
+      if (!pluginState.holds.has(endpointId)) continue;
+      await describeEndpoint(messenger, { host, network, endpointId, readiness: 'stopped' });
+    }
+  }
+
+  #warn(
+    { id }: Hold,
+    container: string,
+    { taken, refused }: { readonly taken: readonly object[]; readonly refused: readonly string[] },
+  ): void {
+    const { logger } = this.#options;
+    const warning = JSON.stringify({ taken, refused });
+    if (this.#warnings.get(id) === warning) return;
+    this.#warnings.set(id, warning);
+    if (taken.length > 0) {
+      logger.warn({ container, taken }, 'another endpoint has the name of a container too');
+    }
+    if (refused.length > 0) {
+      logger.warn({ container, refused }, 'names of a container cannot be resolved');
+    }
+  }
+
+  #holdOf(engineId: string): Hold | undefined {
+    return engineId === '' ? undefined : this.#options.pluginState.byEngineId(engineId);
+  }
+}
+
+function isRunning({ State: state }: ContainerSummary): boolean {
+  return state === 'running' || state === 'paused';
+}
+
+function isPaused({ State: state }: ContainerSummary): boolean {
+  return state === 'paused';
+}
+
+function engineIdsOf({ NetworkSettings: settings }: ContainerSummary): string[] {
+  return (settings?.Networks ?? []).map(({ EndpointID }) => EndpointID);
+}
+
+function withoutContainer(holds: readonly Hold[], containers: readonly ContainerSummary[]): Hold[] {
+  const used = new Set(containers.filter(isRunning).flatMap(engineIdsOf));
+  return holds.filter(({ engineId }) => engineId !== undefined && !used.has(engineId));
+}
+
+/** The network namespace: the engine's mount if it is visible here, else that of the container's process. Null if neither exists. */
+function sandboxPath({ State: { Pid: pid }, NetworkSettings: { SandboxKey: key } }: Container) {
+  return [key, `/proc/${pid}/ns/net`].find(isNamespace) ?? null;
+}

@@ -1,0 +1,115 @@
+// The Docker plugin with its real socket and file, and a simulated registry.
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { request } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { attachOwnContract, detachOwnContract, SkeinError, type Share } from '@skein/contracts';
+import { silentLogger, type Messenger } from '@skein/messaging';
+import { systemTime } from '@skein/machine';
+import { HostEndpoints } from '../host-endpoints';
+import type { ClusterSide } from '../runtime-plugin';
+import { DockerPlugin } from './docker-plugin';
+
+let folder: string;
+let plugin: DockerPlugin;
+let cluster: ClusterSide;
+let endpoints: HostEndpoints;
+/** Errors of the next attaches. After these, the pool is exhausted. */
+let errors: SkeinError[];
+/** Ids of endpoints in the requests to the registry. */
+let attached: string[];
+let detached: string[];
+let nowMs: number;
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'skein-plugin-'));
+  [attached, detached, errors] = [[], [], []];
+  const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }];
+  const share = { hosts: [], endpoints: [], networks: [{ id: 'n1', name: 'web', subnets }] };
+  const messenger = {
+    request: async (contract: unknown, { endpointId }: { endpointId: string }) => {
+      if (contract === detachOwnContract) detached.push(endpointId);
+      if (contract !== attachOwnContract) return { networks: [] };
+      attached.push(endpointId);
+      throw errors.shift() ?? new SkeinError('pool_exhausted', 'simulated');
+    },
+  };
+  nowMs = 0;
+  const time = { ...systemTime, monotonicMs: () => nowMs };
+  endpoints = new HostEndpoints({ hostId: 'h1', time, logger: silentLogger });
+  plugin = new DockerPlugin({
+    ...{ hostId: 'h1', stateDir: folder, pluginSocket: join(folder, 'skein.sock') },
+    endpoints,
+    logger: silentLogger,
+  });
+  await plugin.start();
+  cluster = {
+    messenger: messenger as unknown as Messenger,
+    share: () => share as unknown as Share,
+    isShareKnown: () => true,
+    committed: () => undefined,
+    faults: () => [],
+  };
+});
+afterEach(async () => {
+  await plugin.stop();
+  rmSync(folder, { recursive: true });
+});
+
+function connect(): Promise<void> {
+  endpoints.connect(cluster);
+  return plugin.connect(cluster);
+}
+
+function askForAddress(): Promise<string> {
+  const Options = { 'com.docker.network.endpoint.macaddress': '02:42:0a:01:00:02' };
+  return ask('/IpamDriver.RequestAddress', { PoolID: 'n1/10.1.0.0/24', Address: '', Options });
+}
+
+function ask(path: string, body: object): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const socketPath = join(folder, 'skein.sock');
+    const asked = request({ socketPath, path, method: 'POST' }, (answer) => {
+      let text = '';
+      answer.on('data', (chunk: Buffer) => (text += chunk.toString()));
+      answer.on('end', () => resolve(text));
+    });
+    asked.on('error', reject);
+    asked.end(JSON.stringify(body));
+  });
+}
+
+it.each([
+  ['detaches an endpoint whose attach has an unknown outcome', 'unknown_outcome', 1],
+  ['detaches nothing after a refused attach', 'pool_exhausted', 0],
+] as const)('%s', async (_, code, times) => {
+  await connect();
+  errors = [new SkeinError(code, 'simulated')];
+  expect(await askForAddress()).toContain('pool_exhausted');
+  expect(new Set(attached).size).toBe(1);
+  expect(detached).toEqual(attached.slice(0, times));
+});
+
+it('answers calls that need only its own state before the cluster is reached, and the others afterwards', async () => {
+  const address = askForAddress();
+  expect(await ask('/NetworkDriver.GetCapabilities', {})).toContain('local');
+  expect(await ask('/NetworkDriver.Leave', { NetworkID: 'n', EndpointID: 'e' })).toBe('{}');
+  expect(attached).toEqual([]);
+  await connect();
+  expect(await address).toContain('pool_exhausted');
+});
+
+it.each([
+  ['before the cluster was ever reached', false],
+  ['after the cluster was reached', true],
+])('refuses calls without waiting during an outage %s', async (_, wasReached) => {
+  if (wasReached) await connect();
+  nowMs += 10_000;
+  expect(await askForAddress()).toContain("unavailable: Skein's cluster does not answer");
+  expect(attached).toEqual([]);
+  if (wasReached) expect(endpoints.answered()).toBe(true);
+  else await connect();
+  expect(await askForAddress()).toContain('pool_exhausted');
+});

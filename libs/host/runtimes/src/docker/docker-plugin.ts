@@ -1,0 +1,357 @@
+// Docker's network plugin on one host: executes the decisions of the plugin core at the registry and saves the plugin's state. Its
+// socket is open before the cluster is reached: calls that need only the saved state are answered, the others wait, and are refused
+// during an outage.
+
+import { randomBytes } from 'node:crypto';
+import { SkeinError } from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import { hasPolicy } from '@skein/share';
+import { atMost } from '@skein/basics';
+import { systemTime } from '@skein/machine';
+import type { Sandbox } from '@skein/resolver';
+import type { HostEndpoints, TimeLimit } from '../host-endpoints';
+import type { ClusterSide, RuntimePlugin } from '../runtime-plugin';
+import {
+  PluginCore,
+  type Action,
+  type Attached,
+  type AttachOrder,
+  type Call,
+  type Declaration,
+  type KnownNetwork,
+} from './plugin-core';
+import { PluginStateFile } from './plugin-state-file';
+import type { JoiningEndpoint } from './early-labels';
+import { EngineLink } from './engine-link';
+import { declareNetwork } from './engine-objects';
+import { Enrolment } from '../enrolment';
+import { FailedStarts } from './failed-starts';
+import { PluginServer } from './plugin-server';
+import { ReleasedAddresses } from './released-addresses';
+
+export interface DockerPluginOptions {
+  readonly hostId: string;
+  /** Socket for the engine's plugin calls. */
+  readonly pluginSocket: string;
+  /** Socket of the engine's API, which is not used if this is absent. */
+  readonly dockerSocket?: string | undefined;
+  readonly stateDir: string;
+  readonly endpoints: HostEndpoints;
+  /** Gets all containers on Skein's networks whenever they may have changed. The engine's call waits for it. */
+  readonly onSandboxes?: (sandboxes: readonly Sandbox[]) => Promise<void>;
+  readonly onStop?: () => void;
+  readonly logger: Logger;
+}
+
+interface ReachedCluster {
+  readonly enrolment: Enrolment;
+  readonly engine: EngineLink | undefined;
+}
+
+/** Time limit of a call. The engine has no timeout for plugins of this kind, and holds a lock during the call. */
+const callLimitMs = 9_000;
+/** The limit while the cluster answers. Waiting is then better than a container that fails to start. */
+const slowCallLimitMs = 50_000;
+/** How long the registry waits until the hosts of the network have programmed the endpoint. */
+const programWaitMs = 3_000;
+const engineFields = { engine: 'docker', waitMs: programWaitMs } as const;
+/** How many times a call is passed to the plugin core. */
+const maxRounds = 6;
+
+export class DockerPlugin implements RuntimePlugin {
+  readonly #options: DockerPluginOptions;
+  readonly #server: PluginServer;
+  readonly #file: PluginStateFile;
+  readonly #plugin: PluginCore;
+  readonly #reached: Promise<ReachedCluster>;
+  #resolveReached: (cluster: ReachedCluster) => void = () => undefined;
+  #cluster: ReachedCluster | undefined;
+  readonly #failedStarts: FailedStarts | undefined;
+  readonly #released = new ReleasedAddresses();
+  /** Attaches in progress, by the endpoint's id. */
+  readonly #attaching = new Map<string, Promise<unknown>>();
+
+  constructor(options: DockerPluginOptions) {
+    const { logger, pluginSocket: socket, stateDir } = options;
+    this.#options = options;
+    this.#file = new PluginStateFile(stateDir);
+    this.#plugin = new PluginCore(this.#file.read(logger));
+    const { dockerSocket, endpoints } = options;
+    const isClusterUp = (): boolean => endpoints.untilOutageMs > 0;
+    this.#failedStarts =
+      dockerSocket === undefined
+        ? undefined
+        : new FailedStarts({ socket: dockerSocket, isClusterUp, time: systemTime, logger });
+    this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
+    this.#server = new PluginServer({
+      socket,
+      newLimit: () => {
+        const untilReachedMs = this.#cluster === undefined ? endpoints.untilOutageMs : 0;
+        return endpoints.limitWhileAnswered(callLimitMs + untilReachedMs, slowCallLimitMs);
+      },
+      answer: (call, deadline) => this.#answer(call, deadline),
+      logger,
+    });
+  }
+
+  get enrolmentMark(): string {
+    return this.#cluster?.enrolment.mark ?? '';
+  }
+
+  start(): Promise<void> {
+    void this.#tellSandboxes();
+    return this.#server.start();
+  }
+
+  async connect(side: ClusterSide): Promise<void> {
+    const { hostId, logger } = this.#options;
+    const enrolment = new Enrolment({
+      hostId,
+      messenger: side.messenger,
+      logger,
+      joined: () => side.share().networks,
+      onChange: () => this.#cluster?.engine?.compare(),
+    });
+    this.#cluster = { enrolment, engine: this.#linkTo(side, enrolment) };
+    // First, because the waiting calls may request the same addresses.
+    await this.#detachPostponed();
+    this.#resolveReached(this.#cluster);
+    this.#cluster.engine?.start();
+    this.#failedStarts?.start();
+  }
+
+  resume(): void {
+    void this.#detachPostponed();
+  }
+
+  sendAgain(): void {
+    this.#cluster?.engine?.describeAgain();
+  }
+
+  followEnrolment(): void {
+    this.#cluster?.enrolment.follow();
+  }
+
+  async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
+    await (await this.#demandCluster()).engine?.awaitNetwork(networkId, limit);
+  }
+
+  async stop(): Promise<void> {
+    this.#options.onStop?.();
+    await Promise.all([this.#cluster?.engine?.stop(), this.#failedStarts?.stop()]);
+    await this.#server.stop();
+    this.#file.close(this.#plugin.pluginState);
+  }
+
+  #linkTo({ messenger, share, isShareKnown, committed }: ClusterSide, enrolment: Enrolment) {
+    const { hostId, logger, dockerSocket: socket } = this.#options;
+    if (socket === undefined) return undefined;
+    return new EngineLink({
+      ...{ hostId, socket, messenger, logger, enrolment, committed },
+      pluginState: this.#plugin.pluginState,
+      ask: (send, limit) => this.#options.endpoints.ask(send, limit),
+      former: this.#options.endpoints.former,
+      share: () => (isShareKnown() ? share() : undefined),
+      time: systemTime,
+      isAttaching: (id) => this.#attaching.has(id),
+      release: (id, network) => this.#detach(id, network),
+      save: () => {
+        void this.#tellSandboxes();
+        this.#trySave();
+      },
+    });
+  }
+
+  async #tellSandboxes(): Promise<void> {
+    await this.#options.onSandboxes?.(this.#plugin.pluginState.sandboxes());
+  }
+
+  /** For changes that the engine's own state shows again, so that a full disk does not keep names from being sent. */
+  #trySave(): void {
+    try {
+      this.#file.write(this.#plugin.pluginState);
+    } catch {
+      // The next call of the engine writes the whole state, or fails with the reason.
+    }
+  }
+
+  /** Throws `unavailable` during an outage. A starting engine answers no request until each of its containers has had an answer. */
+  async #demandCluster(): Promise<ReachedCluster> {
+    const { endpoints } = this.#options;
+    if (this.#cluster === undefined)
+      await atMost(systemTime, endpoints.untilOutageMs, this.#reached);
+    if (this.#cluster !== undefined && endpoints.untilOutageMs > 0) return this.#reached;
+    throw new SkeinError(
+      'unavailable',
+      "Skein's cluster does not answer: see 'skein doctor'. Containers with a restart policy start when it is back",
+    );
+  }
+
+  async #detachPostponed(): Promise<void> {
+    await Promise.all(this.#plugin.postponed().map(({ id, network }) => this.#detach(id, network)));
+  }
+
+  /** Rejects with the error text for the engine, which begins with the error code. */
+  async #answer(call: Call, deadline: TimeLimit): Promise<object> {
+    try {
+      const body = await this.#execute(call, deadline);
+      if (call.method === 'NetworkDriver.Join') await this.#introduce(call.body, deadline);
+      const told = this.#tellSandboxes();
+      this.#file.write(this.#plugin.pluginState);
+      await told;
+      return body;
+    } catch (thrown) {
+      const { code, message } = SkeinError.from(thrown);
+      this.#failedStarts?.expect(code);
+      throw new Error(`${code}: ${message}`, { cause: thrown });
+    }
+  }
+
+  async #execute(call: Call, deadline: TimeLimit): Promise<object> {
+    let isFresh = false;
+    for (let round = 0; round < maxRounds; round += 1) {
+      const action = this.#plugin.handle(call, {
+        find: (reference) => this.#find(reference),
+        newId: newEndpointId(),
+        isAttaching: (id) => this.#attaching.has(id),
+        nowMs: systemTime.monotonicMs(),
+        isFresh,
+        replacing: this.#cluster?.engine?.objects.replacing,
+      });
+      const body = await this.#act(action, deadline);
+      if (body !== null) return body;
+      if (['ask', 'declare', 'declareFor'].includes(action.kind)) isFresh = true;
+    }
+    throw new SkeinError(
+      'unavailable',
+      `${call.method} was not completed after ${maxRounds} attempts`,
+    );
+  }
+
+  async #introduce(joining: JoiningEndpoint, deadline: TimeLimit): Promise<void> {
+    const hold = this.#plugin.pluginState.byEngineId(joining.EndpointID);
+    const engine = this.#cluster?.engine;
+    if (!hold || !engine || !hasPolicy(this.#find(hold.network) ?? {})) return;
+    const endpoint = { id: hold.id, networkId: hold.network };
+    await this.#options.endpoints.introduce(
+      endpoint,
+      () => engine.joiningContainer(joining),
+      deadline,
+    );
+  }
+
+  #find(reference: string): KnownNetwork | undefined {
+    return this.#cluster?.enrolment.find(reference);
+  }
+
+  /** Returns the body of the reply, or null if the call must be passed to the plugin core again. */
+  async #act(action: Action, deadline: TimeLimit): Promise<object | null> {
+    switch (action.kind) {
+      case 'reply':
+        return action.body;
+      case 'refuse':
+        throw new SkeinError(action.code, action.message);
+      case 'ask':
+        await this.#refreshNetworks(deadline);
+        return null;
+      case 'wait':
+        await this.#attaching.get(action.id)?.catch(() => undefined);
+        return null;
+      case 'plug':
+        // The container's resolver is opened while the hosts program the endpoint.
+        await Promise.all([this.#tellSandboxes(), this.#plug(action.id, deadline)]);
+        return null;
+      case 'declare':
+        await this.#declare(action.network, deadline);
+        return null;
+      case 'declareFor':
+        await (
+          await this.#demandCluster()
+        ).engine?.objects.demandDeclared(action.placeholder, deadline);
+        return null;
+      case 'attach':
+        return this.#act(await this.#attach(action.order, deadline), deadline);
+      case 'detach':
+        await this.#detach(action.id, action.network);
+        return action.body;
+    }
+  }
+
+  async #refreshNetworks(deadline: TimeLimit): Promise<void> {
+    const { enrolment } = await this.#demandCluster();
+    await this.#options.endpoints.ask(() => enrolment.refresh(), deadline);
+  }
+
+  async #attach(order: AttachOrder, deadline: TimeLimit): Promise<Action> {
+    // After a restart, the agent finds the endpoint's id in the file and does not attach a second endpoint.
+    this.#file.write(this.#plugin.pluginState);
+    const attaching = this.#tryAttach(order, deadline);
+    this.#attaching.set(order.id, attaching);
+    try {
+      const attached = await attaching;
+      return this.#plugin.attached(order, attached, (reference) => this.#find(reference));
+    } catch (thrown) {
+      this.#plugin.failed(order);
+      throw thrown;
+    } finally {
+      this.#attaching.delete(order.id);
+    }
+  }
+
+  /** The engine continues while the hosts program the endpoint, and waits for them when it joins the endpoint to the sandbox (P6). */
+  async #tryAttach(
+    { id, network, mac, addresses, ranges, instead }: AttachOrder,
+    deadline: TimeLimit,
+  ): Promise<Attached> {
+    const { endpoints } = this.#options;
+    const { engine } = await this.#demandCluster();
+    // Repeating a detach only waits until the addresses are free.
+    const free = (endpointId: string): Promise<void> =>
+      endpoints.detach({ endpointId, network, waitMs: programWaitMs }, deadline);
+    if (instead !== undefined) await free(instead);
+    const former = addresses === undefined ? await engine?.restarts.find(network) : undefined;
+    await this.#released.waitUntilFree(network, addresses ?? former?.addresses ?? [], free);
+    const more = {
+      ...(former === undefined ? {} : { preferredAddresses: [...former.addresses] }),
+      ...(mac === undefined ? {} : { mac }),
+      ...(addresses === undefined ? {} : { addresses: [...addresses] }),
+      ...(ranges === undefined ? {} : { ranges: [...ranges] }),
+    };
+    const request = { ...engineFields, endpointId: id, network, ...more };
+    return endpoints.attach(request, deadline);
+  }
+
+  async #plug(id: string, deadline: TimeLimit): Promise<void> {
+    const network = this.#plugin.pluginState.holds.get(id)?.network;
+    if (network === undefined) return;
+    await this.#demandCluster();
+    const request = { ...engineFields, endpointId: id, network };
+    await this.#options.endpoints.waitUntilPlugged(request, deadline).catch((thrown: unknown) => {
+      const { code, message } = SkeinError.from(thrown);
+      if (code !== 'program_failed') throw thrown;
+      throw new SkeinError('unavailable', `failed to create the interface: ${message}`);
+    });
+    this.#plugin.plugged(id);
+  }
+
+  /** Never fails for the engine: an endpoint that cannot be released now is found later by the search for orphans. */
+  async #detach(id: string, network: string): Promise<void> {
+    const hold = this.#plugin.pluginState.holds.get(id);
+    if (hold !== undefined) this.#released.add(hold);
+    const { endpoints } = this.#options;
+    if (this.#cluster === undefined || endpoints.untilOutageMs === 0) this.#plugin.postpone(id);
+    else if (await endpoints.tryDetach(id, network)) this.#plugin.detached(id);
+  }
+
+  async #declare(network: Declaration, deadline: TimeLimit): Promise<void> {
+    const { hostId, endpoints } = this.#options;
+    const { enrolment } = await this.#demandCluster();
+    const ask = endpoints.ask.bind(endpoints);
+    await declareNetwork({ hostId, ask, enrolment }, network, deadline);
+  }
+}
+
+/** Valid in keys and subjects. */
+function newEndpointId(): string {
+  return `d${randomBytes(10).toString('hex')}`;
+}

@@ -1,0 +1,332 @@
+// Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: has its network objects
+// updated, has its containers reported to the registry, and releases endpoints without a container.
+
+import { elapsed, type Time } from '@skein/basics';
+import {
+  SkeinError,
+  swarmDriver,
+  withRetry,
+  type Share,
+  type ShareEndpoint,
+} from '@skein/contracts';
+import type { Logger, Messenger } from '@skein/messaging';
+import type { FormerAddresses } from '../former-addresses';
+import type { HostEndpoints, TimeLimit } from '../host-endpoints';
+import { ContainerReporter } from './container-reporter';
+import { joiningContainer, type JoiningEndpoint } from './early-labels';
+import { EngineApi, type Container, type ContainerSummary, type EngineEvent } from './engine-api';
+import { driverName, EngineObjects, objectDrivers } from './engine-objects';
+import type { Enrolment } from '../enrolment';
+import {
+  namedNetwork,
+  OrphanWatch,
+  type EngineNetwork,
+  type PluginState,
+  type Hold,
+} from './plugin-core';
+import { Restarts } from './restarts';
+import { restoreSwarmPlugin } from './swarm-plugin';
+
+export interface EngineLinkOptions {
+  readonly hostId: string;
+  readonly socket: string;
+  readonly messenger: Messenger;
+  readonly ask: HostEndpoints['ask'];
+  readonly enrolment: Enrolment;
+  readonly pluginState: PluginState;
+  readonly former: FormerAddresses;
+  /** Undefined until the registry has sent this host its share. */
+  readonly share: () => Share | undefined;
+  readonly committed: (endpointId: string) => ShareEndpoint | undefined;
+  readonly isAttaching: (endpointId: string) => boolean;
+  readonly release: (id: string, network: string) => Promise<void>;
+  /** Saves the plugin's state. */
+  readonly save: () => void;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+/** Interval of comparisons if the engine sends no events. */
+const compareEveryMs = 10_000;
+const reconnectMs = 1_000;
+const awaitPauses = { from: 50, to: 1_000 };
+/** Time until an endpoint that the engine does not have is released. The engine repeats an unanswered call for up to 15 s. */
+const orphanGraceMs = 30_000;
+
+export class EngineLink {
+  readonly restarts: Restarts;
+  readonly objects: EngineObjects;
+  readonly #options: EngineLinkOptions;
+  readonly #api: EngineApi;
+  /** For requests that must not wait for others. */
+  readonly #promptApi: EngineApi;
+  readonly #reporter: ContainerReporter;
+  readonly #stopped = new AbortController();
+  readonly #orphans = new OrphanWatch(orphanGraceMs);
+  /** The last error of each task, to log it only once. */
+  readonly #faults = new Map<string, string>();
+  /** Checked once after each start of the agent or the engine. If the plugin is disabled later, an operator has done that. */
+  #isSwarmPluginChecked = false;
+  #comparing: Promise<void> | undefined;
+  #isDue = false;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(options: EngineLinkOptions) {
+    this.#options = options;
+    this.#api = new EngineApi(options.socket);
+    this.#promptApi = new EngineApi(options.socket, null);
+    this.restarts = new Restarts({
+      api: this.#promptApi,
+      former: options.former,
+      time: options.time,
+    });
+    this.objects = new EngineObjects({
+      ...options,
+      api: this.#promptApi,
+      onOutcome: (about, thrown) =>
+        thrown === undefined ? this.#faults.delete(about) : this.#fault(about, thrown),
+    });
+    this.#reporter = new ContainerReporter({
+      ...options,
+      api: this.#api,
+      onRunning: (container) => this.#noteRunning(container),
+      onFault: (thrown) => this.#fault('names', thrown),
+    });
+  }
+
+  start(): void {
+    void this.#follow();
+    this.#timer = setInterval(() => this.compare(), compareEveryMs);
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#reporter.stop();
+    this.#stopped.abort();
+    await this.objects.stop();
+    await Promise.all([this.#api.close(), this.#promptApi.close()]);
+    await this.#comparing;
+  }
+
+  /** Starts a comparison, or another one after the one that is running. */
+  compare(): void {
+    this.#isDue = true;
+    this.#comparing ??= this.#compareWhileDue().finally(() => {
+      this.#comparing = undefined;
+    });
+  }
+
+  /** Resolves when the engine has the network's objects, or if it does not run: it gets them after its start. */
+  async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
+    const { enrolment, time } = this.#options;
+    const attempt = async (): Promise<void> => {
+      const engine = await this.#promptApi.infoIfRunning();
+      if (engine === null) return;
+      const find = () => enrolment.networks?.find(({ id }) => id === networkId);
+      if (find() === undefined) await enrolment.refresh();
+      const network = find();
+      if (network === undefined)
+        throw new SkeinError('unavailable', 'its agent does not know the network yet');
+      const missing = await this.objects.missingFor(network, engine);
+      if (missing === undefined) return;
+      const fault = this.#faults.get(`object ${missing}`) ?? 'it is not created yet';
+      throw new SkeinError('unavailable', `Docker lacks the network ${missing}: ${fault}`);
+    };
+    await withRetry(attempt, {
+      mayRepeat: () => !this.#stopped.signal.aborted,
+      pause: (ms) => elapsed(time, ms),
+      pauses: awaitPauses,
+      remainingMs: () => limit.remainingMs(),
+    });
+  }
+
+  joiningContainer(endpoint: JoiningEndpoint): ReturnType<typeof joiningContainer> {
+    return joiningContainer(this.#promptApi, endpoint);
+  }
+
+  /** Sends the names of all containers again. */
+  describeAgain(): void {
+    this.#reporter.forgetSent();
+    this.objects.reportAgain();
+    this.compare();
+  }
+
+  async #compareWhileDue(): Promise<void> {
+    while (this.#isDue && !this.#stopped.signal.aborted) {
+      this.#isDue = false;
+      await this.#compareOnce().then(
+        () => this.#faults.delete('compare'),
+        (thrown: unknown) => this.#fault('compare', thrown),
+      );
+    }
+  }
+
+  async #follow(): Promise<void> {
+    const { signal } = this.#stopped;
+    while (!signal.aborted) {
+      try {
+        const events = this.#api.events(signal);
+        this.#isSwarmPluginChecked = false;
+        this.compare();
+        for await (const event of events) this.#handle(event);
+      } catch (thrown) {
+        this.#fault('events', thrown);
+      }
+      if (!signal.aborted) await new Promise((resolve) => setTimeout(resolve, reconnectMs));
+    }
+  }
+
+  #handle(event: EngineEvent): void {
+    const { Type: type, Action: action } = event;
+    const attributes = event.Actor.Attributes;
+    if (this.objects.handle(event)) return;
+    if (type === 'plugin') {
+      if (attributes['name'] === swarmDriver) this.compare();
+    } else if (type === 'network' && (action === 'create' || action === 'destroy')) {
+      if (attributes['type'] === driverName) this.compare();
+    } else if (action === 'destroy') this.restarts.forgetContainer(event.Actor.ID);
+    else this.#reporter.handle(event);
+  }
+
+  async #compareOnce(): Promise<void> {
+    const { pluginState, enrolment, save } = this.#options;
+    if (!this.#isSwarmPluginChecked) await this.#checkSwarmPlugin();
+    const engine = await this.#api.info();
+    const before = new Set(pluginState.bindings.keys());
+    const networks = await this.#api.networks(...objectDrivers);
+    const containers = await this.#api.containers();
+    const ids = new Set(networks.map(({ id }) => id));
+    for (const id of before) if (!ids.has(id)) pluginState.bindings.delete(id);
+    for (const object of networks) {
+      const network = enrolment.find(namedNetwork(object) ?? '');
+      if (network === undefined || object.configOnly) continue;
+      if (pluginState.placeholders.has(object.id)) continue;
+      const claims = object.addressDriver !== driverName;
+      const binding = pluginState.bindings.get(object.id) ?? { network: network.id, claims };
+      // Earlier releases have not saved it.
+      const isNewlyInternal = object.internal && binding.isInternal === undefined;
+      pluginState.bindings.set(
+        object.id,
+        isNewlyInternal ? { ...binding, isInternal: true } : binding,
+      );
+    }
+    this.#adopt(containers);
+    this.restarts.keepOnly((id) => pluginState.holds.has(id));
+    save();
+    void this.objects.sync(engine);
+    await this.#release(containers, networks);
+    await this.#reporter.reportAll(containers);
+  }
+
+  async #checkSwarmPlugin(): Promise<void> {
+    try {
+      await restoreSwarmPlugin(this.#api, this.#options.logger);
+      this.#isSwarmPluginChecked = true;
+    } catch (thrown) {
+      this.#fault('plugin for Swarm mode', thrown);
+    }
+  }
+
+  /** Restores committed endpoints that the plugin's state lacks, as after the loss of its file, by their MAC addresses. */
+  #adopt(containers: readonly ContainerSummary[]): void {
+    const { pluginState, share, hostId } = this.#options;
+    const own = (share()?.endpoints ?? []).filter((each) => each.host === hostId && each.engine);
+    for (const { NetworkSettings: settings } of containers) {
+      for (const { NetworkID, EndpointID: engineId, MacAddress: mac } of settings?.Networks ?? []) {
+        const binding = pluginState.bindings.get(NetworkID);
+        if (engineId === '' || binding === undefined || pluginState.byEngineId(engineId)) continue;
+        const found = own.find((each) => each.mac === mac && each.networkId === binding.network);
+        if (found === undefined) continue;
+        const { id, networkId: network, addresses } = found;
+        const hold: Hold = {
+          ...{ id, network, mac, addresses, engineId },
+          ...{ isClaimed: binding.claims, isReleased: false, isPlugged: true },
+        };
+        pluginState.put(hold);
+      }
+    }
+  }
+
+  async #release(
+    containers: readonly ContainerSummary[],
+    objects: readonly EngineNetwork[],
+  ): Promise<void> {
+    const { pluginState, share, hostId, isAttaching, release, save, time, logger } = this.#options;
+    const own = share();
+    if (own === undefined) return;
+    const committed = own.endpoints.filter((each) => each.host === hostId && each.engine);
+    const idsOf = (some: readonly ContainerSummary[]) =>
+      new Set(
+        some.flatMap((each) => (each.NetworkSettings?.Networks ?? []).map((own) => own.EndpointID)),
+      );
+    const orphans = this.#orphans.find({
+      pluginState,
+      committed: new Map(committed.map((each) => [each.id, each.networkId])),
+      engineIds: await this.#withStarting(idsOf(containers), containers, objects),
+      endedIds: idsOf(containers.filter(isEndedTask)),
+      isAttaching,
+      nowMs: time.monotonicMs(),
+    });
+    for (const { id, network } of orphans.release) {
+      logger.warn({ endpoint: id, network }, 'releasing an endpoint without a container');
+      await release(id, network);
+    }
+    for (const id of orphans.forget) pluginState.holds.delete(id);
+    save();
+  }
+
+  /** The list of containers shows an endpoint only when its start has ended. Its network shows it at once. Null if the engine does not answer. */
+  async #withStarting(
+    listed: Set<string>,
+    containers: readonly ContainerSummary[],
+    objects: readonly EngineNetwork[],
+  ): Promise<Set<string> | null> {
+    const { holds, bindings } = this.#options.pluginState;
+    const unlisted = [...holds.values()].filter(
+      ({ engineId }) => engineId && !listed.has(engineId),
+    );
+    const mayHaveOne = ({ id, configOnly }: EngineNetwork): boolean =>
+      !configOnly &&
+      unlisted.some(({ network }) => network === (bindings.get(id)?.network ?? network));
+    // After an engine was killed, a network may keep an endpoint whose container is gone.
+    const names = new Set(containers.flatMap(({ Names }) => Names ?? []));
+    try {
+      for (const { id } of objects.filter(mayHaveOne))
+        for (const [engineId, name] of await this.#promptApi.containerNamesOn(id))
+          if (names.has(`/${name}`)) listed.add(engineId);
+      return listed;
+    } catch (thrown) {
+      this.#fault('endpoints', thrown);
+      return null;
+    }
+  }
+
+  #noteRunning({ Id: containerId, NetworkSettings: settings }: Container): void {
+    const { SandboxKey: sandbox, Networks: attachments } = settings;
+    for (const { EndpointID: engineId } of attachments) {
+      const hold = this.#options.pluginState.byEngineId(engineId);
+      if (hold === undefined) continue;
+      this.restarts.note(hold.id, containerId);
+      // Adopted endpoints lack their sandbox, which the resolver needs.
+      if (hold.sandbox !== undefined) continue;
+      this.#options.pluginState.put({ ...hold, sandbox });
+      this.#options.save();
+    }
+  }
+
+  #fault(about: string, thrown: unknown): void {
+    if (this.#stopped.signal.aborted) return;
+    const fault = thrown instanceof Error ? thrown.message : String(thrown);
+    if (this.#faults.get(about) === fault) return;
+    this.#faults.set(about, fault);
+    this.#options.logger.warn({ about, fault }, 'failed to synchronize with the Docker engine');
+  }
+}
+
+/**
+ * Swarm never starts the container of a task again. After an engine was killed, it still lists the endpoints of such containers, although it
+ * has removed them without a call to the plugin.
+ */
+function isEndedTask({ State: state, Labels: labels }: ContainerSummary): boolean {
+  return labels['com.docker.swarm.task.id'] !== undefined && ['exited', 'dead'].includes(state);
+}

@@ -1,0 +1,39 @@
+// Starts the Docker plugin with the agent's settings, and the proxy on the socket where the engine looks for plugins.
+
+import { join } from 'node:path';
+import type { Logger } from '@skein/messaging';
+import { atMost } from '@skein/basics';
+import { systemTime } from '@skein/machine';
+import type { NameFeed } from '@skein/resolver';
+import type { HostEndpoints } from '../host-endpoints';
+import type { RuntimeSettings } from '../runtime-plugin';
+import type { DockerPlugin } from './docker-plugin';
+
+/** How long the agent waits for the proxy before it continues its start. */
+const proxyLimitMs = 5_000;
+
+/** Undefined if this host has no Docker engine. */
+export async function openDockerPlugin(
+  { hostId, dockerSocket, pluginSocket: engineSocket, stateDir }: RuntimeSettings,
+  endpoints: HostEndpoints,
+  logger: Logger,
+  names: NameFeed,
+): Promise<DockerPlugin | undefined> {
+  if (engineSocket === undefined) return undefined;
+  // Imported here, so that their packages are loaded only on hosts with an engine.
+  const [{ DockerPlugin }, { ProxyKeeper }] = await Promise.all([
+    import('./docker-plugin'),
+    import('./proxy-keeper'),
+  ]);
+  // In another folder than `engineSocket`, because the engine treats every socket there as a plugin.
+  const agentSocket = join(stateDir, 'plugin.sock');
+  const proxy = new ProxyKeeper({ engineSocket, agentSocket, logger });
+  const plugin = new DockerPlugin({
+    ...{ hostId, pluginSocket: agentSocket, dockerSocket, stateDir, endpoints, logger },
+    onSandboxes: (sandboxes) => names.serveSandboxes(sandboxes),
+    onStop: () => proxy.stop(),
+  });
+  await plugin.start();
+  await atMost(systemTime, proxyLimitMs, proxy.start());
+  return plugin;
+}

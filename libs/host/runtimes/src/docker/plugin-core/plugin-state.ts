@@ -1,0 +1,98 @@
+// The state of the plugin: the network of each of the engine's network objects, and the endpoints that are attached for the engine. The
+// engine sends some of it only once, so it is saved. `EngineLink` corrects differences from the engine's own state.
+
+import type { ErrorCode } from '@skein/contracts';
+import type { Sandbox } from '@skein/resolver';
+import * as z from 'zod';
+
+/** The network that a network object of the engine represents. */
+export const bindingSchema = z.object({
+  network: z.string(),
+  /** Another driver chooses its addresses. Each is attached at the registry when an endpoint is created with it. */
+  claims: z.boolean(),
+  /** The object was created with `--internal`, whatever its network allows. */
+  isInternal: z.literal(true).optional(),
+});
+export type Binding = z.output<typeof bindingSchema>;
+
+/** An endpoint that is attached for the engine, or whose attach is in progress. */
+export const holdSchema = z.object({
+  /** Id of the endpoint at the registry, chosen by the plugin. */
+  id: z.string(),
+  network: z.string(),
+  mac: z.string(),
+  /** With prefix length; empty until the registry has answered. */
+  addresses: z.array(z.string()),
+  /** The engine's id of the endpoint, set when the engine has created it. */
+  engineId: z.string().optional(),
+  /** The address is from another driver and is released there, so the endpoint is detached when the engine deletes it. */
+  isClaimed: z.boolean().default(false),
+  /** The engine has released the address before it deleted the endpoint. */
+  isReleased: z.boolean().default(false),
+  /** The host's kernel had the interface when the registry answered. */
+  isPlugged: z.boolean().default(false),
+  /** Set while the endpoint is joined. */
+  sandbox: z.string().optional(),
+  /** Number of the endpoint's route to the resolver, unique in the sandbox. */
+  resolverRoute: z.int().optional(),
+  /** Set during the attach: the endpoint that this one replaces. */
+  instead: z.string().optional(),
+});
+export type Hold = z.output<typeof holdSchema>;
+
+export class PluginState {
+  /** By the engine's id of the network. */
+  readonly bindings = new Map<string, Binding>();
+  /** The engine's ids of the objects that the agent has not replaced yet. Not saved: the engine's list shows them. */
+  readonly placeholders = new Set<string>();
+  /** By the endpoint's id at the registry. */
+  readonly holds = new Map<string, Hold>();
+
+  put(hold: Hold): void {
+    this.holds.set(hold.id, hold);
+  }
+
+  byEngineId(engineId: string): Hold | undefined {
+    return this.#find((hold) => hold.engineId === engineId);
+  }
+
+  byMac(network: string, mac: string): Hold | undefined {
+    return this.#find((hold) => hold.network === network && hold.mac === mac);
+  }
+
+  /** `address` without prefix length. */
+  byAddress(network: string, address: string): Hold | undefined {
+    const holds = (hold: Hold) => hold.addresses.some((text) => text.split('/')[0] === address);
+    return this.#find((hold) => hold.network === network && holds(hold));
+  }
+
+  inSandbox(sandbox: string): Hold[] {
+    return [...this.holds.values()].filter((hold) => hold.sandbox === sandbox);
+  }
+
+  /** The sandboxes with a joined endpoint. */
+  sandboxes(): Sandbox[] {
+    const found = new Map<string, Sandbox['endpoints']>();
+    for (const { id, sandbox: key = '', engineId, network: networkId } of this.holds.values()) {
+      if (key === '' || engineId === undefined) continue;
+      found.set(key, [...(found.get(key) ?? []), { id, engineId, networkId }]);
+    }
+    return [...found].map(([key, endpoints]) => ({ key, endpoints }));
+  }
+
+  #find(fits: (hold: Hold) => boolean): Hold | undefined {
+    for (const hold of this.holds.values()) if (fits(hold)) return hold;
+    return undefined;
+  }
+}
+
+/** An error that the engine gets instead of a reply. */
+export interface Refusal {
+  readonly kind: 'refuse';
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+export function refuse(code: ErrorCode, message: string): Refusal {
+  return { kind: 'refuse', code, message };
+}

@@ -1,0 +1,101 @@
+// The table of plugins for container runtimes. Starts, connects and stops those that this host is configured for.
+
+import { join } from 'node:path';
+import type { ShareChanges } from '@skein/agent';
+import type { ShareEndpoint } from '@skein/contracts';
+import type { Logger } from '@skein/messaging';
+import { systemTime } from '@skein/machine';
+import type { NameFeed } from '@skein/resolver';
+import { runCheck } from './services/run-check';
+import { ServiceChecks } from './services/service-checks';
+import { openCniPlugin } from './cni/cni-plugin';
+import { idStart } from './cni/container-interfaces';
+import { openPodmanReporter } from './cni/podman-reporter';
+import { openDockerPlugin } from './docker/open-docker-plugin';
+import { DefaultRoutes } from './default-routes';
+import { DisabledIpv6 } from './disabled-ipv6';
+import { HostEndpoints, type TimeLimit } from './host-endpoints';
+import type { ClusterSide, RuntimePlugin, RuntimeSettings } from './runtime-plugin';
+
+/** Starts to accept the runtime's calls. Undefined if the settings do not enable the plugin. */
+type OpenPlugin = (
+  config: RuntimeSettings,
+  endpoints: HostEndpoints,
+  logger: Logger,
+  names: NameFeed,
+) => Promise<RuntimePlugin | undefined> | RuntimePlugin | undefined;
+
+const pluginTable: readonly OpenPlugin[] = [
+  openDockerPlugin, // Docker, also in Swarm mode
+  openCniPlugin, // CNI runtimes, and Podman with netavark
+  openPodmanReporter,
+  ({ hostId }, _, logger) => new DisabledIpv6({ hostId, logger, time: systemTime }), // all runtimes
+  ({ hostId }, _, logger) => new DefaultRoutes({ hostId, logger, time: systemTime }),
+  ({ hostId, netnsDir, netnsPrefix }, _, logger) => {
+    const namespaceOf = (vni: number): string => join(netnsDir, `${netnsPrefix}${vni}`);
+    return new ServiceChecks({ hostId, namespaceOf, run: runCheck, logger, time: systemTime });
+  },
+];
+
+/** Whether one of the plugins has attached the endpoint. */
+export function isOfRuntime({ engine, id }: ShareEndpoint): boolean {
+  return engine !== undefined || id.startsWith(idStart);
+}
+
+export class Runtimes {
+  private constructor(
+    private readonly endpoints: HostEndpoints,
+    private readonly plugins: readonly RuntimePlugin[],
+  ) {}
+
+  /** Calls that need the cluster wait for `connect`. */
+  static async start(config: RuntimeSettings, logger: Logger, names: NameFeed): Promise<Runtimes> {
+    const endpoints = new HostEndpoints({ hostId: config.hostId, time: systemTime, logger });
+    const plugins: RuntimePlugin[] = [];
+    for (const open of pluginTable) {
+      const plugin = await open(config, endpoints, logger, names);
+      if (plugin !== undefined) plugins.push(plugin);
+    }
+    return new Runtimes(endpoints, plugins);
+  }
+
+  /** To be called when the registry has registered or refused this boot of the host. Later calls have no effect. */
+  connect(side: ClusterSide): void {
+    if (this.endpoints.isConnected) return;
+    this.endpoints.connect(side);
+    for (const plugin of this.plugins) void plugin.connect(side);
+  }
+
+  async stop(): Promise<void> {
+    for (const plugin of this.plugins.toReversed()) await plugin.stop();
+  }
+
+  /** To be called with each answer of the registry. */
+  answered(): void {
+    if (this.endpoints.answered()) for (const plugin of this.plugins) plugin.resume?.();
+  }
+
+  sendAgain(): void {
+    for (const plugin of this.plugins) plugin.sendAgain?.();
+  }
+
+  /** Returns true if a call of a runtime has waited for this change. */
+  shareChanged(changes: ShareChanges | null): boolean {
+    for (const plugin of this.plugins) plugin.shareChanged?.(changes);
+    return this.endpoints.shareChanged();
+  }
+
+  get heartbeatFields(): { enrolment?: string } {
+    const [enrolment] = this.plugins.flatMap(({ enrolmentMark }) => enrolmentMark ?? []);
+    return enrolment === undefined ? {} : { enrolment };
+  }
+
+  /** Resolves when all runtimes have the network. Rejects with the reason of one that does not. */
+  async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
+    await Promise.all(this.plugins.map(async (plugin) => plugin.awaitNetwork?.(networkId, limit)));
+  }
+
+  followEnrolment(): void {
+    for (const plugin of this.plugins) plugin.followEnrolment?.();
+  }
+}
