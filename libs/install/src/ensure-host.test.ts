@@ -1,12 +1,13 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { X509Certificate } from 'node:crypto';
-import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { FakeMachine } from '../test/fake-machine';
 import { createCluster, managerCertificate } from './cluster-keys';
 import { readSetup, writeHost } from './ensure-host';
 import { certifiedAs, defaultPorts } from './host-description';
 import type { HostSetup } from './host-files';
+import { matchRole, type ManagerNeeds } from './match-role';
 import { planUnits } from './units';
 
 const nowMs = 1_800_000_000_000;
@@ -15,7 +16,7 @@ const h2 = { id: 'h2', address: '2001:db8::2' };
 let cluster: Awaited<ReturnType<typeof createCluster>>;
 let manager: HostSetup;
 let worker: HostSetup;
-let root: string;
+let machine: FakeMachine;
 
 beforeAll(async () => {
   cluster = await createCluster(nowMs);
@@ -29,22 +30,22 @@ beforeAll(async () => {
     manager: { secrets, certificate },
   };
 }, 60_000);
-beforeEach(() => void (root = mkdtempSync(join(tmpdir(), 'skein-host-'))));
-afterEach(() => rmSync(root, { recursive: true }));
+beforeEach(() => void (machine = new FakeMachine()));
+afterEach(() => machine.delete());
 
-const pathOf = (name: string): string => join(root, 'etc/skein', name);
+const pathOf = (name: string): string => join(machine.root, 'etc/skein', name);
 const names = (): string[] => readdirSync(pathOf(''));
 const allText = (): string => names().reduce((all, name) => all + readFileSync(pathOf(name)), '');
 /** Without the calls that do nothing if a unit is as it should be. */
 const disturbed = (setup: HostSetup): string[] =>
-  planUnits(setup.host, writeHost(setup, root))
+  planUnits(setup.host, writeHost(setup, machine))
     .filter(([verb = '']) => verb.startsWith('try-'))
     .map((words) => words.join(' '));
 
 describe('the files of a host', () => {
   it('give managers and workers the key that encrypts gossip', () => {
     for (const setup of [manager, worker]) {
-      writeHost(setup, root);
+      writeHost(setup, machine);
       expect(readFileSync(pathOf('agent.env'), 'utf8')).toMatch(
         /^SKEIN_GOSSIP_KEYS='?[\w+/]{43}=/m,
       );
@@ -54,7 +55,7 @@ describe('the files of a host', () => {
   it('give a manager behind NAT its public address, and its own NATS server at the private one', async () => {
     const managers = [{ id: 'h1', address: '203.0.113.1' }, h2];
     const host = { ...manager.host, managers, isBehindNat: true, isWide: true } as const;
-    writeHost({ ...manager, host }, root);
+    writeHost({ ...manager, host }, machine);
     expect(allText()).toContain('SKEIN_PUBLIC_ADDRESS=203.0.113.1');
     expect(allText()).toContain('SKEIN_ELECTION_TICKS=40');
     expect(allText()).not.toContain('nats://203.0.113.1');
@@ -64,20 +65,20 @@ describe('the files of a host', () => {
   });
 
   it("give ipam and joining hosts the cluster's first pool, and keep the operator's pools", () => {
-    writeHost(manager, root);
+    writeHost(manager, machine);
     expect(allText()).not.toContain('POOL');
-    appendFileSync(join(root, 'etc/skein/ipam.env'), 'SKEIN_IPAM_POOLS=172.20.0.0/16:24\n');
-    writeHost({ ...manager, host: { ...manager.host, firstPool: '10.84.0.0/14:24' } }, root);
+    appendFileSync(join(machine.root, 'etc/skein/ipam.env'), 'SKEIN_IPAM_POOLS=172.20.0.0/16:24\n');
+    writeHost({ ...manager, host: { ...manager.host, firstPool: '10.84.0.0/14:24' } }, machine);
     expect(allText()).toContain('SKEIN_IPAM_FIRST_POOL=10.84.0.0/14:24');
     expect(allText()).toContain('SKEIN_IPAM_POOLS=172.20.0.0/16:24');
-    const enrolment = readFileSync(join(root, 'etc/skein/enrolment.json'), 'utf8');
+    const enrolment = readFileSync(join(machine.root, 'etc/skein/enrolment.json'), 'utf8');
     expect(JSON.parse(enrolment)).toMatchObject({ firstPool: '10.84.0.0/14:24' });
   });
 
   it('let only a worker that has joined from behind NAT ask for its public address', () => {
-    writeHost(worker, root);
+    writeHost(worker, machine);
     expect(allText()).not.toContain('SKEIN_PUBLIC_ADDRESS');
-    writeHost({ ...worker, host: { ...worker.host, hostId: 'h3', isBehindNat: true } }, root);
+    writeHost({ ...worker, host: { ...worker.host, hostId: 'h3', isBehindNat: true } }, machine);
     expect(allText()).toContain('SKEIN_PUBLIC_ADDRESS=auto');
   });
 
@@ -90,20 +91,20 @@ describe('the files of a host', () => {
     ],
     ['a server with one limit', { managers: [h1, h2] }, ['ping_max: 3']],
   ])('let NATS wait for a stalled client, but not for a lost route, on %s', (_, more, lines) => {
-    writeHost({ ...manager, host: { ...manager.host, ...more } as HostSetup['host'] }, root);
+    writeHost({ ...manager, host: { ...manager.host, ...more } as HostSetup['host'] }, machine);
     expect(readFileSync(pathOf('nats.conf'), 'utf8').match(/^ *ping_max.*/gm)).toEqual(lines);
   });
 
   it('are read back as they were written, and a second run changes nothing', () => {
     for (const setup of [worker, manager]) {
-      writeHost(setup, root);
-      expect(readSetup(root)).toEqual(setup);
-      expect(writeHost(setup, root)).toEqual([]);
+      writeHost(setup, machine);
+      expect(readSetup(machine.root)).toEqual(setup);
+      expect(writeHost(setup, machine)).toEqual([]);
     }
   });
 
   it('are for root only, and contain no root key', () => {
-    writeHost(manager, root);
+    writeHost(manager, machine);
     expect(names().filter((name) => statSync(pathOf(name)).mode & 0o077)).toEqual(['ca.pem']);
     expect(statSync(pathOf('')).mode & 0o777).toBe(0o755);
     expect(allText()).not.toContain(cluster.rootKeys.operator);
@@ -111,8 +112,8 @@ describe('the files of a host', () => {
   });
 
   it('keep no secret of a manager on a worker', () => {
-    writeHost(manager, root);
-    writeHost(worker, root);
+    writeHost(manager, machine);
+    writeHost(worker, machine);
     const { adminToken, account, hosts, users } = cluster.secrets.keys;
     for (const secret of [
       adminToken,
@@ -129,10 +130,10 @@ describe('the files of a host', () => {
   });
 
   it('keep what an operator has added', () => {
-    writeHost(worker, root);
+    writeHost(worker, machine);
     const added = "# rack 4\nSKEIN_HOST_LABELS='zone=a'\n";
     appendFileSync(pathOf('agent.env'), added);
-    writeHost(manager, root);
+    writeHost(manager, machine);
     expect(readFileSync(pathOf('agent.env'), 'utf8').endsWith(added)).toBe(true);
   });
 
@@ -146,7 +147,7 @@ describe('the files of a host', () => {
 
 describe('the units of a host', () => {
   it('are not restarted for another manager', () => {
-    writeHost(manager, root);
+    writeHost(manager, machine);
     expect(disturbed({ ...manager, host: { ...manager.host, managers: [h1, h2] } })).toEqual([
       'try-reload-or-restart skein@nats.service',
       'try-reload-or-restart skein@gateway.service',
@@ -154,12 +155,47 @@ describe('the units of a host', () => {
   });
 
   it('keep the agent running when a worker becomes a manager', () => {
-    writeHost(worker, root);
+    writeHost(worker, machine);
     expect(disturbed(manager).join()).not.toContain('skein-agent');
   });
 
   it('include no consensus with an external etcd', () => {
     const host = { ...manager.host, store: 'etcd://192.0.2.9:2379' };
     expect(planUnits(host, []).at(-1)).not.toContain('skein@consensus.service');
+  });
+});
+
+describe('the role of a host', () => {
+  const entry = (state: 'joining' | 'left') => [
+    { ...h1, state, publicKey: 'U1' },
+    { ...h2, state: 'active' as const },
+  ];
+  const needs: ManagerNeeds = {
+    homeFolder: () => join(import.meta.dirname, '../../..'),
+    findNatsServer: () => undefined,
+    findRoutePings: async () => true,
+    demandManagerPrograms: () => undefined,
+    demandFreePorts: () => undefined,
+    fetchSecrets: async () => cluster.secrets,
+    untilReady: async () => undefined,
+  };
+  const log = '/var/lib/private/skein-consensus/log';
+
+  it('becomes manager without the data of an earlier time, and worker again', async () => {
+    writeHost(worker, machine);
+    machine.put({ path: log, mode: 0o600, text: '' });
+    await matchRole(entry('joining'), needs, machine);
+    expect([machine.running.has('skein@nats.service'), machine.has(log)]).toEqual([true, false]);
+    machine.put({ path: log, mode: 0o600, text: '' });
+    await matchRole(entry('left'), needs, machine);
+    expect([machine.running.has('skein@nats.service'), machine.has(log)]).toEqual([false, false]);
+    expect(allText()).not.toContain('PRIVATE KEY');
+  });
+
+  it('stays worker if no manager gives its secrets', async () => {
+    writeHost(worker, machine);
+    const refusing = { ...needs, fetchSecrets: () => Promise.reject(new Error('refused')) };
+    await expect(matchRole(entry('joining'), refusing, machine)).rejects.toThrow('refused');
+    expect(readSetup(machine.root)).toEqual(worker);
   });
 });

@@ -1,6 +1,6 @@
-// Reads the set-up of a host from /etc/skein, and makes the files and the units match one. `root` is another root folder, for tests.
+// Reads the set-up of a host from /etc/skein, and makes the files and the units match one.
 
-import { chmodSync, existsSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileError, readJson, readOwnFile, readText } from '@skein/machine';
 import { rootKeysName, type ManagerSecrets } from './cluster-keys';
@@ -11,15 +11,18 @@ import {
   type HostDescription,
 } from './host-description';
 import { hostFiles, managerOnlyNames, secretsName, textOf, type HostSetup } from './host-files';
+import { thisMachine, type Machine } from './machine';
 import type { Files } from './manager-files';
-import { putFile } from './put-file';
 import { settingsFile, settingsIn } from './settings';
-import { planUnits, systemctl } from './units';
+import { planUnits } from './units';
 
 /** Only a start reads them, and a process that runs does not need their new values. */
 const startSettings = [
-  ...['SKEIN_NATS_URL', 'SKEIN_VOTERS', 'SKEIN_JOIN'],
-  ...['SKEIN_JOIN_TOKEN', 'SKEIN_JOIN_TOKENS'],
+  'SKEIN_NATS_URL',
+  'SKEIN_VOTERS',
+  'SKEIN_JOIN',
+  'SKEIN_JOIN_TOKEN',
+  'SKEIN_JOIN_TOKENS',
 ];
 
 /** Undefined if neither `skein init` nor `skein join` has set this machine up. */
@@ -45,7 +48,8 @@ export function readSetup(root = '/'): HostSetup | undefined {
 }
 
 /** Writes the files that differ, and deletes those that the host must not have. Returns the names of those that a running process must read again. */
-export function writeHost(setup: HostSetup, root = '/'): string[] {
+export function writeHost(setup: HostSetup, machine = thisMachine): string[] {
+  const { root } = machine;
   const files = hostFiles(setup);
   const changed: string[] = [];
   const former = setup.host.role === 'worker' ? readSetup(root) : undefined;
@@ -56,36 +60,36 @@ export function writeHost(setup: HostSetup, root = '/'): string[] {
     const before = existsSync(full) ? read(full) : undefined;
     const text = textOf(content, before);
     if (text === before) continue;
-    putFile(root, { path, text, mode: name === 'ca.pem' ? 0o644 : 0o600 });
+    machine.put({ path, text, mode: name === 'ca.pem' ? 0o644 : 0o600 });
     if (typeof content === 'string' || matters(before ?? '', text)) changed.push(name);
   }
   // Services read ca.pem, and do not run as root.
   if (setup.host.role === 'manager') chmodSync(join(root, configFolder), 0o755);
   for (const name of managerOnlyNames) {
-    if (!Object.hasOwn(files, name)) rmSync(join(root, configFolder, name), { force: true });
+    if (!Object.hasOwn(files, name)) machine.remove(join(configFolder, name));
   }
   const unused = Object.entries(former ? hostFiles(former) : {}).filter(
     ([name]) => !(name in files),
   );
-  removeFiles(Object.fromEntries(unused), root);
+  removeFiles(Object.fromEntries(unused), machine);
   return changed;
 }
 
 /** Deletes the files of the host. Settings that an operator has added stay. */
-export function removeHost(setup: HostSetup, root = '/'): void {
+export function removeHost(setup: HostSetup, machine: Machine): void {
   const ofKeys = [rootKeysName, ...managerOnlyNames].map((name) => [name, ''] as const);
-  removeFiles({ ...Object.fromEntries(ofKeys), ...hostFiles(setup) }, root);
+  removeFiles({ ...Object.fromEntries(ofKeys), ...hostFiles(setup) }, machine);
 }
 
-function removeFiles(all: Files, root: string): void {
+function removeFiles(all: Files, machine: Machine): void {
   for (const [name, content] of Object.entries(all)) {
     const path = join(configFolder, name);
-    const full = join(root, path);
+    const full = join(machine.root, path);
     if (!existsSync(full)) continue;
     const unset = Object.fromEntries(Object.keys(content).map((key) => [key, undefined]));
     const text = typeof content === 'string' ? '' : settingsFile(unset, readText(full));
-    if (text === '') rmSync(full);
-    else putFile(root, { path, text, mode: 0o600 });
+    if (text === '') machine.remove(path);
+    else machine.put({ path, text, mode: 0o600 });
   }
 }
 
@@ -97,6 +101,7 @@ function matters(before: string, after: string): boolean {
 }
 
 /** Makes this machine match. Touches only the units whose files have changed, or that should or should not run. */
-export async function ensureHost(setup: HostSetup): Promise<void> {
-  for (const command of planUnits(setup.host, writeHost(setup))) await systemctl(...command);
+export async function ensureHost(setup: HostSetup, machine = thisMachine): Promise<void> {
+  for (const command of planUnits(setup.host, writeHost(setup, machine)))
+    await machine.systemctl(...command);
 }

@@ -2,13 +2,17 @@
 
 export * from './agent-files';
 export * from './authority-files';
+export * from './backup-folder';
 export * from './by-hand';
 export * from './cluster-keys';
 export * from './ensure-host';
 export * from './host-description';
 export * from './host-files';
+export * from './machine';
+export * from './match-role';
 export * from './put-file';
 export * from './renewal';
 export * from './role-change';
 export * from './settings';
 export * from './units';
+export * from './wipe';

@@ -1,14 +1,11 @@
 // The systemd units of a host: which run, which files each reads, and their installation where no Debian package has brought them.
 
-import { execFile } from 'node:child_process';
-import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { promisify } from 'node:util';
-import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/machine';
 import { packagedUnitPath, unitText, type InstalledFile } from './agent-files';
 import { configFolder, type HostDescription } from './host-description';
-import { putFile } from './put-file';
+import { thisMachine, type Machine } from './machine';
 
 interface Unit {
   readonly name: string;
@@ -66,24 +63,11 @@ export function planUnits(host: HostDescription, changed: readonly string[]): st
   ];
 }
 
-/** Returns its output. */
-export async function systemctl(...words: string[]): Promise<string> {
-  try {
-    return (await promisify(execFile)('systemctl', words)).stdout;
-  } catch (thrown) {
-    const { stderr = '', message } = thrown as Error & { stderr?: string };
-    throw new SkeinError(
-      'unavailable',
-      `systemctl ${words.join(' ')}: ${stderr.trim() || message}`,
-    );
-  }
-}
-
 export const unitFolder = '/etc/systemd/system';
 
 /** The units for the program in `home`, or none if the Debian package has brought them. */
-export function ownUnitFiles(home: string, natsServer = 'nats-server'): InstalledFile[] {
-  if (existsSync(packagedUnitPath)) return [];
+function ownUnitFiles(root: string, home: string, natsServer = 'nats-server'): InstalledFile[] {
+  if (existsSync(join(root, packagedUnitPath))) return [];
   const folder = join(home, 'deploy/systemd');
   const program = { home: resolve(home), node: process.execPath, natsServer };
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
@@ -96,24 +80,29 @@ export function ownUnitFiles(home: string, natsServer = 'nats-server'): Installe
 }
 
 /** Installs the units, and lets them start at each boot. `natsServer`: path of that program, if it is not on systemd's PATH. */
-export async function ensureUnits(home: string, natsServer?: string): Promise<void> {
-  const files = ownUnitFiles(home, natsServer);
-  for (const file of files) putFile('/', file);
+export async function ensureUnits(
+  home: string,
+  natsServer?: string,
+  machine = thisMachine,
+): Promise<void> {
+  const files = ownUnitFiles(machine.root, home, natsServer);
+  for (const file of files) machine.put(file);
   // It also makes systemd read the new files.
-  await systemctl('enable', ...(files.length > 0 ? [] : ['--no-reload']), 'skein.target');
+  await machine.systemctl('enable', ...(files.length > 0 ? [] : ['--no-reload']), 'skein.target');
 }
 
 /** Undoes `ensureUnits`, unless the units are the Debian package's. Keeps what an operator has added. */
-export async function removeUnits(home: string): Promise<void> {
-  const paths = ownUnitFiles(home).map(({ path }) => path);
+export async function removeUnits(home: string, machine: Machine): Promise<void> {
+  const paths = ownUnitFiles(machine.root, home).map(({ path }) => path);
   if (paths.length === 0) return;
   for (const path of [...paths, join(unitFolder, 'multi-user.target.wants/skein.target')])
-    rmSync(path, { force: true });
+    machine.remove(path);
   for (const folder of [
     ...paths.map(dirname).filter((each) => each !== unitFolder),
     configFolder,
   ]) {
-    if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
+    const full = join(machine.root, folder);
+    if (existsSync(full) && readdirSync(full).length === 0) machine.remove(folder);
   }
-  await systemctl('daemon-reload');
+  await machine.systemctl('daemon-reload');
 }

@@ -3,11 +3,11 @@
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { SkeinError } from '@skein/errors';
 import type { HttpReply } from '@skein/gateway-client';
+import { backupFolder } from '@skein/install';
 import { stdout } from '@skein/machine';
 import { formatBytes, formatDuration, parseDuration } from '@skein/cli-output';
 import { BackupReader, type Backup } from '../client/backup-reader';
 import type { Session } from '../session';
-import { backupFolder } from '../upkeep/backup-folder';
 
 const stallLimitMs = 60_000;
 

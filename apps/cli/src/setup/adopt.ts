@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import {
+  becomeManager,
   managersByHand,
   managerSecretsOf,
   readSetup,
@@ -17,7 +18,7 @@ import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { readKeys } from '../commands/authority';
 import { promoteAndWait } from '../commands/host-role';
-import { becomeManager } from '../upkeep/match-role';
+import { managerNeeds } from '../upkeep/manager-needs';
 import { demandRootAndSystemd } from './machine-checks';
 import { Steps } from './steps';
 import { untilAnswered } from './until-answered';
@@ -40,7 +41,7 @@ export async function adopt(folder: string, options: { readonly json?: boolean }
     const secrets = await managerSecretsOf(keys, keys.certificates);
     await steps.run(
       `restarting ${hostId}`,
-      becomeManager(setup, secrets),
+      becomeManager(setup, secrets, managerNeeds),
       () => `Restarted the services of ${hostId}`,
     );
   }

@@ -5,18 +5,20 @@ import {
   ensureHost,
   ensureUnits,
   stateDir,
+  stopHost,
   systemctl,
   unitsOf,
+  wipeHost,
   type HostSetup,
 } from '@skein/install';
 import { homeFolder } from '@skein/machine';
 import { loggedError, type LoggedError } from '../client/local-agent';
+import { cleanUp } from '../commands/agent';
 import { NotUpYet, waitUntilUp } from '../commands/agent-start';
 import { tellCluster } from './departure';
 import { findNatsServer } from './manager-programs';
 import { outputOf } from './programs';
 import type { Steps } from './steps';
-import { stopHost, wipeHost } from './wipe';
 
 /** A service may fail once or twice while those that it uses start. */
 const maxRestarts = 3;
@@ -89,5 +91,12 @@ async function undo(setup: HostSetup): Promise<void> {
   await stopHost();
   // If the agent has got as far as joining, its id would stay taken.
   if (setup.host.role === 'worker') await tellCluster(setup, false).catch(() => undefined);
-  await wipeHost(setup);
+  await removeAll(setup);
+}
+
+/** After `stopHost`. Returns what stays for running containers. */
+export async function removeAll(setup: HostSetup): Promise<{ path: string; reason: string }[]> {
+  const left = cleanUp(homeFolder());
+  await wipeHost(setup, homeFolder());
+  return left;
 }

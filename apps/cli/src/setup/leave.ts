@@ -4,13 +4,20 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { configFolder, readSetup, rootKeysName, systemctl, type HostSetup } from '@skein/install';
+import {
+  configFolder,
+  readSetup,
+  rootKeysName,
+  stopHost,
+  systemctl,
+  type HostSetup,
+} from '@skein/install';
 import { agentUnit } from '../client/local-agent';
 import { demandConsent } from '../session';
+import { removeAll } from './bring-up';
 import { tellCluster } from './departure';
 import { demandRootAndSystemd } from './machine-checks';
 import { Steps } from './steps';
-import { stopHost, wipeHost } from './wipe';
 
 export interface LeaveOptions {
   readonly json?: boolean;
@@ -47,7 +54,7 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
   await steps.out.progress('stopping', stopHost());
   const left = await steps.run(
     'cleaning up',
-    wipeHost(setup),
+    removeAll(setup),
     () => 'Removed keys, data and networks from this machine',
   );
   for (const { path, reason } of left) steps.warn(`Left ${path}: ${reason}`);

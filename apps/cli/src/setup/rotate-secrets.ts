@@ -2,11 +2,11 @@
 
 import { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { readSetup, rotated } from '@skein/install';
+import { readSetup, refreshHost, rotated } from '@skein/install';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { promoteAndWait } from '../commands/host-role';
-import { refresh, untilReady } from '../upkeep/match-role';
+import { managerNeeds } from '../upkeep/manager-needs';
 import { demandRootAndSystemd } from './machine-checks';
 import { Steps } from './steps';
 import { untilAnswered } from './until-answered';
@@ -24,8 +24,8 @@ export async function rotateSecrets(options: { readonly json?: boolean }): Promi
     });
   }
   const secrets = rotated(setup.manager.secrets, Date.now());
-  await refresh({ ...setup, manager: { ...setup.manager, secrets } });
-  await untilReady();
+  await refreshHost({ ...setup, manager: { ...setup.manager, secrets } });
+  await managerNeeds.untilReady();
   const api = new Api(managerGateway());
   const { managers } = await untilAnswered(() => api.get('/v1/managers'));
   for (const { id, isUp } of managers.filter(({ state }) => state === 'active')) {

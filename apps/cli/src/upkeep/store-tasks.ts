@@ -3,14 +3,13 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Output } from '@skein/cli-output';
-import { systemctl, writeHost, type HostSetup } from '@skein/install';
+import { backupFolder, keepBackups, systemctl, writeHost, type HostSetup } from '@skein/install';
 import { stderr } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { backup } from '../commands/backup';
 import { keyFileName } from '../local/restore-directory';
 import { untilAnswered } from '../setup/until-answered';
-import { backupFolder, keepBackups } from './backup-folder';
 
 export const consensusUnit = 'skein@consensus.service';
 /** Where systemd keeps the folder of a service with a dynamic user. */

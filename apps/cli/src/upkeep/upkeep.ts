@@ -12,6 +12,7 @@ import {
 } from '@skein/contracts';
 import {
   configFolder,
+  matchRole,
   putFile,
   readSetup,
   rootKeysName,
@@ -19,7 +20,7 @@ import {
   type HostSetup,
 } from '@skein/install';
 import { readJson, stderr } from '@skein/machine';
-import { matchRole } from './match-role';
+import { managerNeeds } from './manager-needs';
 import { backUpOnSchedule, rejoinStore } from './store-tasks';
 
 /** They run after the host has got its role. Each decides itself whether it is due. */
@@ -37,7 +38,7 @@ export async function upkeep(): Promise<void> {
   const faults: string[] = [];
   const attempt = (work: Promise<void>) =>
     work.catch((thrown: unknown) => void faults.push(SkeinError.from(thrown).message));
-  await attempt(matchRole(managers));
+  await attempt(matchRole(managers, managerNeeds));
   const isDone = faults.length === 0;
   const hasRootKeys = existsSync(join(configFolder, rootKeysName));
   const report = (): void => {

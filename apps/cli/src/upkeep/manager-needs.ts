@@ -1,0 +1,24 @@
+// What a manager needs besides its files and units: programs, free ports, and the gateways of the cluster.
+
+import type { ManagerNeeds } from '@skein/install';
+import { homeFolder } from '@skein/machine';
+import { managerGateway } from '../client/address';
+import { Api } from '../client/api';
+import { demandFreePorts } from '../setup/machine-checks';
+import { demandManagerPrograms, findNatsServer, findRoutePings } from '../setup/manager-programs';
+import { untilAnswered } from '../setup/until-answered';
+import { fetchSecrets } from './fetch-secrets';
+
+export const managerNeeds: ManagerNeeds = {
+  homeFolder,
+  findNatsServer,
+  findRoutePings,
+  demandManagerPrograms,
+  demandFreePorts: ({ address, ports }) => demandFreePorts(address, ports, true),
+  fetchSecrets,
+  // The gateway is ready when it reaches the leader through NATS.
+  async untilReady() {
+    const api = new Api(managerGateway(), 1);
+    await untilAnswered(() => api.get('/readyz'));
+  },
+};

@@ -1,0 +1,37 @@
+// The machine that Skein is installed on. Every change goes through this port, so that tests can use a folder and fail any step.
+
+import { execFile } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { SkeinError } from '@skein/errors';
+import type { InstalledFile } from './agent-files';
+import { putFile } from './put-file';
+
+export interface Machine {
+  /** The folder below which its files are read. */
+  readonly root: string;
+  put(file: InstalledFile): void;
+  /** Removes a file, or a folder with all that is in it. It need not exist. */
+  remove(path: string): void;
+  /** Returns its output. */
+  systemctl(...words: string[]): Promise<string>;
+}
+
+export async function systemctl(...words: string[]): Promise<string> {
+  try {
+    return (await promisify(execFile)('systemctl', words)).stdout;
+  } catch (thrown) {
+    const { stderr = '', message } = thrown as Error & { stderr?: string };
+    throw new SkeinError(
+      'unavailable',
+      `systemctl ${words.join(' ')}: ${stderr.trim() || message}`,
+    );
+  }
+}
+
+export const thisMachine: Machine = {
+  root: '/',
+  put: (file) => putFile('/', file),
+  remove: (path) => rmSync(path, { recursive: true, force: true }),
+  systemctl,
+};

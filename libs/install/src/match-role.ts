@@ -1,0 +1,98 @@
+// Gives this host the files and services of its role, and renews its certificate.
+
+import type { ManagerEntry } from '@skein/contracts';
+import { setupByHand } from './by-hand';
+import { managerCertificate, type ManagerSecrets } from './cluster-keys';
+import { ensureHost, readSetup, writeHost } from './ensure-host';
+import { certifiedAs, type HostDescription } from './host-description';
+import type { HostSetup } from './host-files';
+import { thisMachine } from './machine';
+import { renewed } from './renewal';
+import { describedBy } from './role-change';
+import { ensureUnits, planUnits } from './units';
+import { deleteManagerData } from './wipe';
+
+/** What a manager needs besides its files and units. */
+export interface ManagerNeeds {
+  homeFolder(): string;
+  findNatsServer(): string | undefined;
+  /** Whether nats-server accepts `ping_max` for routes. Undefined if it does not tell. */
+  findRoutePings(): Promise<boolean | undefined>;
+  demandManagerPrograms(): void;
+  demandFreePorts(host: HostDescription): void;
+  /** The newest that another manager has. */
+  fetchSecrets(setup: HostSetup, list: readonly ManagerEntry[]): Promise<ManagerSecrets>;
+  untilReady(): Promise<void>;
+}
+
+export async function matchRole(
+  list: readonly ManagerEntry[],
+  needs: ManagerNeeds,
+  machine = thisMachine,
+): Promise<void> {
+  const known = readSetup(machine.root);
+  const before = known ?? (list.length === 0 ? undefined : setupByHand(list, machine.root));
+  if (before === undefined) return;
+  const own = list.find(({ id }) => id === before.host.hostId);
+  const host = await withRoutePings(describedBy(before.host, list), needs);
+  const { access } = before;
+  if (host.role === 'worker') {
+    // The agent follows the list itself, so it need not restart.
+    if (own === undefined) return void writeHost({ host, access }, machine);
+    await ensureHost({ host, access }, machine);
+    return deleteManagerData(machine);
+  }
+  const mayFetch = own?.publicKey !== undefined;
+  if (before.manager !== undefined) {
+    const { manager } = before;
+    const newest = mayFetch
+      ? await needs.fetchSecrets(before, list).catch(() => undefined)
+      : undefined;
+    const isNewer =
+      newest !== undefined && (newest.generation ?? 0) > (manager.secrets.generation ?? 0);
+    const secrets = isNewer ? newest : manager.secrets;
+    const setup = await renewed({ host, access, manager: { ...manager, secrets } }, Date.now());
+    if (own?.state !== 'joining') return refreshHost(setup, machine);
+    await ensureHost(setup, machine);
+    return needs.untilReady();
+  }
+  // A manager that was set up by hand waits for its turn.
+  if (!mayFetch) return;
+  needs.demandManagerPrograms();
+  const secrets = await needs.fetchSecrets(before, list);
+  if (before.host.role === 'worker') {
+    needs.demandFreePorts(host);
+    // Data of an earlier time as a manager would bring back an outdated member.
+    deleteManagerData(machine);
+  }
+  await becomeManager({ host, access }, secrets, needs, machine);
+}
+
+/** At each upkeep, since nats-server may have been replaced. A single manager has no routes. */
+async function withRoutePings(
+  described: HostDescription,
+  needs: ManagerNeeds,
+): Promise<HostDescription> {
+  const { hasRoutePings: before, ...host } = described;
+  if (host.role === 'worker' || host.managers.length < 2) return host;
+  return ((await needs.findRoutePings()) ?? before) ? { ...host, hasRoutePings: true } : host;
+}
+
+export async function becomeManager(
+  { host, access }: HostSetup,
+  secrets: ManagerSecrets,
+  needs: ManagerNeeds,
+  machine = thisMachine,
+): Promise<void> {
+  const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), Date.now());
+  await ensureUnits(needs.homeFolder(), needs.findNatsServer(), machine);
+  const setup = await renewed({ host, access, manager: { secrets, certificate } }, Date.now());
+  await ensureHost(setup, machine);
+  await needs.untilReady();
+}
+
+/** Starts nothing: an operator may have stopped a service on purpose. */
+export async function refreshHost(setup: HostSetup, machine = thisMachine): Promise<void> {
+  const commands = planUnits(setup.host, writeHost(setup, machine));
+  for (const command of commands) if (command[0] !== 'start') await machine.systemctl(...command);
+}
