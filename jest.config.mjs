@@ -32,6 +32,7 @@ const base = {
 
 export default {
   testSequencer: './test/support/longest-first.mjs',
+  reporters: ['default', './test/support/kept-logs.mjs'],
   projects: [
     {
       ...base,

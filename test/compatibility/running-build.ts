@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node';
 import { CommandHost, type Run } from '../support/command-host';
+import { saveLogs } from '../support/save-logs';
 import { Installation, type ProgramSettings } from './installation';
 
 // Bodies as an untyped program sees them.
@@ -146,6 +147,7 @@ export class RunningBuild {
 }
 
 async function end(folder: string): Promise<void> {
+  saveLogs(dataDirIn(folder));
   await run(folder, 'down', '--purge');
   rmSync(folder, { recursive: true, force: true });
 }

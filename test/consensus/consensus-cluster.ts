@@ -1,7 +1,7 @@
 // Three replicas as real processes with real disks and a real NATS server. Tests can kill, pause, disconnect and start them. `stop` removes
 // everything.
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -19,6 +19,7 @@ import { StoreClient } from '@skein/store-client';
 import { eventually } from '@skein/waiting';
 import { builtProgram } from '../support/built-program';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
+import { newLogFolder } from '../support/save-logs';
 import { Links } from './links';
 import { ReplicaDisk } from './replica-disk';
 import { ReplicaProcess, type Ended } from './replica-process';
@@ -39,6 +40,7 @@ export class ConsensusCluster {
   private readonly processes = new Map<string, ReplicaProcess>();
   private readonly disks = new Map<string, ReplicaDisk>();
   private readonly messengers: Messenger[] = [];
+  private readonly logs = newLogFolder();
   messenger!: Messenger;
 
   private constructor(
@@ -117,6 +119,7 @@ export class ConsensusCluster {
       },
     });
     this.processes.set(id, replica);
+    void replica.ended.then(() => appendFileSync(join(this.logs, `${id}.log`), replica.output));
     return replica;
   }
 

@@ -5,8 +5,9 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LocalCluster } from '@skein/local-cluster';
+import { LocalCluster, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
+import { saveLogs } from '../support/save-logs';
 import { home } from '../support/skein-command';
 import { freePort } from '../support/nats-server';
 
@@ -99,6 +100,7 @@ export class DocumentShell {
 
   async close(): Promise<void> {
     for (const interrupt of this.#interrupts) await interrupt();
+    saveLogs(join(runsDir(this.folder), 'local'));
     if (this.env['SKEIN_URL'] === undefined) await this.type('./skein down --purge');
     rmSync(this.folder, { recursive: true, force: true });
   }

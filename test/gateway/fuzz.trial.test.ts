@@ -2,8 +2,7 @@
 
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { verifyGateway, type GatewayReport } from '@skein/fuzz';
-import { searchPath } from '@skein/local-cluster';
-import { home } from '../support/skein-command';
+import { labRun } from '../support/lab-run';
 
 const seed = 7;
 const requests = 2_000;
@@ -14,16 +13,7 @@ let report: GatewayReport;
 
 beforeAll(
   async () => {
-    report = await verifyGateway({
-      home,
-      path: searchPath(home, process.env['PATH'] ?? ''),
-      requests,
-      seconds,
-      seed,
-      step: () => undefined,
-      at: () => undefined,
-      signal: new AbortController().signal,
-    });
+    report = await verifyGateway({ ...labRun, requests, seconds, seed });
   },
   (seconds + 300) * 1_000,
 );

@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RangeRequest } from '@skein/etcd-protocol';
-import { createLayout, LocalCluster, runsDir } from '@skein/local-cluster';
+import { createLayout, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { CommandHost, type Run } from '../support/command-host';
 import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
@@ -278,12 +278,9 @@ describe('an operator', () => {
         const whose = `--cluster-id ${layout.clusterId} --epoch 7`;
         await done(`cluster restore night.skein-backup ${place} ${whose} --yes`);
       }
-      const fresh = await LocalCluster.startPassing({
-        ...{ home, name, path: process.env['PATH'] ?? '' },
-        ephemeral: false,
-      });
+      const fresh = await Stack.start({ name, ephemeral: false });
       try {
-        const env = { SKEIN_URL: fresh.url, SKEIN_TOKEN: fresh.token };
+        const env = { SKEIN_URL: fresh.cluster.url, SKEIN_TOKEN: fresh.cluster.token };
         const kept = JSON.parse((await skein('kv get kept --json', env)).stdout);
         expect(kept.kvs[0].value).toBe('yes');
         expect(kept.revision).toBeGreaterThan(1_000_000);

@@ -4,38 +4,30 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LocalCluster } from '@skein/local-cluster';
 import { CommandHost } from '../support/command-host';
 import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
+import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 
 describeWherePossible(lacksEtcd, 'a cluster on an external etcd', () => {
   let etcd: EtcdCluster;
-  let cluster: LocalCluster;
+  let stack: Stack;
 
   beforeAll(async () => {
     etcd = await EtcdCluster.start(1);
     const store = `etcd://${etcd.addresses[0]}/cluster-a`;
-    const path = process.env['PATH'] ?? '';
-    cluster = await LocalCluster.startPassing({ home, path, store, managers: 0, hosts: 1 });
+    stack = await Stack.start({ store, managers: 0, hosts: 1 });
   }, 90_000);
   afterAll(async () => {
-    await cluster?.stop();
+    await stack?.stop();
     await etcd?.stop();
   }, 30_000);
 
-  const ask = async (method: string, path: string, body?: object, key?: string) => {
-    const response = await fetch(`${cluster.url}${path}`, {
-      method,
-      headers: {
-        authorization: `Bearer ${cluster.token}`,
-        'content-type': 'application/json',
-        ...(key === undefined ? {} : { 'idempotency-key': key }),
-      },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    });
-    return { status: response.status, body: (await response.json()) as Record<string, unknown> };
+  const ask = async (method: string, path: string, request?: object, key?: string) => {
+    const headers = key === undefined ? {} : { 'idempotency-key': key };
+    const { status, body } = await stack.call(method, path, request, headers);
+    return { status, body };
   };
 
   it('attaches endpoints, whose state is below the prefix', async () => {
@@ -74,7 +66,7 @@ describeWherePossible(lacksEtcd, 'a cluster on an external etcd', () => {
   });
 
   it('reports metrics of etcd', async () => {
-    const text = await (await fetch(`${cluster.url}/metrics`)).text();
+    const text = await (await fetch(`${stack.cluster.url}/metrics`)).text();
     expect(text).toMatch(/^skein_raft_has_leader 1$/m);
     expect(text).toMatch(/^skein_raft_member_healthy{member="e1"} 1$/m);
     expect(text).toMatch(/^skein_etcd_is_leader{member="e1"} 1$/m);
@@ -124,7 +116,7 @@ describeWherePossible(lacksEtcd, 'a cluster on an external etcd', () => {
   it('is copied to a backup file for managers, once its services have stopped', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-copy-'));
     // With another home, the command takes the cluster for an installed one.
-    const env = { PATH: process.env['PATH'], SKEIN_HOME: folder, SKEIN_URL: cluster.url };
+    const env = { PATH: process.env['PATH'], SKEIN_HOME: folder, SKEIN_URL: stack.cluster.url };
     const commands = new CommandHost(join(home, 'dist/cli.js'), folder, env);
     try {
       const from = `etcd://${etcd.addresses[0]}/cluster-a`;
@@ -132,7 +124,7 @@ describeWherePossible(lacksEtcd, 'a cluster on an external etcd', () => {
         commands.run(['store', 'copy', '--from', from, '--to', 'managers', '--yes', '--json']);
       expect((await copy()).stderr).toContain('stop ipam, registry and gateway');
       const services = ['ipam', 'registry', 'gateway'];
-      await Promise.all(services.map((process) => cluster.control.call('stop', { process })));
+      await Promise.all(services.map((process) => stack.cluster.control.call('stop', { process })));
       const { stdout, stderr } = await copy();
       expect(stderr).toBe('');
       const { file, keys } = JSON.parse(stdout) as { file: string; keys: number };

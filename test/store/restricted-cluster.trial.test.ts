@@ -4,36 +4,36 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LocalCluster } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
 import { CommandHost } from '../support/command-host';
 import { enableAuthentication, fill, freeSpace, skeinUser } from '../support/etcd-administration';
 import { EtcdCluster, newerEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
+import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 
 describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions on etcd', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-restricted-'));
   let etcd: EtcdCluster;
-  let cluster: LocalCluster;
+  let stack: Stack;
   let commands: CommandHost;
 
   beforeAll(async () => {
     etcd = await EtcdCluster.start(1, { ...newerEtcd, quotaBytes: 2_000_000 });
     await enableAuthentication(etcd, 'cluster-a');
-    const path = process.env['PATH'] ?? '';
-    cluster = await LocalCluster.startPassing({
-      ...{ home, path, managers: 0, hosts: 1 },
+    stack = await Stack.start({
+      managers: 0,
+      hosts: 1,
       store: `etcd://${etcd.addresses[0]}/cluster-a`,
       storeSettings: { SKEIN_STORE_USER: skeinUser.name, SKEIN_STORE_PASSWORD: skeinUser.password },
     });
-    const access = { SKEIN_URL: cluster.url, SKEIN_TOKEN: cluster.token };
-    const env = { PATH: path, SKEIN_HOME: folder, ...access };
+    const access = { SKEIN_URL: stack.cluster.url, SKEIN_TOKEN: stack.cluster.token };
+    const env = { PATH: process.env['PATH'], SKEIN_HOME: folder, ...access };
     commands = new CommandHost(join(home, 'dist/cli.js'), folder, env);
   }, 90_000);
   afterAll(async () => {
     commands?.stop();
-    await cluster?.stop();
+    await stack?.stop();
     await etcd?.stop();
     rmSync(folder, { recursive: true, force: true });
   }, 30_000);
@@ -44,10 +44,10 @@ describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions o
   };
 
   it('is ready, and reports no size that it does not know', async () => {
-    expect((await fetch(`${cluster.url}/readyz`)).status).toBe(200);
+    expect((await fetch(`${stack.cluster.url}/readyz`)).status).toBe(200);
     expect(await skein('doctor')).toMatch(/members of etcd: .*is healthy/);
     expect(await skein('cluster status')).not.toMatch(/\b0 B\b|undefined/);
-    const metrics = await (await fetch(`${cluster.url}/metrics`)).text();
+    const metrics = await (await fetch(`${stack.cluster.url}/metrics`)).text();
     expect(metrics).toMatch(/^skein_raft_has_leader 1$/m);
     expect(metrics).not.toMatch(/^skein_store_bytes 0$/m);
   }, 30_000);
@@ -56,10 +56,10 @@ describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions o
     await skein('network create web');
     await skein('endpoint create web --name kept --host h1');
     await fill(etcd);
-    await cluster.control.call('stop', { process: 'registry' });
+    await stack.cluster.control.call('stop', { process: 'registry' });
     await etcd.kill('e1');
     etcd.launch('e1');
-    await cluster.control.call('start', { process: 'registry' });
+    await stack.cluster.control.call('start', { process: 'registry' });
     await eventually(async () => expect(await skein('endpoint list web')).toContain('kept'));
     expect(await skein('network show web')).toContain('web');
     expect(await skein('host list')).toContain('h1');

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { demoPrefix, LocalCluster, type StartOptions } from '@skein/local-cluster';
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node';
+import { saveLogs } from './save-logs';
 import { home } from './skein-command';
 
 export interface Answer {
@@ -61,12 +62,14 @@ export class Stack {
       return new Stack(cluster, nats, isShared);
     } catch (thrown) {
       // Otherwise the cluster would keep running, and that of the next file could not start.
+      saveLogs(cluster.record.dataDir);
       await cluster.stop();
       throw thrown;
     }
   }
 
   async stop(): Promise<void> {
+    saveLogs(this.cluster.record.dataDir);
     await this.nats.close();
     if (this.isShared) this.cluster.control.close();
     else await this.cluster.stop();

@@ -3,30 +3,18 @@
 
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { runChaos, type ChaosReport } from '@skein/chaos';
-import { searchPath } from '@skein/local-cluster';
-import { home } from '../support/skein-command';
+import { labRun } from '../support/lab-run';
 
 const seed = 7;
 const enough = { faults: 10, attaches: 30 };
 /** Only a cluster that hangs reaches this limit. */
 const seconds = 180;
-const ignore = (): void => undefined;
 
 let report: ChaosReport;
 
 beforeAll(
   async () => {
-    report = await runChaos({
-      home,
-      path: searchPath(home, process.env['PATH'] ?? ''),
-      enough,
-      seconds,
-      seed,
-      step: ignore,
-      fault: ignore,
-      at: ignore,
-      signal: new AbortController().signal,
-    });
+    report = await runChaos({ ...labRun, enough, seconds, seed });
   },
   (seconds + 300) * 1_000,
 );

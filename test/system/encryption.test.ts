@@ -3,22 +3,17 @@
 
 import { beforeAll, expect, it } from '@jest/globals';
 import { runEncryption, type EncryptionReport } from '@skein/chaos';
-import { searchPath } from '@skein/local-cluster';
 import { wireguardSupport } from '@skein/netlink';
-import { home } from '../support/skein-command';
+import { labRun } from '../support/lab-run';
 import { describeWherePossible } from '../support/where-possible';
 
 const support = await wireguardSupport();
-const ignore = (): void => undefined;
 
 describeWherePossible(support.kind === 'none' ? support.lack : null, 'an encrypted network', () => {
   let report: EncryptionReport;
 
   beforeAll(async () => {
-    report = await runEncryption({
-      ...{ home, path: searchPath(home, process.env['PATH'] ?? ''), seconds: 0, seed: 1 },
-      ...{ step: ignore, fault: ignore, at: ignore, signal: new AbortController().signal },
-    });
+    report = await runEncryption({ ...labRun, seconds: 0, seed: 1 });
   }, 300_000);
 
   it.each([

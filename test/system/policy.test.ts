@@ -3,19 +3,14 @@
 import { expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
 import { runPolicy } from '@skein/chaos';
-import { searchPath } from '@skein/local-cluster';
-import { home } from '../support/skein-command';
+import { labRun } from '../support/lab-run';
 import { describeWherePossible } from '../support/where-possible';
 
 const noModule = existsSync('/proc/sys/net/bridge') ? null : 'br_netfilter is not loaded';
-const ignore = (): void => undefined;
 
 describeWherePossible(noModule, 'a cluster with random rules', () => {
   it('accepts exactly the connections that the model and explain allow (P10)', async () => {
-    const { proofs, calls } = await runPolicy({
-      ...{ home, path: searchPath(home, process.env['PATH'] ?? ''), seconds: 0, seed: 1 },
-      ...{ step: ignore, fault: ignore, at: ignore, signal: new AbortController().signal },
-    });
+    const { proofs, calls } = await runPolicy({ ...labRun, seconds: 0, seed: 1 });
     expect(proofs.filter(({ held }) => !held)).toEqual([]);
     const tried = Object.values(calls).filter(({ answered, refused }) => answered * refused > 0);
     expect(tried).toHaveLength(5);

@@ -35,6 +35,8 @@ export interface ChaosOptions {
   readonly fault: (text: string) => void;
   /** Called regularly with the progress and the results so far. */
   readonly at: (done: number, total: number, detail: string) => void;
+  /** Called before the cluster is stopped and its data is removed. */
+  readonly beforeStop?: (dataDir: string) => void;
   /** Aborts the run: it rejects with the signal's reason and leaves nothing behind. */
   readonly signal: AbortSignal;
 }
@@ -63,6 +65,7 @@ export async function inWorld<Report extends Pick<ChaosReport, 'passed' | 'proof
   } finally {
     // Aborts all requests that are still open.
     aborting.abort(new Error('the run is over'));
+    options.beforeStop?.(world.dataDir);
     await world.stop();
   }
   const left = leftovers.look();

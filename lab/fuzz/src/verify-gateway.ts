@@ -19,6 +19,8 @@ export interface VerifyGatewayOptions {
   readonly seed: number;
   readonly step: (text: string) => void;
   readonly at: (done: number, total: number, detail: string) => void;
+  /** Called before the cluster is stopped and its data is removed. */
+  readonly beforeStop?: (dataDir: string) => void;
   /** Aborts the run: it rejects with the signal's reason and leaves nothing behind. */
   readonly signal: AbortSignal;
 }
@@ -47,6 +49,7 @@ export async function verifyGateway(options: VerifyGatewayOptions): Promise<Gate
   try {
     return await run(cluster, options);
   } finally {
+    options.beforeStop?.(cluster.record.dataDir);
     await cluster.stop();
   }
 }

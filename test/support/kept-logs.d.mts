@@ -1,0 +1,2 @@
+/** The folder for the logs of a test file. */
+export function logsOf(testPath: string): string;
