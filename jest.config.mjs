@@ -1,5 +1,5 @@
-// Two kinds of tests: `fast` (tables, scenarios, simulation) in the projects, and `system` (processes, kernel) in test/. Long trials, which
-// are named `*.trial.test.ts`, count as system tests wherever they are.
+// Two kinds of tests: `fast` (tables, scenarios, simulation) in the projects, and `system` (processes, kernel) in test/. Files named
+// `*.system.test.ts` (real sockets, processes or timers) and `*.trial.test.ts` (long trials) are system tests wherever they are.
 import { readFileSync } from 'node:fs';
 
 const tsconfig = JSON.parse(readFileSync(new URL('tsconfig.json', import.meta.url), 'utf8'));
@@ -41,12 +41,15 @@ export default {
         '<rootDir>/{libs,apps,lab}/**/*.test.ts',
         '<rootDir>/test/repository/**/*.test.ts',
       ],
-      testPathIgnorePatterns: ['\\.trial\\.test\\.ts$'],
+      testPathIgnorePatterns: ['\\.(system|trial)\\.test\\.ts$'],
     },
     {
       ...base,
       displayName: 'system',
-      testMatch: ['<rootDir>/test/**/*.test.ts', '<rootDir>/{libs,apps,lab}/**/*.trial.test.ts'],
+      testMatch: [
+        '<rootDir>/test/**/*.test.ts',
+        '<rootDir>/{libs,apps,lab}/**/*.{system,trial}.test.ts',
+      ],
       testPathIgnorePatterns: ['<rootDir>/test/repository/'],
     },
   ],

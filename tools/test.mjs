@@ -1,6 +1,6 @@
-// Runs the tests that this machine can run: the fast tests, then the system tests that share a cluster, then the other system tests, two
-// files at a time, and last the files that say `Runs alone:` in a comment. Lists the skipped tests, and ends with the line
-// `N passed, N failed, N skipped`.
+// Runs the tests that this machine can run: the fast tests, the files `*.system.test.ts` beside the code, the system tests that share a
+// cluster, and the other system tests, two files at a time, and last the files that say `Runs alone:` in a comment. Lists the skipped
+// tests, and ends with the line `N passed, N failed, N skipped`.
 //
 // Files named `*.trial.test.ts` take long. They run only if a path or a name selects tests, as `skein verify all` does.
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -75,11 +75,12 @@ function resultOf({ name, startTime, endTime, status, assertionResults: tests })
 function systemPhases() {
   const args = [...jest, ...given, '--selectProjects', 'system', '--listTests', '--json'];
   const listed = execFileSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
-  const phases = { sharing: [], paired: [], alone: [] };
+  const phases = { small: [], sharing: [], paired: [], alone: [] };
   for (const path of JSON.parse(listed)) {
     if (!hasTrials && path.includes('.trial.test.')) continue;
     const text = readFileSync(path, 'utf8');
     if (text.includes('// Runs alone:')) phases.alone.push(path);
+    else if (path.includes('.system.test.')) phases.small.push(path);
     else phases[text.includes('Stack.shared(') ? 'sharing' : 'paired'].push(path);
   }
   return phases;
@@ -93,9 +94,10 @@ function runSystemTests(paths, workers, options) {
 }
 
 try {
-  const { sharing, paired, alone } = systemPhases();
+  const { small, sharing, paired, alone } = systemPhases();
   const files = [
     ...runJest('fast', ['--maxWorkers=2']),
+    ...runSystemTests(small, 2),
     ...runSystemTests(sharing, 2, { env: { SKEIN_SHARED_CLUSTER: '1' } }),
     ...runSystemTests(paired, 2, { node: newestNode }),
     ...runSystemTests(alone, 1),

@@ -40,7 +40,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     './skein down': 'test/demo/demo-run.ts',
   },
   'docs/access.md': {
-    'ssh ': 'apps/cli/src/commands/context.test.ts',
+    'ssh ': 'apps/cli/src/commands/context.system.test.ts',
     'skein context use': 'not tried: a fast test calls only its function',
   },
   'docs/cni.md': {

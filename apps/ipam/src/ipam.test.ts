@@ -64,6 +64,7 @@ beforeEach(() => {
   routers = [];
 });
 afterEach(async () => {
+  jest.useRealTimers();
   store.isUnavailable = false;
   await Promise.all(routers.map((router) => router.stop()));
 });
@@ -157,10 +158,11 @@ describe('networks', () => {
       facts: { endpoints: 1, names: ['e1'] },
     });
     // The address of a detached endpoint is held a little longer. The deletion waits for that.
+    jest.useFakeTimers({ doNotFake: ['setImmediate'] });
     const deleting = catalog.delete(deletion, contextOf());
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await jest.advanceTimersByTimeAsync(100);
     await router.release({ network: 'web', endpointIds: ['e1'] }, contextOf());
-    await deleting;
+    await Promise.all([deleting, jest.advanceTimersByTimeAsync(1_000)]);
     const { kvs } = await store.range({ key: '/skein/', prefix: true });
     expect(kvs.map(({ key }) => key)).toEqual([keys.subnetTable]);
     expect(

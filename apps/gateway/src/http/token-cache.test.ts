@@ -1,9 +1,11 @@
 // The token cache with a store in memory: before the tokens are loaded, after changes by another gateway, and saving of last uses.
 
-import { afterEach, describe, expect, it } from '@jest/globals';
+import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import { keys, SkeinError } from '@skein/contracts';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { TokenCache } from './token-cache';
+
+jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick', 'queueMicrotask'] });
 
 let now = 1_000_000;
 const caches: TokenCache[] = [];
@@ -16,7 +18,7 @@ function open(store: MemoryStore): TokenCache {
   return cache;
 }
 
-const settled = () => new Promise((resolve) => setTimeout(resolve, 20));
+const settled = () => jest.advanceTimersByTimeAsync(20);
 const by = { name: 'local', requestId: 'r1' };
 const code = (expected: string) => expect.objectContaining({ code: expected });
 
@@ -112,9 +114,9 @@ describe('a stream', () => {
     cache.start();
     await settled();
     const { token } = await cache.create({ name: 'ci', role: 'viewer', ttlMs: 100 }, by);
-    const refusal = await new Promise((resolve) => {
-      cache.onEnd(cache.find(token), 'viewer', resolve);
-    });
-    expect(refusal).toMatchObject({ code: 'unauthenticated', message: 'Token expired' });
+    const ended: SkeinError[] = [];
+    cache.onEnd(cache.find(token), 'viewer', (refusal) => ended.push(refusal));
+    await jest.advanceTimersByTimeAsync(200);
+    expect(ended).toMatchObject([{ code: 'unauthenticated', message: 'Token expired' }]);
   });
 });

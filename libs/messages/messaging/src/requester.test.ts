@@ -1,6 +1,6 @@
 // A request that is repeated while its first attempt is still running, with a simulated transport.
 
-import { expect, it } from '@jest/globals';
+import { expect, it, jest } from '@jest/globals';
 import { headers } from '@nats-io/transport-node';
 import { defineContract, SkeinError } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
@@ -20,6 +20,7 @@ const message = (body: object, all = headers()): Message => ({
 });
 
 it('accepts a late result of an attempt that counted as lost, but not a late error', async () => {
+  jest.useFakeTimers();
   const sent: ((answer: Message) => void)[] = [];
   const unknown = headers();
   unknown.set(awaitsHeader, 'unknown');
@@ -43,10 +44,10 @@ it('accepts a late result of an attempt that counted as lost, but not a late err
     {},
     { retryUnavailable: true },
   );
-  while (sent.length < 3) await new Promise((resolve) => setTimeout(resolve, 10));
+  while (sent.length < 3) await jest.advanceTimersByTimeAsync(10);
   const refusal = errorReply(new SkeinError('not_leader', 'Replaced'), 'r');
   sent[0]?.({ ...message({}), ...refusal });
-  await new Promise((resolve) => setImmediate(resolve));
+  await jest.advanceTimersByTimeAsync(0);
   sent[1]?.(message({ by: 'the second' }));
   expect(await asked).toEqual({ by: 'the second' });
 });

@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, SkeinError } from '@skein/contracts';
+import { settled } from '../../test/records';
 import { refusalOf } from '../../test/refusal';
 import { context, World } from '../../test/world';
 
@@ -332,7 +333,7 @@ describe('attach', () => {
   it('lists hosts that have not answered when the replica stops being active', async () => {
     world.agent('h1').isSilent = true;
     const attaching = world.attach('web', 'h1');
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await settled();
     world.domain.feeds.stop();
     expect((await attaching).behind).toEqual(['h1']);
     expect((await world.attach('web', 'h1')).behind).toEqual(['h1']);
@@ -345,7 +346,7 @@ describe('attach', () => {
     await world.attach('web', 'h2');
     world.agent('h1').isSilent = true;
     const attaching = world.attach('web', 'h1');
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await settled();
     await world.domain.registry.takeDown([{ host: 'h1', reason: 'rebooted' }]);
     expect((await attaching).behind).toEqual(['h1']);
   });

@@ -4,7 +4,6 @@ import { describe, expect, it } from '@jest/globals';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { catalog, type Metric, type MetricEntry, type ServiceName } from './catalog';
-import { listenForMetrics } from './listener';
 import { PrometheusMeter } from './prometheus-meter';
 import { measureAnswer, measureAsking } from './conversations';
 
@@ -89,12 +88,7 @@ describe('prometheus meter', () => {
     measureAnswer(meter, 'registry', { contract: 'registry.list-hosts', ms: 1, code: 'ok' });
     meter.gauge('hosts', () => [[{ state: 'up' }, 3]]);
     meter.gauge('networks', () => Promise.reject(new Error('not now')));
-    const listener = await listenForMetrics(meter, { address: '127.0.0.1', port: 0 });
-    const url = `http://127.0.0.1:${listener.port}/`;
-    const text = await (await fetch(`${url}metrics`)).text();
-    const other = await fetch(url);
-    await listener.close();
-    expect(other.status).toBe(404);
+    const text = await meter.text();
     expect(text).toContain('skein_push_duration_seconds_count{code="ok"} 1');
     expect(text).toMatch(/skein_answer_duration_seconds_count{.*registry.list-hosts.*} 1/);
     expect(text).toContain('skein_hosts{state="up"} 3');

@@ -15,6 +15,7 @@ it('continues after a connection that could not be accepted, for example without
   const [server] = servers();
   server?.emit('error', new Error('accept EMFILE'));
   const { status } = await fetch(`http://127.0.0.1:${listener.port}/metrics`);
+  const other = await fetch(`http://127.0.0.1:${listener.port}/`);
   await listener.close();
-  expect([server === undefined, status]).toEqual([false, 200]);
+  expect([server === undefined, status, other.status]).toEqual([false, 200, 404]);
 });

@@ -8,6 +8,7 @@ import type { Messenger } from '@skein/messaging';
 import { parseConfiguration, type ServiceLogger } from '@skein/service-boot';
 import type { ReplicaListener } from '@skein/replica';
 import { answerOf } from '@skein/store-server';
+import { eventually } from '@skein/waiting';
 import { consensusSchema } from './consensus.config';
 import { encodeMessage, encodeNotice, framesOf } from './frames';
 import { Recovery } from './recovery';
@@ -76,13 +77,6 @@ async function started(
     ...listener,
   });
   return { replica, failures, config };
-}
-
-async function eventually(holds: () => boolean): Promise<void> {
-  for (let waited = 0; !holds(); waited += 5) {
-    if (waited > 3_000) throw new Error('the condition was not met in time');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
 }
 
 function put(replica: RaftReplica, key: string) {
