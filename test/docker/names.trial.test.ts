@@ -134,9 +134,12 @@ describeWherePossible(lacking, 'names of containers', () => {
         expect(await h1.run('exec', 'deaf', 'netstat', '-ltn')).toContain(':61053'),
       );
       await h1.run('network', 'connect', 'first', 'deaf');
-      expect(await checkNames(socket, h1.socket)).toMatchObject([
-        { state: 'broken', detail: expect.stringMatching(/container deaf .*EADDRINUSE/) },
-      ]);
+      // On a busy machine the agent answers the engine before the resolver has tried its sockets.
+      await eventually(async () =>
+        expect(await checkNames(socket, h1.socket)).toMatchObject([
+          { state: 'broken', detail: expect.stringMatching(/container deaf .*EADDRINUSE/) },
+        ]),
+      );
       await h1.run('rm', '-f', 'deaf');
     },
     timeoutMs,

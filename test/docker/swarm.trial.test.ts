@@ -100,10 +100,12 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
       );
       expect((await Promise.all(answers)).filter((lost) => lost !== '')).toEqual([]);
     });
-    const { stdout } = await docker.engines.h2.try('exec', 'plain', 'nslookup', 'api');
-    for (const { addresses } of await tasks()) {
-      expect(stdout).toContain(`Address: ${addresses[0]?.split('/')[0]}\n`);
-    }
+    // A ping of the service shows only that one of its tasks is listed.
+    await eventually(async () => {
+      const { stdout } = await docker.engines.h2.try('exec', 'plain', 'nslookup', 'api');
+      for (const { addresses } of await tasks())
+        expect(stdout).toContain(`Address: ${addresses[0]?.split('/')[0]}\n`);
+    });
     const published = `http://${hostAddresses.h2}:8089/hostname`;
     const fetch = ['busybox', 'wget', '-q', '-O', '-', published];
     const fetched = await control.call('run', { netns: 'host-h1', argv: fetch });

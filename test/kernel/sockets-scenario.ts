@@ -1,8 +1,8 @@
 // Binds sockets in another network namespace, as the agent does. Prints the observations; sockets.test.ts checks them.
 
-import { execFileSync } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile, execFileSync } from 'node:child_process';
 import { readlinkSync } from 'node:fs';
+import { promisify } from 'node:util';
 import { bindSockets, closeSockets } from '../../libs/host/resolver/src/bind-sockets';
 
 function sh(script: string): string {
@@ -27,12 +27,12 @@ streams?.on('connection', (stream) => stream.end('hello'));
 const asking = `const d=require('dgram').createSocket('udp4');
   d.on('message',(m)=>{require('net').connect(${port},'fd00::1').on('data',(s)=>{console.log(m+' '+s);process.exit()})});
   d.send('echo',${port},'192.0.2.1')`;
-const child = (await import('node:child_process')).execFile(
+// Waits for the client's exit, since its own sockets would be counted below.
+const { stdout: answers } = await promisify(execFile)(
   'nsenter',
   [`--net=${netns}`, '--', process.execPath, '-e', asking],
   { timeout: 20_000 },
 );
-const [answers] = (await once(child.stdout as NodeJS.ReadableStream, 'data')) as [string];
 const taken = await bindSockets({ netns, addresses: ['192.0.2.1'], port }).catch(reasonOf);
 closeSockets(bound);
 
