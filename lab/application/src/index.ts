@@ -11,10 +11,5 @@ export {
   type Kernel,
   type KernelsReport,
 } from './kernels/run';
-export {
-  runApplication,
-  stepNamesOf,
-  type ApplicationOptions,
-  type ApplicationReport,
-} from './run';
+export { runApplication, stepNamesOf, type ApplicationReport } from './run';
 export { lackingForHosts, system, type Distribution } from './systems';

@@ -3,6 +3,7 @@
 import { closedLoop } from './closed-loop';
 import type { Measure, Sample } from './figure';
 import type { Peer, PeerClient } from './peer';
+import { cpuMsOf } from './processes';
 
 const valueBytes = 200;
 const keySpace = 10_000;
@@ -96,7 +97,7 @@ export async function measureCalls(
 ): Promise<Sample> {
   const client = await peer.client({ batching });
   try {
-    const cpuBefore = { client: process.cpuUsage(), members: peer.cpuMs() };
+    const cpuBefore = { client: process.cpuUsage(), members: cpuMsOf(peer.pids()) };
     const result = await closedLoop({
       callers,
       ...times,
@@ -111,7 +112,7 @@ export async function measureCalls(
       max: result.maxUs / 1_000,
       failures: result.failures,
       clientCpu: (own.user + own.system) / 10 / elapsedMs,
-      membersCpu: ((peer.cpuMs() - cpuBefore.members) * 100) / elapsedMs,
+      membersCpu: ((cpuMsOf(peer.pids()) - cpuBefore.members) * 100) / elapsedMs,
     };
   } finally {
     await client.close();

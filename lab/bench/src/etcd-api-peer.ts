@@ -1,7 +1,7 @@
 // Skein's managers as clients of their etcd API see them.
 
 import { EtcdClient } from './etcd-client';
-import type { Memory, Peer, PeerClient } from './peer';
+import type { Peer, PeerClient } from './peer';
 import type { SkeinPeer } from './skein-peer';
 
 export class EtcdApiPeer implements Peer {
@@ -49,11 +49,7 @@ export class EtcdApiPeer implements Peer {
     return this.etcd.attempt(timeoutMs, read);
   }
 
-  memory(): Memory {
-    return this.managers.memory();
-  }
-
-  cpuMs(): number {
-    return this.managers.cpuMs();
+  pids(): (number | null)[] {
+    return this.managers.pids();
   }
 }

@@ -2,12 +2,12 @@
 
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
-import { ServiceProcess } from '@skein/local-cluster';
+import type { ServiceProcess } from '@skein/local-cluster';
+import { waitFor } from './bench-run';
 import { EtcdClient } from './etcd-client';
-import type { Memory, Peer, PeerClient } from './peer';
-import { cpuMsOf, memoryOfAll } from './processes';
+import type { Peer, PeerClient } from './peer';
+import { loopbackProcess } from './processes';
 
 export interface EtcdPeerOptions {
   readonly dataDir: string;
@@ -19,7 +19,6 @@ const clientPort = (at: number): number => 12_379 + at * 10;
 const peerPort = (at: number): number => clientPort(at) + 1;
 const address = (port: number): string => `127.0.0.1:${port}`;
 const url = (port: number): string => `http://${address(port)}`;
-const wholeTimeoutMs = 60_000;
 
 export class EtcdPeer implements Peer {
   readonly name = 'etcd';
@@ -35,13 +34,7 @@ export class EtcdPeer implements Peer {
     mkdirSync(join(dataDir, 'logs'), { recursive: true });
     for (const [at, name] of this.members.entries()) {
       const spec = { name, command: this.command(name, at), env: {}, saysReady: false };
-      const process = new ServiceProcess(spec, {
-        logDir: join(dataDir, 'logs'),
-        nsenter: '',
-        httpFd: 0,
-        onExit: () => undefined,
-      });
-      this.processes.set(name, process);
+      this.processes.set(name, loopbackProcess(spec, dataDir));
     }
     await this.revive(this.members);
     await this.whole();
@@ -70,14 +63,8 @@ export class EtcdPeer implements Peer {
     for (const member of members) this.processes.get(member)?.start();
   }
 
-  async whole(): Promise<void> {
-    const deadline = performance.now() + wholeTimeoutMs;
-    while (!(await this.isWhole().catch(() => false))) {
-      if (performance.now() > deadline) {
-        throw new SkeinError('unavailable', 'The members of etcd did not form a cluster in time');
-      }
-      await delay(50);
-    }
+  whole(): Promise<void> {
+    return waitFor('the members of etcd to form a cluster', () => this.isWhole());
   }
 
   /** Every member knows the leader and is near its index. It may lag a little, since other clients may write. */
@@ -97,15 +84,7 @@ export class EtcdPeer implements Peer {
     return this.etcd.attempt(timeoutMs, read);
   }
 
-  memory(): Memory {
-    return memoryOfAll(this.pids());
-  }
-
-  cpuMs(): number {
-    return cpuMsOf(this.pids());
-  }
-
-  private pids(): (number | null)[] {
+  pids(): (number | null)[] {
     return [...this.processes.values()].map(({ pid }) => pid);
   }
 

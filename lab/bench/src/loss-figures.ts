@@ -6,6 +6,7 @@ import { benchValue } from './calls';
 import type { Measure, Sample } from './figure';
 import { spreadOf } from './spread';
 import type { Peer } from './peer';
+import { memoryOfAll } from './processes';
 
 export const failoverMeasures: readonly Measure[] = [
   { name: 'median', unit: 'ms', goal: { of: 'value', atMost: 600 } },
@@ -63,7 +64,7 @@ export async function measureKeys(
   const loadedAfter = await load(peer, count, progress);
   await peer.whole();
   await delay(settleMs);
-  const { residentKib, proportionalKib } = peer.memory();
+  const { residentKib, proportionalKib } = memoryOfAll(peer.pids());
   await Promise.all(peer.members.map((member) => peer.kill(member)));
   const startedAt = performance.now();
   const revived = peer.revive(peer.members);

@@ -12,12 +12,6 @@ export interface PeerClient {
   close(): Promise<void>;
 }
 
-export interface Memory {
-  readonly residentKib: number;
-  /** Shared pages count in proportion. */
-  readonly proportionalKib: number;
-}
-
 export interface Peer {
   readonly name: 'skein' | 'skein-etcd-api' | 'etcd' | 'build';
   readonly members: readonly string[];
@@ -35,7 +29,6 @@ export interface Peer {
   client(options?: { batching?: boolean }): Promise<PeerClient>;
   /** Tries once to write (or to read, with `read`) through any member; rejects after `timeoutMs`. */
   attempt(timeoutMs: number, read?: boolean): Promise<void>;
-  memory(): Memory;
-  /** Processor time of the members and the programs that they need, in milliseconds. */
-  cpuMs(): number;
+  /** Of the members and the programs that they need. */
+  pids(): (number | null)[];
 }

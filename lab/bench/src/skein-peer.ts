@@ -2,8 +2,7 @@
 
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
-import { clusterStatusContract, replicaStatusContract, SkeinError } from '@skein/contracts';
+import { clusterStatusContract, replicaStatusContract } from '@skein/contracts';
 import {
   createLayout,
   credentialsFile,
@@ -11,13 +10,14 @@ import {
   type LocalLayout,
   processList,
   type ProcessSpec,
-  ServiceProcess,
+  type ServiceProcess,
   writeNatsFiles,
 } from '@skein/local-cluster';
 import { Messenger, readCredentials } from '@skein/messaging';
 import { StoreClient } from '@skein/store-client';
-import type { Memory, Peer, PeerClient } from './peer';
-import { cpuMsOf, memoryOfAll } from './processes';
+import { waitFor } from './bench-run';
+import type { Peer, PeerClient } from './peer';
+import { loopbackProcess } from './processes';
 
 export interface SkeinPeerOptions {
   /** The clone's root. The managers run from its `dist` folder. */
@@ -35,7 +35,6 @@ export interface SkeinPeerOptions {
 const natsPorts = { skein: 4222, build: 4223 } as const;
 /** The first manager's. */
 const etcdPort = 2379;
-const wholeTimeoutMs = 60_000;
 
 export class SkeinPeer implements Peer {
   readonly name: 'skein' | 'build';
@@ -82,12 +81,7 @@ export class SkeinPeer implements Peer {
     for (const spec of specs) {
       const isManager = spec.name.startsWith('consensus-');
       if (!isManager && spec.name !== 'nats') continue;
-      const process = new ServiceProcess(isManager ? this.profiled(spec) : spec, {
-        logDir: join(dataDir, 'logs'),
-        nsenter: '',
-        httpFd: 0,
-        onExit: () => undefined,
-      });
+      const process = loopbackProcess(isManager ? this.profiled(spec) : spec, dataDir);
       this.processes.set(spec.name.replace('consensus-', ''), process);
     }
     this.processes.get('nats')?.start();
@@ -119,32 +113,19 @@ export class SkeinPeer implements Peer {
     await Promise.all(this.managers(members).map((process) => process.ready()));
   }
 
-  async whole(): Promise<void> {
-    const deadline = performance.now() + wholeTimeoutMs;
-    for (;;) {
-      const missing = await this.missing().catch((thrown: unknown) => String(thrown));
-      if (missing === undefined) return;
-      if (performance.now() > deadline) {
-        throw new SkeinError(
-          'unavailable',
-          `The managers did not form a cluster in time: ${missing}`,
-        );
-      }
-      await delay(50);
-    }
+  whole(): Promise<void> {
+    return waitFor('the managers to form a cluster', () => this.demandWhole());
   }
 
-  /** Why the managers are not all ready; undefined if they are. */
-  private async missing(): Promise<string | undefined> {
+  private async demandWhole(): Promise<void> {
     const timeoutMs = 1_000;
     const leading = await this.messenger.request(clusterStatusContract, {}, { timeoutMs });
     const behind = leading.members.find(({ healthy }) => !healthy);
-    if (behind !== undefined) return `${behind.id} does not follow the leader`;
+    if (behind !== undefined) throw new Error(`${behind.id} does not follow the leader`);
     for (const instance of this.members) {
       const own = await this.messenger.request(replicaStatusContract, {}, { instance, timeoutMs });
-      if (own.appliedIndex < leading.commitIndex) return `${instance} is behind`;
+      if (own.appliedIndex < leading.commitIndex) throw new Error(`${instance} is behind`);
     }
-    return undefined;
   }
 
   async client({ batching = true }: { batching?: boolean } = {}): Promise<PeerClient> {
@@ -177,19 +158,11 @@ export class SkeinPeer implements Peer {
     else await this.store.put({ key: 'bench/attempt', value: 'x' }, { timeoutMs });
   }
 
-  memory(): Memory {
-    return memoryOfAll(this.pids());
-  }
-
-  cpuMs(): number {
-    return cpuMsOf(this.pids());
-  }
-
   private managers(members: readonly string[]): ServiceProcess[] {
     return members.flatMap((member) => this.processes.get(member) ?? []);
   }
 
-  private pids(): (number | null)[] {
+  pids(): (number | null)[] {
     return [...this.processes.values()].map(({ pid }) => pid);
   }
 

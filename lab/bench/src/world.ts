@@ -6,16 +6,10 @@ import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import { findProgram, unshareFlags } from '@skein/local-cluster';
+import { interruptible, type BenchRun } from './bench-run';
 import type { BenchReport, StoreTask } from './bench-store';
 import type { HostsReport, HostsTask } from './hosts/bench-hosts';
 import type { WorldSettings } from './world-settings';
-
-export interface WorldOptions {
-  readonly home: string;
-  readonly path: string;
-  readonly profileDir?: string | undefined;
-  readonly progress: (text: string) => void;
-}
 
 export type BenchSettings = WorldSettings & (StoreTask | HostsTask);
 type Report = BenchReport | HostsReport;
@@ -26,11 +20,11 @@ export type WorldMessage =
   | { readonly type: 'failed'; readonly error: unknown };
 
 /** The hidden command of the CLI that runs in the namespaces. */
-export const worldCommand = 'bench-world';
+const worldCommand = 'bench-world';
 
-export function runInWorld(options: WorldOptions & StoreTask): Promise<BenchReport>;
-export function runInWorld(options: WorldOptions & HostsTask): Promise<HostsReport>;
-export async function runInWorld(options: WorldOptions & (StoreTask | HostsTask)): Promise<Report> {
+export function runInWorld(options: BenchRun & StoreTask): Promise<BenchReport>;
+export function runInWorld(options: BenchRun & HostsTask): Promise<HostsReport>;
+export async function runInWorld(options: BenchRun & (StoreTask | HostsTask)): Promise<Report> {
   const { home, path, progress, ...task } = options;
   const folder = join(home, '.skein', 'bench');
   sweep(folder);
@@ -40,26 +34,17 @@ export async function runInWorld(options: WorldOptions & (StoreTask | HostsTask)
   const settings: BenchSettings = { ...task, home, dataDir, natsServer };
   const child = start(settings, options);
   const end = (): void => void child.kill('SIGKILL');
-  const called = { signal: undefined as NodeJS.Signals | undefined };
-  const onSignal = (signal: NodeJS.Signals): void => {
-    called.signal = signal;
-    end();
-  };
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  for (const signal of signals) process.on(signal, onSignal);
-  try {
-    return await reportOf(child, progress);
-  } catch (thrown) {
-    if (called.signal === undefined) throw thrown;
-    throw new SkeinError('unavailable', `interrupted by ${called.signal}`);
-  } finally {
-    end();
-    for (const signal of signals) process.off(signal, onSignal);
-    rmSync(dataDir, { recursive: true, force: true, maxRetries: 20 });
-  }
+  return interruptible((signal) => {
+    signal.addEventListener('abort', end);
+    return reportOf(child, progress).finally(() => {
+      end();
+      rmSync(dataDir, { recursive: true, force: true, maxRetries: 20 });
+      signal.throwIfAborted();
+    });
+  });
 }
 
-function start(settings: BenchSettings, { home, path, profileDir }: WorldOptions): ChildProcess {
+function start(settings: BenchSettings, { home, path, profileDir }: BenchRun): ChildProcess {
   const profile =
     profileDir === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${join(profileDir, 'client')}`];
   const flags = unshareFlags(process.getuid?.() !== 0);

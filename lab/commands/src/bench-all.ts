@@ -3,9 +3,9 @@
 import { writeFileSync } from 'node:fs';
 import { benchAll, goalGroups, type AllReport, type GoalRow } from '@skein/bench';
 import { SkeinError } from '@skein/errors';
-import { readText, stderr } from '@skein/machine';
+import { readText } from '@skein/machine';
 import { Output } from '@skein/cli-output';
-import { machineLine, ratioText, spread, type BenchOptions } from './bench';
+import { machineLine, measurements, ratioText, spread, type BenchOptions } from './bench';
 import { provided } from './provided';
 
 export interface BenchAllOptions extends BenchOptions {
@@ -30,17 +30,15 @@ export async function benchAllCommand(options: BenchAllOptions): Promise<void> {
 }
 
 async function run(options: BenchAllOptions): Promise<AllReport> {
-  const { home, path, quick = false } = options;
-  const only: readonly string[] = options.only ?? goalGroups;
+  const only = measurements(options.only, goalGroups);
   const etcd =
     only.includes('store') || only.includes('failover')
-      ? await provided('etcd', home).then(
+      ? await provided('etcd', options.run.home).then(
           (program) => ({ program }),
           (thrown: unknown) => ({ program: null, reason: SkeinError.from(thrown).message }),
         )
       : { program: null };
-  const progress = (text: string): void => stderr.line(text);
-  return benchAll({ home, path, quick, only, etcd, progress });
+  return benchAll({ ...options.run, quick: options.quick, only, etcd });
 }
 
 function reportIn(file: string): AllReport {

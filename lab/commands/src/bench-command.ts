@@ -1,23 +1,28 @@
 // skein bench: selects the benchmark by name, and the Docker release for it.
 
-import { homeFolder } from '@skein/machine';
+import { resolve } from 'node:path';
+import { homeFolder, stderr } from '@skein/machine';
 import { SkeinError } from '@skein/errors';
 import { pathWithRelease, type EngineRelease } from '@skein/docker-engines';
 import { provided } from './provided';
 
 export type BenchFlags = Record<string, unknown> & {
   readonly json?: boolean;
+  readonly quick?: boolean;
+  readonly profile?: string;
   readonly engine?: EngineRelease;
 };
 
 export async function bench(
   what: string,
-  { json = false, engine, ...options }: BenchFlags,
+  { json = false, quick = false, profile, engine, ...options }: BenchFlags,
 ): Promise<void> {
   const home = homeFolder();
   const own = process.env['PATH'] ?? '';
   const path = engine === undefined ? own : await pathWith(engine, what, home);
-  const settings = { ...options, json, home, path };
+  const profileDir = profile === undefined ? undefined : resolve(profile);
+  const progress = (text: string): void => stderr.line(text);
+  const settings = { ...options, json, quick, run: { home, path, profileDir, progress } };
   if (options['store'] !== undefined && what !== 'addresses') {
     const message = `skein bench ${what} does not compare external stores`;
     throw new SkeinError('invalid_request', message, { field: 'store' });
@@ -48,7 +53,7 @@ export async function bench(
     case 'services':
       return (await import('./bench-services')).benchServicesCommand(settings);
     case 'policy':
-      return (await import('./bench-policy')).benchPolicyCommand(settings);
+      return (await import('./bench-services')).benchPolicyCommand(settings);
     case 'scale':
       return (await import('./bench-scale')).benchScaleCommand(settings);
     case 'hosts':

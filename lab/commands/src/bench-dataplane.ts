@@ -1,36 +1,31 @@
 // skein bench dataplane: throughput and latency between two hosts, compared with Swarm's overlay and the limits of the machine, with the
 // cost of each step.
 
-import { resolve } from 'node:path';
 import { benchDataplane, dataplaneGroups, type DataplaneReport } from '@skein/bench';
-import { stderr } from '@skein/machine';
-import { Output } from '@skein/cli-output';
-import { machineLine, number, spread, type BenchOptions } from './bench';
-import { demandSwarm, limitTable } from './bench-docker';
+import type { Output } from '@skein/cli-output';
+import { figureTable, measurements, number, show, spread, type BenchOptions } from './bench';
+import { demandSwarm } from './bench-docker';
 
 export async function benchDataplaneCommand(options: BenchOptions): Promise<void> {
-  const { home, path, json, quick = false, profile, vs } = options;
+  const { run, quick, vs } = options;
   demandSwarm(vs);
-  const out = new Output(json);
+  // These two are not compared with Swarm.
+  const usual = dataplaneGroups.filter(
+    (name) => vs === undefined || !['encrypted', 'steps'].includes(name),
+  );
   const report = await benchDataplane({
-    home,
-    path,
+    ...run,
     rounds: options.rounds ?? (quick ? 1 : vs === 'swarm' ? 3 : 10),
     seconds: options.duration ?? 1,
-    // These two are not compared with Swarm.
-    only:
-      options.only ??
-      dataplaneGroups.filter((name) => vs === undefined || !['encrypted', 'steps'].includes(name)),
+    only: measurements(options.only ?? usual, dataplaneGroups),
     withSwarm: vs === 'swarm',
-    progress: (text) => stderr.line(text),
-    ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
   });
-  out.show(report, (shown) => textOf(shown, out));
+  show(options, report, textOf);
   if (report.missed > 0) process.exitCode = 1;
 }
 
-function textOf(report: DataplaneReport, out: Output): string {
-  const { machine, peer, rows, steps, encrypted } = report;
+function textOf(report: DataplaneReport, out: Output): string[] {
+  const { peer, rows, steps, encrypted } = report;
   const share = (value: number | null) => (value === null ? ' ' : `${number(value * 100)} %`);
   const gigabits = { unit: 'Gbit/s' } as const;
   const time = { unit: 'ms per Gbit' } as const;
@@ -51,15 +46,15 @@ function textOf(report: DataplaneReport, out: Output): string {
     ]),
     'nothing was measured',
   );
-  const parts = [
-    ...(rows.length === 0 ? [] : [limitTable(rows, peer, out)]),
+  return [
+    ...(rows.length === 0 ? [] : [figureTable(rows, peer, out)]),
     ...(typeof encrypted === 'string' ? [`Encryption was not measured: ${encrypted}`] : []),
     ...(typeof encrypted === 'object' && encrypted !== null
-      ? [limitTable([encrypted], 'hand-made VXLAN', out)]
+      ? [figureTable([encrypted], 'hand-made VXLAN', out)]
       : []),
     ...(steps.length === 0 ? [] : [account]),
-  ].join('\n\n');
-  return `${machineLine(machine)}\n\n${parts}\n\n${footOf(report)}`;
+    footOf(report),
+  ];
 }
 
 function footOf(report: DataplaneReport): string {

@@ -1,25 +1,22 @@
 // skein bench kills: attaches while services are killed. Fails if an attach failed or was slow.
 
 import { benchKills, killTargets, type KillRow, type KillsReport } from '@skein/bench';
-import { stderr } from '@skein/machine';
-import { Output } from '@skein/cli-output';
-import { machineLine, number, type BenchOptions } from './bench';
+import type { Output } from '@skein/cli-output';
+import { number, show, type BenchOptions } from './bench';
+import { chosenNames } from './known-names';
 
 export async function benchKillsCommand(options: BenchOptions): Promise<void> {
-  const { home, path, json, quick = false, only = killTargets } = options;
-  const out = new Output(json);
+  const { run, quick } = options;
   const report = await benchKills({
-    home,
-    path,
-    only,
+    ...run,
+    only: chosenNames('Target', 'only', options.only, killTargets),
     kills: options.kills ?? (quick ? 1 : 5),
-    progress: (text) => stderr.line(text),
   });
-  out.show(report, (shown) => textOf(shown, out));
+  show(options, report, textOf);
   if (report.rows.some(({ failed, slow }) => failed + slow > 0)) process.exitCode = 1;
 }
 
-function textOf({ machine, hosts, perSecond, slowMs, rows }: KillsReport, out: Output): string {
+function textOf({ hosts, perSecond, slowMs, rows }: KillsReport, out: Output): string[] {
   const limit = `over ${slowMs / 1_000} s`;
   const table = out.table(
     ['killed', 'times', 'attaches', 'failed', 'median ms', 'slowest ms', limit],
@@ -35,7 +32,7 @@ function textOf({ machine, hosts, perSecond, slowMs, rows }: KillsReport, out: O
     'nothing was measured',
   );
   const stage = `${perSecond} attaches a second through REST, three managers, ${hosts} hosts with real kernels; everything shares this machine`;
-  return `${machineLine(machine)}\n\n${table}\n\n${stage}`;
+  return [table, stage];
 }
 
 function failures({ failed, codes }: KillRow): string {

@@ -1,36 +1,22 @@
 // skein bench scale: the cost of attaches, restarts and memory as a network grows. Fails if data was lost.
 
-import { resolve } from 'node:path';
 import { benchScale, sizesOf, type ScaleReport } from '@skein/bench';
-import { stderr } from '@skein/machine';
-import { Output } from '@skein/cli-output';
-import { machineLine, number } from './bench';
+import type { Output } from '@skein/cli-output';
+import { number, show, type BenchOptions } from './bench';
 
-export interface BenchScaleOptions {
-  readonly home: string;
-  readonly path: string;
-  readonly json: boolean;
-  readonly quick?: boolean;
+export interface BenchScaleOptions extends BenchOptions {
   readonly endpoints?: string;
-  readonly profile?: string;
 }
 
 export async function benchScaleCommand(options: BenchScaleOptions): Promise<void> {
-  const { home, path, json, quick = false, profile } = options;
+  const { run, quick } = options;
   const sizes = sizesOf(options.endpoints ?? (quick ? '100,1000' : '1000,10000,50000'));
-  const out = new Output(json);
-  const report = await benchScale({
-    home,
-    path,
-    sizes,
-    progress: (text) => stderr.line(text),
-    ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
-  });
-  out.show(report, (shown) => textOf(shown, out));
+  const report = await benchScale({ ...run, sizes });
+  show(options, report, textOf);
   if (report.rows.some(({ agrees }) => !agrees)) process.exitCode = 1;
 }
 
-function textOf({ machine, hosts, batchSize, labelBytes, rows }: ScaleReport, out: Output): string {
+function textOf({ hosts, batchSize, labelBytes, rows }: ScaleReport, out: Output): string[] {
   const lines = (
     title: string,
     of: (row: (typeof rows)[number]) => Readonly<Record<string, number>>,
@@ -61,7 +47,7 @@ function textOf({ machine, hosts, batchSize, labelBytes, rows }: ScaleReport, ou
   const stage =
     `three managers, ${hosts} hosts with real kernels, batches of ${batchSize}, labels of ${labelBytes} bytes on each ` +
     'endpoint; everything shares this machine';
-  return `${machineLine(machine)}\n\n${table}\n\n${stage}`;
+  return [table, stage];
 }
 
 function each<Value>(

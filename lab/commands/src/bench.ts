@@ -3,72 +3,89 @@
 import { resolve } from 'node:path';
 import {
   type BenchReport,
+  type BenchRun,
+  type LimitRow,
   type FigureRow,
-  type Group,
   groups,
   planOf,
   runInWorld,
 } from '@skein/bench';
 import { SkeinError } from '@skein/errors';
-import { stderr } from '@skein/machine';
 import { colors, Output, type Cell } from '@skein/cli-output';
+import { chosenNames } from './known-names';
 import { provided } from './provided';
 
 export interface BenchOptions {
-  readonly home: string;
-  readonly path: string;
+  readonly run: BenchRun;
   readonly json: boolean;
   readonly vs?: string;
   readonly store?: 'etcd';
   readonly build?: string;
-  readonly quick?: boolean;
+  readonly quick: boolean;
   readonly only?: readonly string[];
   readonly rounds?: number;
   readonly duration?: number;
   readonly kills?: number;
   readonly keys?: number;
-  readonly profile?: string;
 }
 
 export async function benchStore(options: BenchOptions): Promise<void> {
-  const { home, path, json, vs, build, profile } = options;
+  const { run, quick, vs, build } = options;
   if (vs !== undefined && vs !== 'etcd') {
     throw new SkeinError('invalid_request', `'${vs}' is not a store: expected 'etcd'`, {
       field: 'vs',
     });
   }
-  const out = new Output(json);
   const plan = planOf({
-    quick: options.quick === true,
-    only: options.only?.map(groupOf),
+    quick,
+    only: options.only && measurements(options.only, groups),
     rounds: options.rounds,
     durationMs: options.duration === undefined ? undefined : options.duration * 1_000,
     kills: options.kills,
     keys: options.keys,
   });
-  const progress = (text: string): void => stderr.line(text);
   const report = await runInWorld({
-    home,
-    path,
+    ...run,
     plan,
-    progress,
-    etcd: vs === undefined ? null : await provided('etcd', home),
+    etcd: vs === undefined ? null : await provided('etcd', run.home),
     build: build === undefined ? undefined : resolve(build),
-    ...(profile === undefined ? {} : { profileDir: resolve(profile) }),
   });
-  out.show(report, (shown) => reportText(shown, out));
+  show(options, report, reportText);
 }
 
-function groupOf(name: string): Group {
-  const known = groups.find((group) => group === name);
-  if (known !== undefined) return known;
-  const message = `Measurement '${name}' not found; expected one of ${groups.join(', ')}`;
-  throw new SkeinError('invalid_request', message, { field: 'only' });
+export const measurements = <Name extends string>(
+  only: readonly string[] | undefined,
+  known: readonly Name[],
+): Name[] => chosenNames('Measurement', 'only', only, known);
+
+/** Prints the report as JSON, or the machine and the paragraphs of `textOf`. */
+export function show<Report extends Pick<BenchReport, 'machine'>>(
+  { json }: BenchOptions,
+  report: Report,
+  textOf: (report: Report, out: Output) => readonly string[],
+): void {
+  const out = new Output(json);
+  out.show(report, () => [machineLine(report.machine), ...textOf(report, out)].join('\n\n'));
 }
 
-function reportText(report: BenchReport, out: Output): string {
-  const { machine, plan, peer, rows } = report;
-  const line = machineLine(machine);
+export function figureTable(
+  rows: readonly (FigureRow & Partial<LimitRow>)[],
+  peer: string | null,
+  out: Output,
+): string {
+  const others = Object.keys(rows[0]?.others ?? {});
+  return out.table(
+    ['what', 'measure', 'skein', ...(peer === null ? [] : [peer, 'ratio']), 'goal', '', ...others],
+    rows.map((row, at) => [
+      ...cells(row, rows[at - 1], peer !== null),
+      ...others.map((name) => spread(row, row.others?.[name] ?? null)),
+    ]),
+    'nothing was measured',
+  );
+}
+
+function reportText(report: BenchReport, out: Output): string[] {
+  const { plan, peer, rows } = report;
   const api = peer === 'etcd' ? ["skein's etcd API", 'its ratio'] : [];
   const shown = out.table(
     ['what', 'measure', 'skein', ...(peer === null ? [] : [peer, 'ratio']), 'goal', '', ...api],
@@ -82,7 +99,7 @@ function reportText(report: BenchReport, out: Output): string {
   const met = judged.filter(({ met: isMet }) => isMet === true).length;
   const rounds = `${plan.rounds} ${plan.rounds === 1 ? 'round' : 'rounds'} of ${plan.durationMs / 1_000} s`;
   const foot = `medians (least–most) of ${rounds}; ${met} of ${judged.length} goals met`;
-  return `${line}\n\n${shown}\n\n${foot}`;
+  return [shown, foot];
 }
 
 function apiCells(row: BenchReport['rows'][number]): Cell[] {
@@ -101,7 +118,7 @@ export function machineLine(machine: BenchReport['machine']): string {
   ].join(', ');
 }
 
-export function cells(row: FigureRow, before: FigureRow | undefined, hasPeer: boolean): Cell[] {
+function cells(row: FigureRow, before: FigureRow | undefined, hasPeer: boolean): Cell[] {
   const title = before?.figure === row.figure ? ' ' : row.title;
   const verdict = row.met === null ? ' ' : row.met ? colors.green('✔ met') : colors.red('✘ missed');
   return [

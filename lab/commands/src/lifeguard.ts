@@ -76,17 +76,12 @@ function scaleOf({ quick, members, seeds, minutes }: LifeguardOptions): Lifeguar
       field: 'members',
     });
   }
-  return { ...base, memberCount, concurrencies, ...given({ seeds, minutes }) };
-}
-
-function given(terms: { seeds: number | undefined; minutes: number | undefined }): {
-  seeds?: number;
-  minutes?: number;
-} {
-  const { seeds, minutes } = terms;
   return {
-    ...(seeds === undefined ? {} : { seeds }),
-    ...(minutes === undefined ? {} : { minutes }),
+    ...base,
+    memberCount,
+    concurrencies,
+    seeds: seeds ?? base.seeds,
+    minutes: minutes ?? base.minutes,
   };
 }
 

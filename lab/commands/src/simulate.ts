@@ -6,8 +6,9 @@ import { availableParallelism } from 'node:os';
 import { createInterface } from 'node:readline';
 import { SkeinError } from '@skein/errors';
 import { simulators, type SeedResult, type Simulator } from '@skein/simulation';
-import { stderr, stdout } from '@skein/machine';
+import { stdout } from '@skein/machine';
 import { colors, counted, fields, Output } from '@skein/cli-output';
+import { chosenNames } from './known-names';
 
 export interface SimulateOptions {
   readonly seeds?: number;
@@ -54,12 +55,12 @@ export async function simulate(what: string, options: SimulateOptions): Promise<
   if (options.trace === true) await trace(what, first, options.plant);
   const started = performance.now();
   let totals = noTotals;
-  const progress = meter(count, out);
+  const bar = out.bar('seeds');
   await spread({ what, first, count, plant: options.plant }, (result) => {
     totals = add(totals, result);
-    progress.step(totals);
+    bar.at(totals.seeds, count, `${totals.seeds} of ${count}, ${totals.failures} failed`);
   });
-  progress.end();
+  bar.end();
   const seconds = (performance.now() - started) / 1_000;
   const report = { what, firstSeed: first, ...totals, seconds: Number(seconds.toFixed(1)) };
   out.show(report, () => reportText(what, first, totals, seconds, options.plant));
@@ -161,16 +162,8 @@ function kindsText(faultsByKind: Readonly<Record<string, number>>): [string, str
 }
 
 function simulatorOf(what: string): Simulator {
-  const found = simulators[what];
-  if (found !== undefined) return found;
-  const known = Object.keys(simulators).join(', ');
-  throw new SkeinError(
-    'invalid_request',
-    `Simulation '${what}' not found; expected one of ${known}`,
-    {
-      field: 'what',
-    },
-  );
+  chosenNames('Simulation', 'what', [what], Object.keys(simulators));
+  return simulators[what] as Simulator;
 }
 
 function checkPlant(what: string, plant: string | undefined): void {
@@ -220,18 +213,4 @@ async function runPart(part: Work, each: (result: SeedResult) => void): Promise<
   throw new SkeinError('internal', `The simulation of seed ${last + 1} failed`, {
     facts: { repeat: repeatCommand(part.what, last + 1, part.plant) },
   });
-}
-
-function meter(count: number, out: Output): { step(totals: Totals): void; end(): void } {
-  if (!stderr.isTerminal || out.json) return { step: () => undefined, end: () => undefined };
-  let drawn = 0;
-  return {
-    step: ({ seeds, failures }) => {
-      if (performance.now() - drawn < 100) return;
-      drawn = performance.now();
-      const bad = failures === 0 ? '' : colors.red(`, ${failures} failed`);
-      stderr.replaceLine(`${seeds} of ${count} seeds${bad}`);
-    },
-    end: () => stderr.replaceLine(''),
-  };
 }

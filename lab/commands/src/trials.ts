@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { lackingForHosts, programsForKernels } from '@skein/application';
 import { lackingForEngines } from '@skein/docker-engines';
 import { wireguardSupport } from '@skein/netlink';
-import { demandKnown } from './verify-application';
+import { chosenNames } from './known-names';
 
 export interface Trial {
   readonly name: string;
@@ -87,8 +87,8 @@ export interface TrialChoices {
 /** Throws `invalid_request` for an unknown name. */
 export function chosenTrials({ only, skip }: TrialChoices): Trial[] {
   const names = trials.map(({ name }) => name);
-  demandKnown('Trial', 'only', only, names);
-  demandKnown('Trial', 'skip', skip, names);
+  chosenNames('Trial', 'only', only, names);
+  chosenNames('Trial', 'skip', skip, names);
   return trials.filter(
     ({ name, isOptional }) => (only?.includes(name) ?? !isOptional) && !skip?.includes(name),
   );

@@ -9,8 +9,7 @@ import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
 import { provided } from './provided';
 import { chosenTrials, type Trial, type TrialChoices } from './trials';
-import { mark } from './verify-application';
-import { runProof, type ProofOptions, type ProofRun } from './verify-run';
+import { mark, runProof, type ProofOptions, type ProofRun } from './verify-run';
 
 interface Outcome {
   readonly result: 'passed' | 'failed' | 'not run';

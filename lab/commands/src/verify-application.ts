@@ -10,8 +10,9 @@ import {
   type Distribution,
 } from '@skein/application';
 import { SkeinError } from '@skein/errors';
-import { colors, type Output } from '@skein/cli-output';
-import { runProof, type ProofOptions } from './verify-run';
+import type { Output } from '@skein/cli-output';
+import { chosenNames } from './known-names';
+import { mark, runProof, type ProofOptions } from './verify-run';
 
 export interface ApplicationChoices {
   readonly swarm?: boolean;
@@ -20,21 +21,6 @@ export interface ApplicationChoices {
   readonly distribution?: Distribution;
   readonly only?: readonly string[] | undefined;
   readonly package?: string | undefined;
-}
-
-export const mark = (isGood: boolean): string => (isGood ? colors.green('✔') : colors.red('✘'));
-
-/** Throws `invalid_request` if the option `field` names something that is not known. */
-export function demandKnown(
-  noun: string,
-  field: string,
-  given: readonly string[] | undefined,
-  known: readonly string[],
-): void {
-  const unknown = given?.find((name) => !known.includes(name));
-  if (unknown === undefined) return;
-  const message = `${noun} '${unknown}' not found: the ${noun.toLowerCase()}s are ${known.join(', ')}`;
-  throw new SkeinError('invalid_request', message, { field });
 }
 
 export function packagePathOf({ package: file }: ApplicationChoices): string | undefined {
@@ -47,7 +33,7 @@ export async function verifyApplication(
   options: Omit<ProofOptions, 'seconds'> & ApplicationChoices,
 ): Promise<void> {
   const { only, swarm = false, adopt = false, sites = false, distribution = 'debian-13' } = options;
-  demandKnown('Step', 'only', only, stepNamesOf({ sites }));
+  chosenNames('Step', 'only', only, stepNamesOf({ sites }));
   const debianPackage = packagePathOf(options);
   return runProof(
     'steps',

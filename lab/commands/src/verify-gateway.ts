@@ -1,9 +1,9 @@
 // skein verify gateway: sends generated valid and invalid requests to a real cluster's gateway, and checks each answer against its OpenAPI
 // document. The implementation is in lab/fuzz.
 
-import { verifyGateway, type Finding, type GatewayReport, type Proof } from '@skein/fuzz';
+import { verifyGateway, type Finding, type GatewayReport } from '@skein/fuzz';
 import { colors, counted, type Output } from '@skein/cli-output';
-import { runProof, type ProofOptions } from './verify-run';
+import { countRows, proofText, runProof, type ProofOptions } from './verify-run';
 
 export function verifyGatewayCommand(options: ProofOptions): Promise<void> {
   return runProof('requests', options, verifyGateway, reportText);
@@ -16,12 +16,10 @@ function reportText(out: Output, report: GatewayReport): string {
     const each = Object.entries(counts).map(([status, times]) => `${status}×${times}`);
     return [name, String(all), each.join(' ')];
   });
-  const counts = (of: Readonly<Record<string, number>>) =>
-    Object.entries(of).map(([name, value]) => [name, String(value)]);
   return [
     out.table(['operation', 'requests', 'answers'], statuses, 'nothing was asked'),
-    out.table(['kind of request', 'times'], counts(kinds), 'nothing was asked'),
-    out.table(['figure', 'value'], counts(figures), 'nothing was measured'),
+    out.table(['kind of request', 'times'], countRows(kinds), 'nothing was asked'),
+    out.table(['figure', 'value'], countRows(figures), 'nothing was measured'),
     ...findings.map(findingText),
     proofs.map(proofText).join('\n'),
     report.passed
@@ -41,9 +39,4 @@ function findingText({ operation, kind, fault, times, index, curl, answer }: Fin
     `  ${curl}`,
     colors.dim(`  ${answer}`),
   ].join('\n');
-}
-
-function proofText({ name, held, against }: Proof): string {
-  const mark = held ? colors.green('✔') : colors.red('✘');
-  return [`${mark} ${name}`, ...against.map((each) => `    ${each}`)].join('\n');
 }

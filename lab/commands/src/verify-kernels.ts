@@ -3,8 +3,9 @@
 
 import { checkNames, kernels, runKernels, type KernelsReport } from '@skein/application';
 import type { Output } from '@skein/cli-output';
-import { demandKnown, mark, packagePathOf, type ApplicationChoices } from './verify-application';
-import { runProof, type ProofOptions } from './verify-run';
+import { chosenNames } from './known-names';
+import { packagePathOf, type ApplicationChoices } from './verify-application';
+import { mark, runProof, type ProofOptions } from './verify-run';
 
 export interface KernelChoices extends Pick<ApplicationChoices, 'only' | 'package'> {
   readonly kernel?: readonly string[];
@@ -14,9 +15,8 @@ export async function verifyKernels(
   options: Omit<ProofOptions, 'seconds'> & KernelChoices,
 ): Promise<void> {
   const { only, kernel } = options;
-  demandKnown('Check', 'only', only, checkNames);
-  demandKnown('Kernel', 'kernel', kernel, kernels);
-  const chosen = kernels.filter((each) => kernel?.includes(each) ?? true);
+  chosenNames('Check', 'only', only, checkNames);
+  const chosen = chosenNames('Kernel', 'kernel', kernel, kernels);
   const debianPackage = packagePathOf(options);
   return runProof(
     'checks',

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Proof } from '@skein/chaos';
 import { SkeinError } from '@skein/errors';
 import { searchPath } from '@skein/local-cluster';
 import { stderr } from '@skein/machine';
@@ -78,4 +79,19 @@ export async function runProof<Report extends { readonly passed: boolean }>(
   } finally {
     for (const signal of signals) process.off(signal, onSignal);
   }
+}
+
+export const mark = (isGood: boolean): string => (isGood ? colors.green('✔') : colors.red('✘'));
+
+export const countRows = (counts: Readonly<Record<string, number>>): string[][] =>
+  Object.entries(counts).map(([name, value]) => [name, String(value)]);
+
+export function proofText({
+  name,
+  held,
+  evidence,
+  against,
+}: Omit<Proof, 'evidence'> & Partial<Proof>): string {
+  const checked = evidence === undefined ? [] : [`  ${colors.dim(evidence)}`];
+  return [`${mark(held)} ${name}`, ...checked, ...against.map((each) => `    ${each}`)].join('\n');
 }

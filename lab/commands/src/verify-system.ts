@@ -1,10 +1,10 @@
 // skein verify system and encryption: runs a whole cluster on the real kernel with faults, and checks that the promises hold. Prints
 // progress and the report. The implementation is in lab/chaos.
 
-import { runChaos, runEncryption, type ChaosReport, type Proof } from '@skein/chaos';
+import { runChaos, runEncryption, type ChaosReport } from '@skein/chaos';
 import { colors, type Output } from '@skein/cli-output';
 import { pathWithEtcd } from './provided';
-import { runProof, type ProofOptions, type ProofRun } from './verify-run';
+import { countRows, proofText, runProof, type ProofOptions, type ProofRun } from './verify-run';
 
 export async function verifySystem(options: ProofOptions, store?: 'etcd'): Promise<void> {
   const path = store === 'etcd' ? await pathWithEtcd(options.path, options.home) : options.path;
@@ -26,8 +26,6 @@ export function verifyEncryption(options: ProofOptions): Promise<void> {
 }
 
 function reportText(out: Output, report: ChaosReport): string {
-  const counts = (of: Readonly<Record<string, number>>) =>
-    Object.entries(of).map(([name, value]) => [name, String(value)]);
   const pings = Object.entries(report.pings).map(([name, { sent, answered, lost }]) => [
     name,
     String(sent),
@@ -35,10 +33,10 @@ function reportText(out: Output, report: ChaosReport): string {
     String(lost),
   ]);
   return [
-    out.table(['fault', 'times'], counts(report.faults), 'no faults'),
-    out.table(['clients were told', 'times'], counts(report.outcomes), 'nothing was asked'),
+    out.table(['fault', 'times'], countRows(report.faults), 'no faults'),
+    out.table(['clients were told', 'times'], countRows(report.outcomes), 'nothing was asked'),
     out.table(['pings', 'sent', 'answered', 'lost'], pings, 'no pings'),
-    out.table(['figure', 'value'], counts(report.figures), 'nothing was measured'),
+    out.table(['figure', 'value'], countRows(report.figures), 'nothing was measured'),
     silenceText(out, report.silence),
     ...verdictOf(report),
   ].join('\n\n');
@@ -56,14 +54,7 @@ export function verdictOf(
 }
 
 function silenceText(out: Output, { fromMs, ms, told }: ChaosReport['silence']): string {
-  const rows = Object.entries(told).map(([what, times]) => [what, String(times)]);
   const [length, from] = [ms, fromMs].map((value) => (value / 1_000).toFixed(1));
   const title = `longest without an attach though services were up: ${length} s, from ${from} s on`;
-  return `${title}\n${out.table(['clients were told meanwhile', 'times'], rows, 'nothing')}`;
-}
-
-function proofText({ name, held, evidence, against }: Proof): string {
-  const mark = held ? colors.green('✔') : colors.red('✘');
-  const lines = against.map((each) => `    ${each}`);
-  return [`${mark} ${name}`, `  ${colors.dim(evidence)}`, ...lines].join('\n');
+  return `${title}\n${out.table(['clients were told meanwhile', 'times'], countRows(told), 'nothing')}`;
 }

@@ -8,6 +8,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
 import { colors, Output } from '@skein/cli-output';
+import { chosenNames } from './known-names';
 import { provided } from './provided';
 import type { TrialChoices } from './trials';
 import type { ApplicationChoices } from './verify-application';
@@ -28,13 +29,8 @@ type Proof = keyof typeof proofs;
 const names = Object.keys(proofs) as Proof[];
 
 /** The checks with these names, or all by default. Throws `invalid_request` for an unknown name. */
-export function proofsOf(given: readonly string[] | undefined): readonly Proof[] {
-  const unknown = given?.find((name) => !names.some((each) => each === name));
-  if (unknown !== undefined) {
-    throw new SkeinError('invalid_request', `Check '${unknown}' not found`, { field: 'only' });
-  }
-  return names.filter((name) => given?.includes(name) ?? true);
-}
+export const proofsOf = (given: readonly string[] | undefined): readonly Proof[] =>
+  chosenNames('Check', 'only', given, names);
 
 export interface VerifyOptions
   extends ApplicationChoices, TrialChoices, Pick<KernelChoices, 'kernel'> {
@@ -94,15 +90,7 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
     const { verifyAll } = await import('./verify-all');
     return verifyAll({ ...options, json });
   }
-  if (what === 'etcd-api') {
-    const { requests = comparedRequests } = options;
-    return verifyEtcdApi({
-      home,
-      json,
-      requests,
-      seed: seed ?? Math.floor(Math.random() * maxSeed),
-    });
-  }
+  if (what === 'etcd-api') return verifyEtcdApi(options);
   if (what === 'application') {
     const { verifyApplication } = await import('./verify-application');
     return verifyApplication({ ...options, json });
@@ -131,33 +119,22 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
     const { seconds = policySeconds } = options;
     return verifyPolicy({ home, path, seed, json, seconds });
   }
-  const { seconds = consensusSeconds } = options;
-  return verifyConsensus({ home, json, seconds, only: proofsOf(options.only) });
-}
-
-interface ConsensusOptions {
-  readonly home: string;
-  readonly seconds: number;
-  readonly only: readonly Proof[];
-  readonly json: boolean;
+  return verifyConsensus(options);
 }
 
 /** Sets exit code 1 if a check failed. */
-async function verifyConsensus({ home, seconds, only, json }: ConsensusOptions): Promise<void> {
+async function verifyConsensus(options: VerifyOptions): Promise<void> {
+  const { home, json = false, seconds = consensusSeconds } = options;
+  const only = proofsOf(options.only);
   const files = only.flatMap((proof) => proofs[proof].map((name) => `test/consensus/${name}\\.`));
   const env = { SKEIN_ENDURANCE_S: String(seconds) };
   await runTests({ home, json, arguments: files, env, facts: { seconds } });
 }
 
-interface ComparisonOptions {
-  readonly home: string;
-  readonly requests: number;
-  readonly seed: number;
-  readonly json: boolean;
-}
-
 /** Compares Skein's etcd API with an etcd. Sets exit code 1 if anything differs. */
-async function verifyEtcdApi({ home, json, requests, seed }: ComparisonOptions): Promise<void> {
+async function verifyEtcdApi(options: VerifyOptions): Promise<void> {
+  const { home, json = false, requests = comparedRequests } = options;
+  const { seed = Math.floor(Math.random() * maxSeed) } = options;
   const env = {
     SKEIN_ETCD: await provided('etcd', home),
     SKEIN_ETCD_REQUESTS: String(requests),

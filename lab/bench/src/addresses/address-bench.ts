@@ -5,8 +5,8 @@ import { limits } from '@skein/contracts';
 import { Messenger, readCredentials } from '@skein/messaging';
 import type { Sample } from '../figure';
 import { BenchStack, type BenchStackOptions } from '../stack/bench-stack';
-import type { ProcessTimes } from '../stack/process-times';
-import { addressLoad, attachLoad, batchLoad, detachLoad, type LoadResult } from './attach-load';
+import { addTimes, type ProcessTimes } from '../stack/process-times';
+import { addressLoad, attachLoad, detachLoad, type LoadResult } from './attach-load';
 
 export interface AddressPlan {
   readonly rounds: number;
@@ -32,6 +32,13 @@ export interface CostRow {
   readonly totalUs: number;
 }
 
+/** `ms` is the time of `count` operations. */
+export function costRow(figure: string, title: string, ms: ProcessTimes, count: number): CostRow {
+  const each = (value: number): number => (count === 0 ? 0 : (value * 1_000) / count);
+  const us = Object.fromEntries(Object.entries(ms).map(([name, value]) => [name, each(value)]));
+  return { figure, title, us, totalUs: each(Object.values(ms).reduce((a, b) => a + b, 0)) };
+}
+
 interface Stage {
   readonly stack: BenchStack;
   readonly messenger: Messenger;
@@ -50,7 +57,7 @@ const maxNetworks = 32;
 export class AddressBench {
   failures = 0;
   private readonly samples = new Map<string, Sample[]>();
-  private readonly times = new Map<string, { made: number; ms: Record<string, number> }>();
+  private readonly times = new Map<string, { made: number; ms: ProcessTimes }>();
   private readonly made: { network: string; id: string }[] = [];
   private attached = { total: 0, inRound: 0 };
   private networks: NetworkCounts = { plain: 0, large: 0 };
@@ -107,22 +114,14 @@ export class AddressBench {
     return [...idle, ...figures.map((figure) => this.cost(figure))];
   }
 
-  async attach(callers: number, keyed: boolean): Promise<LoadResult> {
+  async attach(callers: number, keyed: boolean, size?: number): Promise<LoadResult> {
     const network = await this.network();
-    const onMade = (id: string): void => this.noteAttached(network, id);
-    return attachLoad(this.stack, { ...this.plan, network, hosts, callers, keyed, onMade });
-  }
-
-  async batch(size: number): Promise<LoadResult> {
-    const network = await this.network();
-    const onMade = (id: string): void => this.noteAttached(network, id);
-    return batchLoad(this.stack, { ...this.plan, network, hosts, callers: 4, size, onMade });
-  }
-
-  private noteAttached(network: string, id: string): void {
-    this.made.push({ network, id });
-    this.attached.total += 1;
-    this.attached.inRound += 1;
+    const onMade = (id: string): void => {
+      this.made.push({ network, id });
+      this.attached.total += 1;
+      this.attached.inRound += 1;
+    };
+    return attachLoad(this.stack, { ...this.plan, network, hosts, callers, keyed, size, onMade });
   }
 
   /** Detaches what was attached before. */
@@ -141,11 +140,7 @@ export class AddressBench {
   /** Cost of a second without requests: heartbeats, gossip, probes and checks for drift. */
   private async idle(): Promise<CostRow> {
     const { times } = await this.stack.timesOf(() => delay(idleMs));
-    const us = Object.fromEntries(
-      Object.entries(times).map(([name, ms]) => [name, (ms * 1_000_000) / idleMs]),
-    );
-    const totalUs = Object.values(us).reduce((sum, each) => sum + each, 0);
-    return { figure: 'idle, a second', title: 'one second without requests', us, totalUs };
+    return costRow('idle, a second', 'one second without requests', times, idleMs / 1_000);
   }
 
   /**
@@ -175,7 +170,8 @@ export class AddressBench {
     };
     this.failures += result.failures;
     this.samples.set(figure.figure, [...this.samplesOf(figure), sample]);
-    this.countTimes(figure.figure, result.made, times);
+    const { made = 0, ms = {} } = this.times.get(figure.figure) ?? {};
+    this.times.set(figure.figure, { made: made + result.made, ms: addTimes(ms, times) });
     const numbers = `${Math.round(sample.rate)}/s, p50 ${sample.p50} ms, p99 ${sample.p99} ms`;
     const faults = [...result.faults].map(([code, times]) => `${code} ${times}`).join(', ');
     const failed = `${result.failures} failed${faults === '' ? '' : ` (${faults})`}`;
@@ -183,20 +179,9 @@ export class AddressBench {
     this.options.progress(`${figure.title}, round ${round}: ${numbers}, ${trouble}`);
   }
 
-  private countTimes(figure: string, made: number, times: ProcessTimes): void {
-    const counted = this.times.get(figure) ?? { made: 0, ms: {} };
-    counted.made += made;
-    for (const [name, ms] of Object.entries(times)) {
-      counted.ms[name] = (counted.ms[name] ?? 0) + ms;
-    }
-    this.times.set(figure, counted);
-  }
-
   private cost({ figure, title }: Measurement): CostRow {
     const { made, ms } = this.times.get(figure) ?? { made: 0, ms: {} };
-    const each = (value: number): number => (made === 0 ? 0 : (value * 1_000) / made);
-    const us = Object.fromEntries(Object.entries(ms).map(([name, value]) => [name, each(value)]));
-    return { figure, title, us, totalUs: each(Object.values(ms).reduce((a, b) => a + b, 0)) };
+    return costRow(figure, title, ms, made);
   }
 }
 

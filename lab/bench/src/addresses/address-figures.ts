@@ -40,14 +40,14 @@ export const addressFigures: readonly AddressFigure[] = [
     title: `endpoints:batch of ${size}, 4 at once`,
     group: 'batches',
     isLarge: size > 10,
-    run: (bench) => bench.batch(size),
+    run: (bench) => bench.attach(4, false, size),
   })),
   {
     figure: 'detaches',
     title: 'detaches through REST, 64 at once',
     group: 'detaches',
     isLarge: true,
-    prepare: (bench) => bench.batch(fillSize),
+    prepare: (bench) => bench.attach(4, false, fillSize),
     run: (bench) => bench.detach(64),
   },
   {
@@ -76,3 +76,7 @@ export function measuresOf({ goal }: AddressFigure): Measure[] {
   };
   return [rate, { name: 'p50', unit: 'ms' }, { name: 'p99', unit: 'ms' }];
 }
+
+export const addressNames = [
+  ...new Set([...addressGroups, ...addressFigures.map(({ figure }) => figure)]),
+];

@@ -13,7 +13,9 @@ export interface LoadOptions {
   readonly durationMs: number;
 }
 
-interface CreatedEndpoint {
+/** An endpoint, or a batch of them. */
+interface Created {
+  readonly endpoints?: readonly { readonly id: string }[];
   readonly id: string;
   readonly behind: readonly string[];
 }
@@ -26,7 +28,7 @@ export interface LoadResult extends LoopResult {
 
 const path = (network: string): string => `/v1/networks/${network}/endpoints`;
 
-/** Attaches one endpoint per request, to the hosts in turn. */
+/** Attaches endpoints to the hosts in turn. The rate counts endpoints; the times are of requests. */
 export async function attachLoad(
   stack: BenchStack,
   options: LoadOptions & {
@@ -35,10 +37,16 @@ export async function attachLoad(
     readonly callers: number;
     /** Each request carries an Idempotency-Key. */
     readonly keyed: boolean;
+    /** Endpoints in each request. Absent: one, without a batch. */
+    readonly size?: number | undefined;
     readonly onMade: (id: string) => void;
   },
 ): Promise<LoadResult> {
-  const { network, hosts, callers, keyed, onMade } = options;
+  const { network, hosts, callers, keyed, size, onMade } = options;
+  const endpoints = Array.from({ length: size ?? 0 }, (_, at) => ({
+    host: hosts[at % hosts.length],
+  }));
+  const target = size === undefined ? path(network) : `${path(network)}:batch`;
   let made = 0;
   let behind = 0;
   const key = randomBytes(6).toString('hex');
@@ -47,51 +55,17 @@ export async function attachLoad(
       ...options,
       operation: (call) =>
         free(async (client) => {
-          const host = hosts[call % hosts.length];
+          const body = size === undefined ? { host: hosts[call % hosts.length] } : { endpoints };
           const more = keyed ? `idempotency-key: ${key}-${call}\r\n` : '';
-          const answer = await client.request('POST', path(network), { host }, more);
-          const endpoint = answerOf(answer) as CreatedEndpoint;
-          made += 1;
-          if (endpoint.behind.length > 0) behind += 1;
-          onMade(endpoint.id);
-        }),
-    }),
-  );
-  return { ...loop, made, behind };
-}
-
-/** Attaches `size` endpoints per request. The rate counts endpoints; the times are of requests. */
-export async function batchLoad(
-  stack: BenchStack,
-  options: LoadOptions & {
-    readonly network: string;
-    readonly hosts: readonly string[];
-    readonly callers: number;
-    readonly size: number;
-    readonly onMade: (id: string) => void;
-  },
-): Promise<LoadResult> {
-  const { network, hosts, callers, size, onMade } = options;
-  let made = 0;
-  let behind = 0;
-  const endpoints = Array.from({ length: size }, (_, at) => ({ host: hosts[at % hosts.length] }));
-  const loop = await withConnections(stack, callers, (free) =>
-    closedLoop({
-      ...options,
-      operation: () =>
-        free(async (client) => {
-          const answer = await client.request('POST', `${path(network)}:batch`, { endpoints });
-          const reply = answerOf(answer) as {
-            endpoints: readonly { id: string }[];
-            behind: readonly string[];
-          };
-          made += reply.endpoints.length;
+          const reply = answerOf(await client.request('POST', target, body, more)) as Created;
+          const created = reply.endpoints ?? [reply];
+          made += created.length;
           if (reply.behind.length > 0) behind += 1;
-          for (const { id } of reply.endpoints) onMade(id);
+          for (const { id } of created) onMade(id);
         }),
     }),
   );
-  return { ...loop, ratePerSecond: loop.ratePerSecond * size, made, behind };
+  return { ...loop, ratePerSecond: loop.ratePerSecond * (size ?? 1), made, behind };
 }
 
 /** Detaches the given endpoints until none is left or the time is up. */

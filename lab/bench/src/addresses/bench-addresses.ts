@@ -3,24 +3,19 @@
 // `build`, a second cluster takes turns with the first in each round, since the machine's speed varies more than the two differ.
 
 import { join } from 'node:path';
-import { SkeinError } from '@skein/contracts';
 import { findProgram } from '@skein/local-cluster';
+import { interruptible, machineOf, type BenchRun } from '../bench-run';
 import { rowsOf, type FigureRow } from '../figure';
-import { describeMachine, type Machine } from '../machine';
+import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';
-import { interruptible } from '../stack/bench-stack';
 import { AddressBench, hosts, type AddressPlan, type CostRow } from './address-bench';
-import { addressFigures, addressGroups, measuresOf } from './address-figures';
+import { addressFigures, measuresOf } from './address-figures';
 
-export interface AddressBenchOptions {
-  readonly home: string;
-  readonly path: string;
+export interface AddressBenchOptions extends BenchRun {
   readonly plan: AddressPlan;
   readonly store?: 'etcd' | undefined;
   /** Another clone that is set up, such as that of the last release. */
   readonly build?: string | undefined;
-  readonly profileDir?: string | undefined;
-  readonly progress: (text: string) => void;
 }
 
 export interface StackReport {
@@ -40,14 +35,12 @@ export interface StackReport {
 export async function benchAddresses(options: AddressBenchOptions): Promise<StackReport> {
   const { plan, store, build, profileDir, ...parts } = options;
   const { home, path } = parts;
-  demandKnown(plan.only);
   const figures = addressFigures.filter(
     ({ group, figure }) => plan.only.includes(group) || plan.only.includes(figure),
   );
   return interruptible(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
     const etcd = store === undefined ? null : findProgram('etcd', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd });
+    const machine = machineOf(options, etcd);
     const own = new AddressBench(plan, { ...parts, profileDir });
     const peerName = store ?? build;
     const peer =
@@ -95,12 +88,4 @@ export async function benchAddresses(options: AddressBenchOptions): Promise<Stac
       missed: rows.filter(({ met }) => met === false).length,
     };
   });
-}
-
-function demandKnown(only: readonly string[]): void {
-  const known = [...new Set([...addressGroups, ...addressFigures.map(({ figure }) => figure)])];
-  const unknown = only.find((name) => !(known as readonly string[]).includes(name));
-  if (unknown === undefined) return;
-  const message = `Measurement '${unknown}' not found. Available: ${known.join(', ')}`;
-  throw new SkeinError('invalid_request', message, { field: 'only' });
 }

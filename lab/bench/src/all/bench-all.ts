@@ -1,37 +1,25 @@
 // `bench all`: runs the parts of the other benchmarks that have a goal, one after the other, and collects them in one table.
 
-import { SkeinError } from '@skein/contracts';
 import { buildInfo, type BuildInfo } from '@skein/machine';
-import { findProgram } from '@skein/local-cluster';
+import { interruptible, machineOf, type BenchRun } from '../bench-run';
 import { benchDataplane } from '../dataplane/bench-dataplane';
 import { benchDocker } from '../docker/bench-docker';
 import type { FigureRow } from '../figure';
 import { benchFootprint, type ProcessFootprint } from '../footprint/bench-footprint';
 import { measureLeaderLoss } from '../kills/leader-loss';
 import type { LimitRow } from '../limit-rows';
-import { describeMachine, type Machine } from '../machine';
+import type { Machine } from '../machine';
 import { planOf, type Group } from '../plan';
 import { ofMedians, type Ratio } from '../ratio';
 import { benchRuntimes } from '../runtimes/bench-runtimes';
-import { interruptible } from '../stack/bench-stack';
 import { runInWorld } from '../world';
-import {
-  goalGroups,
-  goalRows,
-  goals,
-  type GoalGroup,
-  type GoalRow,
-  type GroupResult,
-} from './goals';
+import { goalRows, goals, type GoalGroup, type GoalRow, type GroupResult } from './goals';
 
-export interface AllOptions {
-  readonly home: string;
-  readonly path: string;
+export interface AllOptions extends BenchRun {
   readonly quick: boolean;
-  readonly only: readonly string[];
+  readonly only: readonly GoalGroup[];
   /** The path of etcd, or why there is none. */
   readonly etcd: { readonly program: string | null; readonly reason?: string };
-  readonly progress: (text: string) => void;
 }
 
 export interface AllReport {
@@ -50,17 +38,15 @@ export interface AllReport {
 type Result = GroupResult & Partial<Pick<AllReport, 'engine' | 'processes'>>;
 
 export function benchAll(options: AllOptions): Promise<AllReport> {
-  const { home, path, quick, etcd, progress } = options;
-  const groups = groupsOf(options.only);
+  const { quick, only, etcd, progress } = options;
   return interruptible<AllReport>(async (signal) => {
     const startedAt = performance.now();
     const elapsed = (): number => Math.round((performance.now() - startedAt) / 1_000);
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: etcd.program });
+    const machine = machineOf(options, etcd.program);
     const rows: GoalRow[] = [];
     const processes: ProcessFootprint[] = [];
     let engine: string | null = null;
-    for (const group of groups) {
+    for (const group of only) {
       // A group that cannot run here must not cost the results of the others.
       const result = await measure(group, options, signal).catch((thrown: unknown): Result => ({
         rows: [],
@@ -75,13 +61,6 @@ export function benchAll(options: AllOptions): Promise<AllReport> {
     const seconds = elapsed();
     return { what: 'all', build: buildInfo, machine, engine, quick, seconds, rows, processes };
   });
-}
-
-function groupsOf(only: readonly string[]): GoalGroup[] {
-  const unknown = only.find((name) => !goalGroups.some((group) => group === name));
-  if (unknown === undefined) return goalGroups.filter((group) => only.includes(group));
-  const message = `Measurement '${unknown}' not found. Available: ${goalGroups.join(', ')}`;
-  throw new SkeinError('invalid_request', message, { field: 'only' });
 }
 
 async function measure(
@@ -109,7 +88,12 @@ async function measure(
       return { rows: [...writes, ...attaches], reason: etcd.reason };
     }
     case 'docker': {
-      const plan = { rounds: quick ? 2 : 20, containers: 0, only: ['warm'], withSwarm: false };
+      const plan = {
+        rounds: quick ? 2 : 20,
+        containers: 0,
+        only: ['warm' as const],
+        withSwarm: false,
+      };
       const { rows, ofBridge, engine } = await benchDocker({ ...common, ...plan });
       return { rows: rows.map((row) => comparedWith("docker's bridge", row, ofBridge)), engine };
     }

@@ -1,15 +1,14 @@
 // `bench dataplane`: measures traffic between two hosts over Skein, and in the same run over Swarm's overlay on the same hosts. Bare veth
 // and Docker's local bridge show the upper limits. Its steps show what each layer between bare veth and Skein costs.
 
-import { findProgram } from '@skein/local-cluster';
-import { SkeinError } from '@skein/contracts';
 import { seededRandom } from '@skein/swim';
+import { demandRoot, interruptible, machineOf, type BenchRun } from '../bench-run';
 import type { Sample } from '../figure';
 import { limitRows, spreadIn, type LimitRow } from '../limit-rows';
-import { describeMachine, type Machine } from '../machine';
+import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';
 import type { Spread } from '../spread';
-import { BenchStack, interruptible } from '../stack/bench-stack';
+import { BenchStack } from '../stack/bench-stack';
 import { EngineStack } from '../docker/engine-stack';
 import { Places } from '../docker/places';
 import { tuneUnderlay } from './big-tcp';
@@ -21,9 +20,7 @@ import { answered, transfer, type Way } from './transfer';
 import { inAnyOrder, turnsOf } from './turns';
 import { buildDockerWays, buildSkeinWays, type NamedWay } from './ways';
 
-export interface DataplaneOptions {
-  readonly home: string;
-  readonly path: string;
+export interface DataplaneOptions extends BenchRun {
   readonly rounds: number;
   /** Duration of one transfer. */
   readonly seconds: number;
@@ -31,8 +28,6 @@ export interface DataplaneOptions {
   readonly only: readonly string[];
   /** Starts Docker engines on the hosts, to measure Swarm's overlay, Docker's bridge, and Skein between Docker containers. */
   readonly withSwarm: boolean;
-  readonly profileDir?: string | undefined;
-  readonly progress: (text: string) => void;
 }
 
 export interface StepRow {
@@ -69,13 +64,9 @@ export const dataplaneGroups = [...figures.map(({ figure }) => figure), 'encrypt
 
 export async function benchDataplane(options: DataplaneOptions): Promise<DataplaneReport> {
   const { home, path, withSwarm, profileDir, progress } = options;
-  demandKnown(options.only);
-  if (process.getuid?.() !== 0) {
-    throw new SkeinError('unavailable', 'bench dataplane needs root to create its network devices');
-  }
+  demandRoot('dataplane');
   return interruptible(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: null });
+    const machine = machineOf(options);
     const parts = { home, path, profileDir, progress };
     const engines = withSwarm ? await EngineStack.start(parts, signal) : null;
     const stack = engines?.stack ?? (await BenchStack.start({ ...parts, hosts: 2 }, signal));
@@ -96,13 +87,6 @@ export async function benchDataplane(options: DataplaneOptions): Promise<Datapla
       await stack.stop();
     }
   });
-}
-
-function demandKnown(only: readonly string[]): void {
-  const unknown = only.find((name) => !dataplaneGroups.includes(name));
-  if (unknown === undefined) return;
-  const message = `Measurement '${unknown}' not found. Available: ${dataplaneGroups.join(', ')}`;
-  throw new SkeinError('invalid_request', message, { field: 'only' });
 }
 
 /** They change the cluster, so they wait for the figures before them. A text is the reason why one is impossible. */

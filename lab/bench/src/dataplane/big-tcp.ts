@@ -1,15 +1,13 @@
 // Tunes the underlay of a local cluster for BIG TCP, as an operator tunes network cards. All connections use this underlay, Swarm's too.
 // Only the underlay is changed: each overlay decides about its own devices.
 
-import { setTimeout as delay } from 'node:timers/promises';
-import { SkeinError, type HostView } from '@skein/contracts';
+import type { HostView } from '@skein/contracts';
 import { netnsOfHost, underlayPort } from '@skein/local-cluster';
 import { setGsoMaxBytes } from '@skein/netlink';
 import { bigTcpBytes } from '@skein/dataplane';
+import { waitFor } from '../bench-run';
 import type { Place, Places } from '../docker/places';
 import type { BenchStack } from '../stack/bench-stack';
-
-const followLimitMs = 60_000;
 
 /** Returns when Skein's interfaces in `ends` take large packets. Returns the reason if this machine has no BIG TCP, otherwise null. */
 export async function tuneUnderlay(
@@ -27,14 +25,10 @@ export async function tuneUnderlay(
   for (const id of ids) {
     await setGsoMaxBytes(['eth0'], bigTcpBytes, `${world}/root/run/netns/${netnsOfHost(id)}`);
   }
-  const deadline = performance.now() + followLimitMs;
   for (const end of ends) {
-    while (!(await places.run(end, ['ip', '-d', 'link'])).includes(`gso_max_size ${bigTcpBytes}`)) {
-      if (performance.now() > deadline) {
-        throw new SkeinError('unavailable', 'the agents have not turned on BIG TCP in time');
-      }
-      await delay(250);
-    }
+    await waitFor('the agents to turn on BIG TCP', async () =>
+      (await places.run(end, ['ip', '-d', 'link'])).includes(`gso_max_size ${bigTcpBytes}`),
+    );
   }
   return null;
 }

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
+import { waitFor } from '../bench-run';
 import type { Sample } from '../figure';
 import type { Place, Places } from '../docker/places';
 import { ownProcessors } from './processors';
@@ -20,7 +21,6 @@ export type Load = 'tcp-1' | 'tcp-8' | 'udp';
 
 const port = '5201';
 const listenLimitMs = 20_000;
-const answerLimitMs = 60_000;
 const flags: Readonly<Record<Load, readonly string[]>> = {
   'tcp-1': [],
   'tcp-8': ['-P', '8'],
@@ -129,19 +129,9 @@ function softirqThreads(): readonly string[] {
 }
 
 /** Resolves when the server answers the client; some overlays need some time. */
-export async function answered(places: Places, { client, address }: Way): Promise<void> {
-  const deadline = performance.now() + answerLimitMs;
-  for (;;) {
-    const ping = places.run(client, ['ping', '-n', '-c', '1', '-W', '1', address]);
-    const isThere = await ping.then(
-      () => true,
-      () => false,
-    );
-    if (isThere) return;
-    if (performance.now() > deadline) {
-      throw new SkeinError('unavailable', `${address} did not answer in ${answerLimitMs} ms`);
-    }
-  }
+export function answered(places: Places, { client, address }: Omit<Way, 'server'>): Promise<void> {
+  const ping = ['ping', '-n', '-c', '1', '-W', '1', address];
+  return waitFor(`an answer of ${address}`, () => places.run(client, ping));
 }
 
 /** Times in milliseconds of requests on one TCP connection between two Node programs, one request at a time. */

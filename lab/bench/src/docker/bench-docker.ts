@@ -1,13 +1,11 @@
 // `bench docker`: measures how long users wait for Docker commands with Skein, and in the same run with Swarm on the same engines. Docker's
 // own bridge shows the limit. Each round measures all of them once.
 
-import { findProgram } from '@skein/local-cluster';
-import { SkeinError } from '@skein/contracts';
+import { interruptible, machineOf, type BenchRun } from '../bench-run';
 import type { Measure, Sample } from '../figure';
 import { limitRows, type LimitRow } from '../limit-rows';
-import { describeMachine, type Machine } from '../machine';
+import type { Machine } from '../machine';
 import { ofPairs, type Ratio } from '../ratio';
-import { interruptible } from '../stack/bench-stack';
 import { ConnectBench, connectMeasures, worstMeasures, type ConnectKind } from './connect-figures';
 import { relativeStartMeasure, startMeasure, timeStart } from './container-starts';
 import { EngineStack } from './engine-stack';
@@ -16,18 +14,15 @@ import { localBridge, outboundOverlay, type Overlay, skeinOverlay, swarmOverlay 
 
 /** The default groups. `quiet` is not included, since it takes a minute per round. */
 export const dockerGroups = ['warm', 'cold', 'lone', 'start', 'many'] as const;
-const allGroups = [...dockerGroups, 'quiet'] as const;
-type DockerGroup = (typeof allGroups)[number];
+export const allDockerGroups = [...dockerGroups, 'quiet'] as const;
+type DockerGroup = (typeof allDockerGroups)[number];
 
-export interface DockerBenchOptions {
-  readonly home: string;
-  readonly path: string;
+export interface DockerBenchOptions extends BenchRun {
   readonly rounds: number;
   /** Number of containers that are started. */
   readonly containers: number;
-  readonly only: readonly string[];
+  readonly only: readonly DockerGroup[];
   readonly withSwarm: boolean;
-  readonly progress: (text: string) => void;
 }
 
 export interface DockerReport {
@@ -46,11 +41,9 @@ export interface DockerReport {
 type Samples = Record<string, Sample[]>;
 
 export async function benchDocker(options: DockerBenchOptions): Promise<DockerReport> {
-  const { home, path, rounds, containers, withSwarm, progress } = options;
-  const only = options.only.map(groupOf);
+  const { home, path, rounds, containers, only, withSwarm, progress } = options;
   return interruptible(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: null });
+    const machine = machineOf(options);
     const stack = await EngineStack.start({ home, path, progress }, signal);
     try {
       const overlays = [await skeinOverlay(stack), await localBridge(stack)];
@@ -76,13 +69,6 @@ export async function benchDocker(options: DockerBenchOptions): Promise<DockerRe
       await stack.stop();
     }
   });
-}
-
-function groupOf(name: string): DockerGroup {
-  const known = allGroups.find((group) => group === name);
-  if (known !== undefined) return known;
-  const message = `Measurement '${name}' not found. Available: ${allGroups.join(', ')}`;
-  throw new SkeinError('invalid_request', message, { field: 'only' });
 }
 
 class DockerBench {

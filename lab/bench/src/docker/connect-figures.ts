@@ -3,6 +3,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
+import { answered } from '../dataplane/transfer';
 import type { Measure, Sample } from '../figure';
 import type { EngineHost, EngineStack } from './engine-stack';
 import { observerHostOf, type Overlay } from './overlay';
@@ -22,7 +23,6 @@ export const worstMeasures: readonly Measure[] = [
 const pingEveryS = '0.002';
 /** The observer's kernel repeats neighbor requests after this time, since a longer pause would distort the result. */
 const askAgainMs = 4;
-const answerLimitMs = 20_000;
 
 interface Stage {
   readonly kind: ConnectKind;
@@ -99,7 +99,8 @@ export class ConnectBench {
       await watch.end();
       throw new SkeinError('internal', `docker network connect, ${overlay.name}: ${stderr.trim()}`);
     }
-    await this.#answered(stage.observer, address);
+    // Pings separately, since the observer's output is only available at its end.
+    await answered(this.stack.places, { client: { at: 'process', pid: stage.observer }, address });
     const firstAt = firstAnswer(await watch.end());
     await engine.run('network', 'disconnect', overlay.network, target);
     return { connect: tookMs, 'first ping after it': Math.max(0, firstAt - connectedAt) };
@@ -117,20 +118,6 @@ export class ConnectBench {
         return (await watching).stdout;
       },
     };
-  }
-
-  /** Pings separately, since the observer's output is only available at its end. */
-  async #answered(observer: number, address: string): Promise<void> {
-    const deadline = performance.now() + answerLimitMs;
-    const ping = ['ping', '-n', '-c', '1', '-W', '1', address];
-    while (performance.now() < deadline) {
-      const there = await this.stack.places.run({ at: 'process', pid: observer }, ping).then(
-        () => true,
-        () => false,
-      );
-      if (there) return;
-    }
-    throw new SkeinError('unavailable', `${address} did not answer in ${answerLimitMs} ms`);
   }
 }
 

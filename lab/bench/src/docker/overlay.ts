@@ -1,8 +1,6 @@
 // A network for containers of several engines: Skein's, Swarm's overlay, or each engine's own bridge.
 
-import { setTimeout as sleep } from 'node:timers/promises';
-import { SkeinError } from '@skein/contracts';
-import type { DockerClient } from '@skein/docker-engines';
+import { waitFor } from '../bench-run';
 import { type EngineStack, engineHosts, type EngineHost } from './engine-stack';
 import { createOverlay, startSwarm } from './swarm';
 
@@ -36,23 +34,10 @@ async function createNetwork(
   return { name: 'skein', network: name, prefix, crossesHosts: true };
 }
 
-const objectWaitMs = 60_000;
-
 /** Waits until the agents have created a Docker network on each engine. */
 export async function haveObjects(engines: EngineStack['engines'], name: string): Promise<void> {
-  for (const host of engineHosts) await hasObject(engines[host], host, name);
-}
-
-async function hasObject(engine: DockerClient, host: EngineHost, name: string): Promise<void> {
-  const end = performance.now() + objectWaitMs;
-  for (;;) {
-    const { code, stderr } = await engine.try('network', 'inspect', name);
-    if (code === 0) return;
-    if (performance.now() > end) {
-      throw new SkeinError('internal', `${host} has no Docker network ${name}: ${stderr.trim()}`);
-    }
-    await sleep(100);
-  }
+  for (const host of engineHosts)
+    await waitFor(`the network on ${host}`, () => engines[host].run('network', 'inspect', name));
 }
 
 export async function swarmOverlay(stack: EngineStack): Promise<Overlay> {

@@ -1,11 +1,10 @@
 // Sets up Docker Swarm on the same engines as Skein, as users do: every engine is a manager, with an attachable overlay. Its VXLAN uses
 // another port than Skein's.
 
-import { SkeinError } from '@skein/contracts';
+import { waitFor } from '../bench-run';
 import { type EngineStack, engineHosts } from './engine-stack';
 
 const dataPathPort = '4790';
-const joinLimitMs = 60_000;
 const addressOf = (index: number): string => `192.0.2.${index + 1}`;
 
 export async function startSwarm({ engines }: EngineStack): Promise<void> {
@@ -17,14 +16,11 @@ export async function startSwarm({ engines }: EngineStack): Promise<void> {
     const self = ['--advertise-addr', addressOf(index + 1)];
     await engines[host].run('swarm', 'join', '--token', token, ...self, `${addressOf(0)}:2377`);
   }
-  const deadline = performance.now() + joinLimitMs;
-  for (;;) {
+  await waitFor('the engines to join the swarm', async () => {
     const states = await engines[first].run('node', 'ls', '--format', '{{.ManagerStatus}}');
     const managers = states.split('\n').filter((state) => /Leader|Reachable/.test(state));
-    if (managers.length === engineHosts.length) return;
-    if (performance.now() > deadline)
-      throw new SkeinError('unavailable', 'the engines have not joined the swarm in time');
-  }
+    return managers.length === engineHosts.length;
+  });
 }
 
 export async function createOverlay({ engines }: EngineStack, name: string, subnet: string) {

@@ -8,17 +8,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { findProgram, memoryOf, searchPath } from '@skein/local-cluster';
+import { memoryOf, searchPath } from '@skein/local-cluster';
+import { interruptible, machineOf, type BenchRun } from '../bench-run';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
-import { describeMachine, type Machine } from '../machine';
-import { BenchStack, interruptible } from '../stack/bench-stack';
+import type { Machine } from '../machine';
+import { BenchStack } from '../stack/bench-stack';
 import { cpuMs } from '../stack/process-times';
 
-export interface FootprintOptions {
-  readonly home: string;
-  readonly path: string;
+export interface FootprintOptions extends BenchRun {
   readonly quick: boolean;
-  readonly progress: (text: string) => void;
 }
 
 export interface ProcessFootprint {
@@ -72,8 +70,7 @@ function measurePackage(options: FootprintOptions): Promise<FootprintReport> {
   const { home, path, progress } = options;
   const plan = options.quick ? quickPlan : fullPlan;
   return interruptible<FootprintReport>(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: null });
+    const machine = machineOf(options);
     const starts: Sample[] = [];
     for (;;) {
       const startedAt = performance.now();

@@ -8,13 +8,13 @@ import {
   credentialsFile,
   memoryOf,
   processList,
-  ServiceProcess,
+  type ServiceProcess,
   writeNatsFiles,
   type LocalLayout,
   type ProcessSpec,
 } from '@skein/local-cluster';
 import { Messenger, readCredentials } from '@skein/messaging';
-import { cpuMsOf } from '../processes';
+import { cpuMsOf, loopbackProcess } from '../processes';
 import { answerOf } from '../stack/bench-stack';
 import { HttpClient } from '../stack/http-client';
 import type { WorldSettings } from '../world-settings';
@@ -50,13 +50,11 @@ export class ControlPlane {
 
   async start(): Promise<void> {
     const { layout, settings } = this;
-    const logDir = join(settings.dataDir, 'logs');
-    mkdirSync(logDir, { recursive: true });
+    mkdirSync(join(settings.dataDir, 'logs'), { recursive: true });
     for (const id of layout.managers) mkdirSync(join(settings.dataDir, id));
     await writeNatsFiles(layout, settings.dataDir, natsPort);
     for (const spec of processList({ ...settings, layout, httpFd: 0 })) {
-      const options = { logDir, nsenter: '', httpFd: 0, onExit: () => undefined };
-      const process = new ServiceProcess(this.#adapted(spec), options);
+      const process = loopbackProcess(this.#adapted(spec), settings.dataDir);
       this.#processes.set(spec.name, process);
       process.start();
     }

@@ -2,10 +2,9 @@
 // each kind of process how many attaches failed or were slow. The local cluster restarts the killed processes.
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { SkeinError } from '@skein/contracts';
-import { findProgram } from '@skein/local-cluster';
-import { describeMachine, type Machine } from '../machine';
-import { BenchStack, interruptible } from '../stack/bench-stack';
+import { waitFor, type BenchRun } from '../bench-run';
+import type { Machine } from '../machine';
+import { type BenchStack, withStack } from '../stack/bench-stack';
 import { attachSteadily, type Attach } from './attach-stream';
 
 export const killTargets = [
@@ -20,13 +19,10 @@ export const killTargets = [
 ] as const;
 export type KillTarget = (typeof killTargets)[number];
 
-export interface KillsOptions {
-  readonly home: string;
-  readonly path: string;
+export interface KillsOptions extends BenchRun {
   /** For each target. */
   readonly kills: number;
-  readonly only: readonly string[];
-  readonly progress: (text: string) => void;
+  readonly only: readonly KillTarget[];
 }
 
 export interface KillRow {
@@ -67,28 +63,19 @@ const killWithinMs = 10;
 const settleTimeoutMs = 30_000;
 
 export async function benchKills(options: KillsOptions): Promise<KillsReport> {
-  const { home, path, kills, progress } = options;
-  const targets = targetsOf(options.only);
-  return interruptible(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: null });
-    const parts = { home, path, hosts: hosts.length, restart: true, progress };
-    const stack = await BenchStack.start(parts, signal);
-    try {
+  const { kills, only, progress } = options;
+  return withStack(
+    { ...options, hosts: hosts.length, restart: true },
+    async (stack, machine, signal) => {
       for (const [at, name] of networks.entries()) {
         const subnets = [{ cidr: `10.${64 + at}.0.0/16` }];
-        await stack
-          .askUntilDone('POST', '/v1/networks', { name, subnets })
-          .catch((thrown: unknown) => {
-            // An earlier request whose answer came too late has created it.
-            if (SkeinError.from(thrown).code !== 'network_name_taken') throw thrown;
-          });
+        await stack.createNetwork({ name, subnets });
         // The first endpoints of a network take longer, so they are not measured.
         const endpoints = hosts.map((host) => ({ host }));
         await stack.askUntilDone('POST', `/v1/networks/${name}/endpoints:batch`, { endpoints });
       }
       const rows: KillRow[] = [];
-      for (const target of targets) {
+      for (const target of only) {
         const attaches: Attach[] = [];
         for (let kill = 0; kill < kills; kill += 1) {
           signal.throwIfAborted();
@@ -99,17 +86,8 @@ export async function benchKills(options: KillsOptions): Promise<KillsReport> {
         progress(JSON.stringify(rows.at(-1)));
       }
       return { what: 'kills', machine, hosts: hosts.length, perSecond, slowMs, rows };
-    } finally {
-      await stack.stop();
-    }
-  });
-}
-
-function targetsOf(only: readonly string[]): KillTarget[] {
-  const unknown = only.find((name) => !killTargets.some((target) => target === name));
-  if (unknown === undefined) return killTargets.filter((target) => only.includes(target));
-  const message = `Target '${unknown}' not found. Available: ${killTargets.join(', ')}`;
-  throw new SkeinError('invalid_request', message, { field: 'only' });
+    },
+  );
 }
 
 async function attachAndKill(
@@ -153,16 +131,12 @@ async function processOf(
 
 /** Waits until the cluster has recovered from the last kill: every process runs, every replica follows the leader, every host is up. */
 export async function settled(stack: BenchStack, signal: AbortSignal): Promise<void> {
-  const deadline = performance.now() + settleTimeoutMs;
-  while (!(await isSettled(stack))) {
-    signal.throwIfAborted();
-    if (performance.now() > deadline) {
-      throw new SkeinError('unavailable', 'The cluster has not recovered from the last kill', {
-        facts: { timeoutMs: settleTimeoutMs },
-      });
-    }
-    await delay(100);
-  }
+  await waitFor(
+    'the cluster to recover',
+    () => signal.aborted || isSettled(stack),
+    settleTimeoutMs,
+  );
+  signal.throwIfAborted();
 }
 
 async function isSettled(stack: BenchStack): Promise<boolean> {

@@ -6,22 +6,19 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
-import { findProgram } from '@skein/local-cluster';
+import type { BenchRun } from '../bench-run';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
-import { describeMachine, type Machine } from '../machine';
-import { BenchStack, interruptible } from '../stack/bench-stack';
+import type { Machine } from '../machine';
+import { type BenchStack, withStack } from '../stack/bench-stack';
 import type { HttpClient } from '../stack/http-client';
 import { SerfPeer } from './serf-peer';
 
-export interface MembershipOptions {
-  readonly home: string;
-  readonly path: string;
+export interface MembershipOptions extends BenchRun {
   readonly kills: number;
   readonly pauseMs: number;
   readonly preset: 'lan' | 'local';
   /** Path of serf; null: no comparison. */
   readonly serf: string | null;
-  readonly progress: (text: string) => void;
 }
 
 export interface MembershipReport {
@@ -53,14 +50,8 @@ const pauseMeasures: Measure[] = [
 ];
 
 export async function benchMembership(options: MembershipOptions): Promise<MembershipReport> {
-  const { home, path, preset, kills, pauseMs, serf, progress } = options;
-  return interruptible(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: null });
-    const stack = await BenchStack.start(
-      { home, path, hosts, gossipPreset: preset, progress },
-      signal,
-    );
+  const { preset, kills, pauseMs, serf } = options;
+  return withStack({ ...options, hosts, gossipPreset: preset }, async (stack, machine, signal) => {
     const peer = serf === null ? null : await SerfPeer.start(serf, hosts);
     try {
       const rows = await new MembershipBench(stack, peer, options, signal).run();
@@ -68,7 +59,6 @@ export async function benchMembership(options: MembershipOptions): Promise<Membe
       return { what: 'membership', machine, hosts, preset, kills, pauseMs, rows, missed };
     } finally {
       await peer?.stop();
-      await stack.stop();
     }
   });
 }

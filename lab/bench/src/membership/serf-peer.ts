@@ -2,12 +2,8 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { setTimeout as delay } from 'node:timers/promises';
-import { SkeinError } from '@skein/contracts';
+import { waitFor } from '../bench-run';
 import { freePorts } from './free-ports';
-
-const joinTimeoutMs = 30_000;
-const failureTimeoutMs = 60_000;
 
 interface Agent {
   readonly name: string;
@@ -47,16 +43,11 @@ export class SerfPeer {
     child.kill('SIGKILL');
     this.#agents.delete(name);
     const others = [...this.#agents.values()];
-    const deadline = killedAt + failureTimeoutMs;
     const firstOf = (agent: Agent, sign: string): number | undefined =>
       agent.lines.find(({ at, text }) => at > killedAt && text.includes(sign))?.at;
     const failed = (): number[] =>
       others.flatMap((agent) => firstOf(agent, `EventMemberFailed: ${name}`) ?? []);
-    while (failed().length < others.length) {
-      if (performance.now() > deadline)
-        throw new SkeinError('unavailable', 'serf did not detect the failure in time');
-      await delay(20);
-    }
+    await waitFor('serf to detect the failure', () => failed().length === others.length);
     const suspected = others.flatMap((agent) => firstOf(agent, `Suspect ${name} has failed`) ?? []);
     const times = failed();
     return {
@@ -104,7 +95,6 @@ export class SerfPeer {
 
   /** Whether the latest log line of each agent about each other one is a join. */
   async #allKnowAll(): Promise<void> {
-    const deadline = performance.now() + joinTimeoutMs;
     const knows = (agent: Agent, name: string): boolean => {
       const last = agent.lines.findLast(
         ({ text }) =>
@@ -114,9 +104,8 @@ export class SerfPeer {
       return last?.text.includes('EventMemberJoin') ?? false;
     };
     const agents = [...this.#agents.values()];
-    while (!agents.every((agent) => agents.every(({ name }) => knows(agent, name)))) {
-      if (performance.now() > deadline) throw new SkeinError('unavailable', 'serf did not join');
-      await delay(50);
-    }
+    await waitFor('the agents of serf to join', () =>
+      agents.every((agent) => agents.every(({ name }) => knows(agent, name))),
+    );
   }
 }

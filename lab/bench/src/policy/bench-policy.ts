@@ -3,35 +3,25 @@
 
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
-import { findProgram } from '@skein/local-cluster';
 import { seededRandom } from '@skein/swim';
+import { demandRoot, type BenchRun } from '../bench-run';
 import { answered, listening, transfer, type Way } from '../dataplane/transfer';
 import { inAnyOrder } from '../dataplane/turns';
 import { Places } from '../docker/places';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
-import { describeMachine, type Machine } from '../machine';
 import { ofPairs } from '../ratio';
-import { BenchStack, interruptible } from '../stack/bench-stack';
+import type { ServicesReport } from '../services/bench-services';
+import { type BenchStack, withStack } from '../stack/bench-stack';
 
-export interface PolicyOptions {
-  readonly home: string;
-  readonly path: string;
+export interface PolicyOptions extends BenchRun {
   readonly rounds: number;
   /** Duration of one transfer. */
   readonly seconds: number;
   /** Of the large network. It has ten endpoints for each rule. */
   readonly rules: number;
-  readonly progress: (text: string) => void;
 }
 
-export interface PolicyReport {
-  readonly what: 'policy';
-  readonly machine: Machine;
-  readonly rounds: number;
-  readonly seconds: number;
-  readonly rows: readonly FigureRow[];
-  readonly missed: number;
-}
+type PolicyReport = Omit<ServicesReport, 'what'> & { readonly what: 'policy' };
 
 const networks = {
   plain: {},
@@ -54,25 +44,16 @@ const measured = {
 const wait = 'wait=30000';
 
 export async function benchPolicy(options: PolicyOptions): Promise<PolicyReport> {
-  const { home, path, rounds, seconds, progress } = options;
-  if (process.getuid?.() !== 0) {
-    throw new SkeinError('unavailable', 'bench policy needs root to create its network devices');
-  }
-  return interruptible(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: null });
-    const stack = await BenchStack.start(
-      { home, path, progress, hosts: hosts.length, gossipPreset: 'lan' },
-      signal,
-    );
-    try {
+  const { rounds, seconds } = options;
+  demandRoot('policy');
+  return withStack(
+    { ...options, hosts: hosts.length, gossipPreset: 'lan' },
+    async (stack, machine, signal) => {
       const rows = await new PolicyBench(stack, options, signal).run();
       const missed = rows.filter(({ met }) => met === false).length;
       return { what: 'policy', machine, rounds, seconds, rows, missed };
-    } finally {
-      await stack.stop();
-    }
-  });
+    },
+  );
 }
 
 class PolicyBench {

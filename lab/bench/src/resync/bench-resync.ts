@@ -6,21 +6,16 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/contracts';
-import { findProgram } from '@skein/local-cluster';
-import type { CostRow } from '../addresses/address-bench';
+import type { BenchRun } from '../bench-run';
+import { costRow } from '../addresses/address-bench';
 import type { StackReport } from '../addresses/bench-addresses';
 import { rowsOf, type Measure, type Sample } from '../figure';
-import { describeMachine } from '../machine';
-import { BenchStack, interruptible } from '../stack/bench-stack';
-import { ProcessClock, timesBetween } from '../stack/process-times';
+import { type BenchStack, withStack } from '../stack/bench-stack';
+import { addTimes, ProcessClock, timesBetween } from '../stack/process-times';
 
-export interface ResyncBenchOptions {
-  readonly home: string;
-  readonly path: string;
+export interface ResyncBenchOptions extends BenchRun {
   readonly rounds: number;
   readonly endpoints: number;
-  readonly profileDir?: string | undefined;
-  readonly progress: (text: string) => void;
 }
 
 interface Situation {
@@ -38,44 +33,39 @@ const timeoutMs = 60_000;
 const network = 'bench';
 
 export async function benchResync(options: ResyncBenchOptions): Promise<StackReport> {
-  const { home, path, endpoints, profileDir, progress } = options;
+  const { endpoints, progress } = options;
   const situations: Situation[] = [
     { figure: 'empty', title: `${count(endpoints)} endpoints, empty kernel`, isEmpty: true },
     { figure: 'kept', title: `${count(endpoints)} endpoints, rows still there`, isEmpty: false },
   ];
-  return interruptible(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: null });
-    const stack = await BenchStack.start({ home, path, hosts, profileDir, progress }, signal);
-    try {
-      const vni = await fill(stack, endpoints, progress, signal);
-      const samples = new Map<string, Sample[]>();
-      const costs = new Map<string, Record<string, number>>();
-      for (let round = 1; round <= options.rounds; round += 1) {
-        for (const { figure, title, isEmpty } of situations) {
-          signal.throwIfAborted();
-          const { sample, ms } = await resync(stack, `sk-h1-${vni}`, isEmpty);
-          samples.set(figure, [...(samples.get(figure) ?? []), sample]);
-          costs.set(figure, added(costs.get(figure) ?? {}, ms));
-          progress(`${title}, round ${round}: ${sample[measured]} ms`);
-        }
+  return withStack({ ...options, hosts }, async (stack, machine, signal) => {
+    const vni = await fill(stack, endpoints, progress, signal);
+    const samples = new Map<string, Sample[]>();
+    const costs = new Map<string, Record<string, number>>();
+    for (let round = 1; round <= options.rounds; round += 1) {
+      for (const { figure, title, isEmpty } of situations) {
+        signal.throwIfAborted();
+        const { sample, ms } = await resync(stack, `sk-h1-${vni}`, isEmpty);
+        samples.set(figure, [...(samples.get(figure) ?? []), sample]);
+        costs.set(figure, addTimes(costs.get(figure) ?? {}, ms));
+        progress(`${title}, round ${round}: ${sample[measured]} ms`);
       }
-      const rows = situations.flatMap(({ figure, title }) =>
-        rowsOf({ figure, title }, measures, { skein: samples.get(figure) ?? [], peer: [] }),
-      );
-      return {
-        what: 'resync',
-        machine,
-        hosts,
-        store: null,
-        rows,
-        costs: situations.map((each) => costOf(each, costs.get(each.figure) ?? {}, options)),
-        failures: 0,
-        missed: rows.filter(({ met }) => met === false).length,
-      };
-    } finally {
-      await stack.stop();
     }
+    const rows = situations.flatMap(({ figure, title }) =>
+      rowsOf({ figure, title }, measures, { skein: samples.get(figure) ?? [], peer: [] }),
+    );
+    return {
+      what: 'resync',
+      machine,
+      hosts,
+      store: null,
+      rows,
+      costs: situations.map(({ figure, title }) =>
+        costRow(figure, title, costs.get(figure) ?? {}, options.rounds),
+      ),
+      failures: 0,
+      missed: rows.filter(({ met }) => met === false).length,
+    };
   });
 }
 
@@ -162,27 +152,6 @@ function parsed(line: string): LogLine {
   } catch {
     return { time: '', msg: '' };
   }
-}
-
-/** Processor time of one restart of the agent, in microseconds. */
-function costOf(
-  { figure, title }: Situation,
-  ms: Readonly<Record<string, number>>,
-  { rounds }: ResyncBenchOptions,
-): CostRow {
-  const us = Object.fromEntries(
-    Object.entries(ms).map(([name, value]) => [name, (value * 1_000) / rounds]),
-  );
-  return { figure, title, us, totalUs: Object.values(us).reduce((sum, each) => sum + each, 0) };
-}
-
-function added(
-  sums: Readonly<Record<string, number>>,
-  more: Readonly<Record<string, number>>,
-): Record<string, number> {
-  const all = { ...sums };
-  for (const [name, ms] of Object.entries(more)) all[name] = (all[name] ?? 0) + ms;
-  return all;
 }
 
 function count(value: number): string {

@@ -13,24 +13,21 @@ import {
   type CniHost,
   type ProgramAnswer,
 } from '@skein/docker-engines';
-import { cgroupParentOf, findProgram, identityDir } from '@skein/local-cluster';
+import { cgroupParentOf, identityDir } from '@skein/local-cluster';
 import { resolverAddress } from '@skein/names';
+import { interruptible, machineOf, type BenchRun } from '../bench-run';
 import { EngineStack } from '../docker/engine-stack';
 import { localBridge, outboundOverlay, skeinOverlay } from '../docker/overlay';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
-import { describeMachine, type Machine } from '../machine';
+import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';
-import { interruptible } from '../stack/bench-stack';
 
-const runtimeGroups = ['docker', 'podman', 'containerd'];
+export const runtimeGroups = ['docker', 'podman', 'containerd'];
 
-export interface RuntimesOptions {
-  readonly home: string;
-  readonly path: string;
+export interface RuntimesOptions extends BenchRun {
   readonly rounds: number;
   /** Default: all runtimes. */
   readonly only?: readonly string[] | undefined;
-  readonly progress: (text: string) => void;
 }
 
 export interface RuntimesReport {
@@ -59,14 +56,8 @@ const measures: readonly Measure[] = [
 
 export async function benchRuntimes(options: RuntimesOptions): Promise<RuntimesReport> {
   const { home, path, rounds, only = runtimeGroups, progress } = options;
-  const unknown = only.find((name) => !runtimeGroups.includes(name));
-  if (unknown !== undefined) {
-    const message = `Measurement '${unknown}' not found. Available: ${runtimeGroups.join(', ')}`;
-    throw new SkeinError('invalid_request', message, { field: 'only' });
-  }
   return interruptible<RuntimesReport>(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: null });
+    const machine = machineOf(options);
     const stack = await EngineStack.start({ home, path, progress }, signal);
     const folder = mkdtempSync(join(tmpdir(), 'skein-runtimes-'));
     let podman: Podman | undefined;

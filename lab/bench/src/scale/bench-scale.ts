@@ -1,21 +1,18 @@
 // `bench scale`: lets one network grow on a whole cluster with real agents and kernels. Measures at each size the time of an attach, the
 // memory of each process and its restart time, and checks that all parts know the same number of endpoints.
 
-import { SkeinError, type ErrorCode } from '@skein/contracts';
-import { findProgram } from '@skein/local-cluster';
-import { describeMachine, type Machine } from '../machine';
-import { BenchStack, interruptible } from '../stack/bench-stack';
+import { SkeinError } from '@skein/contracts';
+import type { BenchRun } from '../bench-run';
+import type { Machine } from '../machine';
+import { spreadOf } from '../spread';
+import { type BenchStack, unlessTaken, withStack } from '../stack/bench-stack';
 import { ProcessClock, timesBetween } from '../stack/process-times';
 import { countEverywhere, type Counts } from './counts';
 import { restartTimes, type RestartTimes } from './restarts';
 
-export interface ScaleOptions {
-  readonly home: string;
-  readonly path: string;
+export interface ScaleOptions extends BenchRun {
   /** Endpoints in the network, ascending. */
   readonly sizes: readonly number[];
-  readonly profileDir?: string | undefined;
-  readonly progress: (text: string) => void;
 }
 
 export interface ScaleRow {
@@ -60,21 +57,14 @@ const waitMs = 30_000;
 const network = 'bench';
 
 export async function benchScale(options: ScaleOptions): Promise<ScaleReport> {
-  const { home, path, sizes, profileDir, progress } = options;
-  return interruptible(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: null });
-    const stack = await BenchStack.start({ home, path, hosts, profileDir, progress }, signal);
-    try {
-      const grower = await Grower.make(stack);
-      const rows: ScaleRow[] = [];
-      for (const size of sizes) {
-        rows.push(await grower.growTo(size, progress, signal));
-      }
-      return { what: 'scale', machine, hosts, batchSize, labelBytes, rows };
-    } finally {
-      await stack.stop();
+  const { sizes, progress } = options;
+  return withStack({ ...options, hosts }, async (stack, machine, signal) => {
+    const grower = await Grower.make(stack);
+    const rows: ScaleRow[] = [];
+    for (const size of sizes) {
+      rows.push(await grower.growTo(size, progress, signal));
     }
+    return { what: 'scale', machine, hosts, batchSize, labelBytes, rows };
   });
 }
 
@@ -89,8 +79,7 @@ class Grower {
 
   static async make(stack: BenchStack): Promise<Grower> {
     const subnets = [{ cidr: '10.64.0.0/12' }];
-    const body = { name: network, subnets };
-    await stack.askUntilDone('POST', '/v1/networks', body).catch(unlessTaken('network_name_taken'));
+    await stack.createNetwork({ name: network, subnets });
     const made = await stack.askUntilDone('GET', `/v1/networks/${network}`);
     const { vni } = made as { vni: number };
     return new Grower(stack, vni);
@@ -124,7 +113,7 @@ class Grower {
       await this.attach(`?wait=${waitMs}`, this.next());
       times.push(performance.now() - one);
     }
-    const aloneMs = medianOf(times);
+    const aloneMs = spreadOf(times)?.median ?? 0;
     progress(
       `${endpoints} endpoints attached: ${batchedMs.toFixed(2)} ms each in batches (${batchedCpuMs.toFixed(2)} ms of a processor), ${aloneMs.toFixed(0)} ms alone`,
     );
@@ -166,17 +155,6 @@ class Grower {
       .catch(unlessTaken('endpoint_name_taken'));
     this.behind += (reply as { behind: string[] } | undefined)?.behind.length ?? 0;
   }
-}
-
-/** Names are unique here, so a taken name belongs to an earlier request whose answer was lost. */
-function unlessTaken(code: ErrorCode): (thrown: unknown) => undefined {
-  return (thrown) => {
-    if (SkeinError.from(thrown).code !== code) throw thrown;
-  };
-}
-
-function medianOf(times: readonly number[]): number {
-  return times.toSorted((one, other) => one - other)[times.length >> 1] ?? 0;
 }
 
 export function sizesOf(text: string): number[] {

@@ -2,26 +2,22 @@
 // without service addresses, and new connections with HAProxy in that network. Then it measures a change among thousands of services.
 
 import { join } from 'node:path';
-import { SkeinError } from '@skein/contracts';
-import { findProgram } from '@skein/local-cluster';
 import { seededRandom } from '@skein/swim';
+import { demandRoot, type BenchRun } from '../bench-run';
 import { answered, listening, transfer, type Way } from '../dataplane/transfer';
 import { inAnyOrder } from '../dataplane/turns';
 import { Places, type Place } from '../docker/places';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
-import { describeMachine, type Machine } from '../machine';
+import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';
-import { answerOf, BenchStack, interruptible } from '../stack/bench-stack';
+import { answerOf, type BenchStack, withStack } from '../stack/bench-stack';
 
-export interface ServicesOptions {
-  readonly home: string;
-  readonly path: string;
+export interface ServicesOptions extends BenchRun {
   readonly rounds: number;
   /** Duration of one transfer. */
   readonly seconds: number;
   /** Number of services among which one changes. */
   readonly services: number;
-  readonly progress: (text: string) => void;
 }
 
 export interface ServicesReport {
@@ -40,21 +36,12 @@ const declaringClients = 32;
 const inside = (container: string): Place => ({ at: 'container', container });
 
 export async function benchServices(options: ServicesOptions): Promise<ServicesReport> {
-  const { home, path, rounds, seconds, progress } = options;
-  if (process.getuid?.() !== 0) {
-    throw new SkeinError('unavailable', 'bench services needs root to create its network devices');
-  }
-  return interruptible(async (signal) => {
-    const natsServer = findProgram('nats-server', home, path);
-    const machine = describeMachine({ folder: home, natsServer, etcd: null });
-    const stack = await BenchStack.start({ home, path, progress, hosts: 2 }, signal);
-    try {
-      const rows = await new ServicesBench(stack, options, signal).run();
-      const missed = rows.filter(({ met }) => met === false).length;
-      return { what: 'services', machine, rounds, seconds, rows, missed };
-    } finally {
-      await stack.stop();
-    }
+  const { rounds, seconds } = options;
+  demandRoot('services');
+  return withStack({ ...options, hosts: 2 }, async (stack, machine, signal) => {
+    const rows = await new ServicesBench(stack, options, signal).run();
+    const missed = rows.filter(({ met }) => met === false).length;
+    return { what: 'services', machine, rounds, seconds, rows, missed };
   });
 }
 

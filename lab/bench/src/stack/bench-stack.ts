@@ -4,14 +4,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError, type ErrorCode } from '@skein/contracts';
 import { LocalCluster } from '@skein/local-cluster';
+import { interruptible, machineOf, type BenchRun } from '../bench-run';
+import type { Machine } from '../machine';
 import { HttpClient } from './http-client';
 import { ProcessClock, timesBetween, type ProcessTimes } from './process-times';
 
-export interface BenchStackOptions {
-  readonly home: string;
-  readonly path: string;
+export interface BenchStackOptions extends BenchRun {
   readonly hosts: number;
-  readonly profileDir?: string | undefined;
   /** Each host gets a Docker engine. */
   readonly engines?: boolean | undefined;
   /** Timing of the agents' gossip; default that of a local cluster. */
@@ -20,7 +19,6 @@ export interface BenchStackOptions {
   readonly store?: 'etcd' | undefined;
   /** Restarts processes that have ended or were killed. */
   readonly restart?: boolean | undefined;
-  readonly progress: (text: string) => void;
 }
 
 /** Temporary errors that a busy machine causes. */
@@ -79,6 +77,10 @@ export class BenchStack {
     }
   }
 
+  async createNetwork(spec: object): Promise<void> {
+    await this.askUntilDone('POST', '/v1/networks', spec).catch(unlessTaken('network_name_taken'));
+  }
+
   async timesOf<Result>(
     action: () => Promise<Result>,
   ): Promise<{ result: Result; times: ProcessTimes }> {
@@ -92,24 +94,27 @@ export class BenchStack {
   }
 }
 
+/** Measures on a new cluster, and removes it afterwards or when the run is interrupted. */
+export function withStack<Report>(
+  options: BenchStackOptions,
+  measure: (stack: BenchStack, machine: Machine, signal: AbortSignal) => Promise<Report>,
+): Promise<Report> {
+  return interruptible(async (signal) => {
+    const machine = machineOf(options);
+    const stack = await BenchStack.start(options, signal);
+    return measure(stack, machine, signal).finally(() => stack.stop());
+  });
+}
+
+/** Names are unique here, so a taken name belongs to an earlier request whose answer was lost. */
+export function unlessTaken(code: ErrorCode): (thrown: unknown) => undefined {
+  return (thrown) => {
+    if (SkeinError.from(thrown).code !== code) throw thrown;
+  };
+}
+
 export function answerOf({ status, body }: { status: number; body: string }): unknown {
   const parsed: unknown = body === '' ? undefined : JSON.parse(body);
   if (status < 400) return parsed;
   throw SkeinError.fromBody(parsed);
-}
-
-/** Runs with a signal that SIGINT, SIGTERM and SIGHUP abort; `run` must then clean up and end. */
-export async function interruptible<Result>(
-  run: (signal: AbortSignal) => Promise<Result>,
-): Promise<Result> {
-  const controller = new AbortController();
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  const stop = (signal: NodeJS.Signals): void =>
-    controller.abort(new SkeinError('unavailable', `interrupted by ${signal}`));
-  for (const signal of signals) process.on(signal, stop);
-  try {
-    return await run(controller.signal);
-  } finally {
-    for (const signal of signals) process.off(signal, stop);
-  }
 }

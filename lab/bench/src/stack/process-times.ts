@@ -78,3 +78,9 @@ function statFields(pid: number): string[] {
     return [];
   }
 }
+
+export function addTimes(sums: ProcessTimes, more: ProcessTimes): ProcessTimes {
+  const all = { ...sums };
+  for (const [name, ms] of Object.entries(more)) all[name] = (all[name] ?? 0) + ms;
+  return all;
+}

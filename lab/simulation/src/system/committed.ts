@@ -23,11 +23,6 @@ export interface ShareAt {
   readonly share: Share;
 }
 
-export interface CommitTime {
-  readonly revision: number;
-  readonly atMs: number;
-}
-
 export class CommittedHistory {
   readonly state = new CommittedState<
     Entry<'network'>,

@@ -77,11 +77,6 @@ export class Workloads {
     this.isStopped = true;
   }
 
-  /** No attach or detach is in progress. */
-  get isAtRest(): boolean {
-    return this.containers.every(({ state }) => state === 'live' || state === 'gone');
-  }
-
   bySandbox(path: string): Container | undefined {
     return this.containers.find(({ sandbox }) => sandbox === path);
   }
