@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -18,7 +17,7 @@ import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
 import { waitUntilUp } from '../../apps/cli/src/commands/agent-start';
 import { examineAll } from '../../apps/cli/src/commands/doctor';
 import { contactCluster, demandDatagrams } from '../../apps/cli/src/setup/gateway-contact';
-import { startNatsServer, type NatsServer } from '../support/nats-server';
+import { freePort, startNatsServer, type NatsServer } from '../support/nats-server';
 import { refusingPort } from '../support/refusing-port';
 import { home } from '../support/skein-command';
 
@@ -326,12 +325,4 @@ async function upWithin(host: string): Promise<void> {
     const { hosts } = JSON.parse(await skein('host', 'list', '--json'));
     expect(hosts).toContainEqual(expect.objectContaining({ id: host, state: 'up' }));
   }, 60_000).catch((cause: unknown) => Promise.reject(new Error(said.join(''), { cause })));
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as { port: number };
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }

@@ -13,24 +13,14 @@ describe('the demo', () => {
     2 * timeoutMs,
   );
 
-  it(
-    'leaves nothing behind when it is interrupted while it starts',
-    async () => {
+  it.each([
+    ['while it starts', () => delay(900)],
+    ['halfway through', (demo: SkeinCommand) => demo.says('Attach 200 endpoints at once')],
+  ])(
+    'leaves nothing behind when it is interrupted %s',
+    async (_, moment) => {
       const demo = new SkeinCommand('demo', '--once');
-      await delay(900);
-      demo.child.kill('SIGINT');
-      const { code } = await demo.finished;
-      expect(code).toBe(130);
-      await nothingIsLeft();
-    },
-    timeoutMs,
-  );
-
-  it(
-    'leaves nothing behind when it is interrupted halfway through',
-    async () => {
-      const demo = new SkeinCommand('demo', '--once');
-      await demo.says('Attach 200 endpoints at once');
+      await moment(demo);
       demo.child.kill('SIGINT');
       const { code } = await demo.finished;
       expect(code).toBe(130);

@@ -2,7 +2,7 @@
 // checks them.
 
 import { createSocket } from 'node:dgram';
-import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import {
@@ -22,12 +22,9 @@ import { diff } from '../../libs/share/test/delta';
 import packet from 'dns-packet';
 import { eventually } from '@skein/waiting';
 import { installResolver } from './resolver-program';
+import { sh } from './shell';
 
 const run = promisify(execFile);
-
-function sh(script: string): string {
-  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip link add underlay type bridge; ip link set underlay up; ip addr add 192.0.2.254/24 dev underlay

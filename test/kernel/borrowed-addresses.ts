@@ -5,6 +5,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { nft, vxlanPayload } from './forged-frames';
 import { heard, hello } from './greetings';
+import { sh } from './shell';
 
 /** The addresses of one family. */
 export interface Underlay {
@@ -58,10 +59,6 @@ const udpSender = `my($to,$port,$source,$segment,$hex)=@ARGV;my $six=$to=~/:/;my
   socket(S,$family,SOCK_DGRAM,0)||die;setsockopt(S,17,103,0+$segment)||die;
   if($source){setsockopt(S,$six?41:0,$six?75:19,1)||die;bind(S,place(0,$source))||die}
   send(S,pack('H*',$hex),0,place($port,$to))`;
-
-function sh(script: string): void {
-  execFileSync('/bin/bash', ['--norc', '-ec', script]);
-}
 
 /** Containers have a neighbor entry for it, so that no packet waits for one. */
 const bridgeMac = '02:00:00:00:00:17';

@@ -1,7 +1,7 @@
 // Endpoints and hosts that send frames into networks that they do not belong to, on the real kernel in private namespaces: three hosts on
 // an underlay with both families, of which the third is in no network. Prints the observations; closed.test.ts checks them.
 
-import { execFile, execFileSync, spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { vethName, type OverlayShare } from '@skein/dataplane';
@@ -18,12 +18,9 @@ import {
 import { heard, hello, segment } from './greetings';
 import { HostProcess } from './host-process';
 import type { Outcome } from './reconciled-host';
+import { sh } from './shell';
 
 const run = promisify(execFile);
-
-function sh(script: string): string {
-  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip link add underlay type bridge; ip link set underlay up

@@ -3,7 +3,8 @@
 
 import { HostProcess } from './host-process';
 import { Peer } from './peer';
-import { inside, internet, publishByHand, sh, shareWith, type Options } from './uplink-world';
+import { inside, internet, publishByHand, shareWith, type Options } from './uplink-world';
+import { sh } from './shell';
 
 const [a, b, net] = ['a', 'b', 'net'].map((name) => new Peer(name)) as [Peer, Peer, Peer];
 const agents = [1, 2].map((at) => new HostProcess(`h${at}`, `192.0.2.${at}`));

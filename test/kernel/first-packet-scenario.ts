@@ -1,15 +1,11 @@
 // A container sends to addresses before they are attached, on its own host and on another. Prints the observations; first-packet.test.ts
 // checks them.
 
-import { execFileSync } from 'node:child_process';
 import { silentLogger } from '@skein/messaging';
 import type { OverlayShare } from '@skein/dataplane';
 import { AnnouncingKernel } from '../../apps/host-agent/src/overlay/announcing-kernel';
 import { ReconciledHost } from './reconciled-host';
-
-function sh(script: string): string {
-  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
+import { sh } from './shell';
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip link add eth0 type bridge; ip link set eth0 up; ip addr add 192.0.2.1/24 dev eth0

@@ -1,15 +1,11 @@
 // Creates, checks, changes and removes two networks on one host, one of them large, with the libnftables that the test selects. Prints the
 // observations; nftables-releases.test.ts checks them.
 
-import { execFileSync } from 'node:child_process';
 import { hostNetns } from '@skein/kernel';
 import { hostRoutes } from '@skein/netlink';
 import { receivedIn, type OverlayShare } from '@skein/dataplane';
 import { ReconciledHost } from './reconciled-host';
-
-function sh(script: string): string {
-  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
+import { sh } from './shell';
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip link add eth0 type bridge; ip link set eth0 up; ip addr add 192.0.2.1/24 dev eth0

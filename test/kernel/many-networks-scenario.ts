@@ -1,15 +1,11 @@
 // Two hundred networks with the same subnet on one host, in private namespaces. Prints the observations and durations;
 // many-networks.test.ts checks them.
 
-import { execFileSync } from 'node:child_process';
 import type { OverlayShare } from '@skein/dataplane';
 import { HostProcess } from './host-process';
+import { sh } from './shell';
 
 const count = 200;
-
-function sh(script: string): string {
-  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip netns add h1; ip link add u1 type veth peer name eth0 netns h1; ip link set u1 up

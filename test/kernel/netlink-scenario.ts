@@ -1,7 +1,6 @@
 // Gives the netlink adapter changes of every kind, and compares what it reads with what `ip`, `bridge` and `nft` show. Prints the
 // observations; netlink.test.ts checks them.
 
-import { execFileSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import {
   commandOf,
@@ -12,9 +11,7 @@ import {
   type KernelObject,
 } from '@skein/kernel';
 import { hostRoutes, interfacesOf, NetlinkKernel, underlayLinkOf } from '@skein/netlink';
-
-const sh = (script: string): string =>
-  execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
+import { sh } from './shell';
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
   ip link add eth0 mtu 1400 type bridge; ip link set eth0 up; ip addr add 192.0.2.1/24 dev eth0

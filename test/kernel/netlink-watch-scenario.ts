@@ -1,12 +1,10 @@
 // Changes a network's namespace and its sandbox by hand. Prints whether the watch noticed each change; netlink-watch.test.ts checks it.
 
-import { execFileSync } from 'node:child_process';
 import { hostNetns } from '@skein/kernel';
 import { eventually } from '@skein/waiting';
 import { NetlinkWatch } from '../../apps/host-agent/src/netlink-watch';
 import { cases } from './netlink-watch-cases';
-
-const sh = (script: string): void => void execFileSync('/bin/bash', ['--norc', '-ec', script]);
+import { sh } from './shell';
 
 // Without IPv6, the kernel adds no addresses and routes of its own.
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns

@@ -1,13 +1,9 @@
 // An overlay on the real kernel in private namespaces: two hosts on an underlay, with bare namespaces as containers. Prints the
 // observations; overlay.test.ts checks them.
 
-import { execFileSync } from 'node:child_process';
 import { vethName, type OverlayShare } from '@skein/dataplane';
 import { HostProcess } from './host-process';
-
-function sh(script: string): string {
-  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
+import { sh } from './shell';
 
 const containers = ['a', 'b', 'c', 'd'];
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up

@@ -13,7 +13,6 @@ import {
   peers,
   restartAgents,
   service,
-  sh,
   shareOf,
   tcp,
   udp,
@@ -24,6 +23,7 @@ import {
 } from './services-world';
 import type { Talker } from './talker';
 import type { Target } from './talker-program';
+import { sh } from './shell';
 
 const { one, two, a, b, c, lan, h1 } = peers;
 const services = { one: 'client', two: 'client', a: 'app', b: 'app', c: 'other' };

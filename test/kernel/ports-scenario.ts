@@ -10,13 +10,13 @@ import {
   program,
   restartAgents,
   service,
-  sh,
   silence,
   tcp,
   tryToProgram,
   udp,
   type Observed,
 } from './services-world';
+import { sh } from './shell';
 
 const { lan, h1, one, two } = peers;
 const options = { entryHosts: ['h1', 'h3'], outbound: true };

@@ -1,7 +1,6 @@
 // Runs the resolver process in private namespaces, fed by the agent's own class, through restarts, upgrades and its end. Prints the
 // observations; resolver.test.ts checks them.
 
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createConnection, Socket } from 'node:net';
@@ -17,10 +16,7 @@ import { bindSockets, clientSocket } from '../../libs/host/resolver/src/bind-soc
 import { withLength } from '../../libs/host/resolver/src/forwarder';
 import { NameFeed } from '../../libs/host/resolver/src/name-feed';
 import { installResolver, resolverProgram } from './resolver-program';
-
-function sh(script: string): string {
-  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
+import { sh } from './shell';
 
 // `member` is on the network. `bridged` is on a bridge of the host. `docker` has Docker's rules for its resolver.
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up

@@ -11,7 +11,6 @@ import {
   program,
   restartAgents,
   service,
-  sh,
   silence,
   tcp,
   udp,
@@ -19,6 +18,7 @@ import {
   vip6,
   type Observed,
 } from './services-world';
+import { sh } from './shell';
 
 const { one, two, a } = peers;
 const vip = { services: 'vip' } as const;

@@ -1,13 +1,10 @@
 // The world of the scenario for services: three hosts and the machine `lan` on one link. The clients `one` and `two` are on h1 and h2, the
 // backend `a` on h1, and `b` and `c` on h2. h3 has no endpoints.
 
-import { execFileSync } from 'node:child_process';
 import type { OverlayService, OverlayShare } from '@skein/dataplane';
 import { HostProcess } from './host-process';
 import { Talker } from './talker';
-
-export const sh = (script: string): string =>
-  execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
+import { sh } from './shell';
 
 const places = { one: 'h1', two: 'h2', a: 'h1', b: 'h2', c: 'h2' } as const;
 export type Container = keyof typeof places;

@@ -1,13 +1,10 @@
 // Binds sockets in another network namespace, as the agent does. Prints the observations; sockets.test.ts checks them.
 
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { readlinkSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { bindSockets, closeSockets } from '../../libs/host/resolver/src/bind-sockets';
-
-function sh(script: string): string {
-  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
+import { sh } from './shell';
 
 sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up; ip netns add other
   ip -n other link set lo up; ip -n other addr add 192.0.2.1/32 dev lo; ip -n other addr add fd00::1/128 dev lo nodad`);

@@ -6,7 +6,6 @@ import {
   observe,
   peers,
   restartAgents,
-  sh,
   tcp,
   udp,
   vip4,
@@ -24,6 +23,7 @@ import {
   world,
   type Host,
 } from './tunnel-world';
+import { sh } from './shell';
 
 const { one, lan } = peers;
 const usual = {

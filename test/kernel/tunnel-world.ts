@@ -4,7 +4,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import type { PlannedPeer, Slot, TunnelPlan } from '@skein/dataplane';
 import { eventually } from '@skein/waiting';
 import type { Outcome } from './reconciled-host';
-import { agentOf, service, sh, shareOf, type Options } from './services-world';
+import { agentOf, service, shareOf, type Options } from './services-world';
+import { sh } from './shell';
 
 export const hostIds = ['h1', 'h2', 'h3'] as const;
 export type Host = (typeof hostIds)[number];

@@ -1,14 +1,11 @@
 // Starts an agent's view of its underlay on several kinds of links, with and without the permission to tune them. Prints the observations;
 // underlay.test.ts checks them.
 
-import { execFileSync } from 'node:child_process';
 import { tryKernel } from '@skein/agent';
 import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel, underlayLinkOf } from '@skein/netlink';
 import { Underlay } from '../../apps/host-agent/src/underlay';
-
-const sh = (script: string): string =>
-  execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
+import { sh } from './shell';
 
 sh(`mount -t tmpfs tmpfs /run; ip link set lo up; ip addr add 192.0.2.9/32 dev lo
   ip link add card mtu 9000 type veth peer name cable; ip link add joined type bridge

@@ -8,10 +8,10 @@ import {
   inside,
   internet,
   publishByHand,
-  sh,
   shareWith,
   type Options,
 } from './uplink-world';
+import { sh } from './shell';
 
 const names = ['h1', 'h2', 'lan', 'net', 'back', 'a', 'b', 'c', 't'] as const;
 type Name = (typeof names)[number];

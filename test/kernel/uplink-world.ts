@@ -7,10 +7,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { uplinkOf, type OverlayEndpoint, type OverlayShare } from '@skein/dataplane';
-
-export function sh(script: string): string {
-  return execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
-}
+import { sh } from './shell';
 
 export const inside = (netns: string, script: string): string =>
   execFileSync('nsenter', [`--net=/run/netns/${netns}`, 'sh', '-ec', script], {

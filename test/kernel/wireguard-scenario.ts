@@ -1,16 +1,14 @@
 // The adapter's WireGuard devices, with the kernel's module if it has one, and else with wireguard-go. Two tunnel namespaces talk through
 // this namespace's `lo`. Prints the observations; wireguard.test.ts checks them.
 
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
 import { keyOf, KernelState, tunnelNetns, type KernelObject } from '@skein/kernel';
 import type { Peer, Wireguard } from '@skein/kernel';
 import { NetlinkKernel, wireguardSupport } from '@skein/netlink';
 import { makeKey, privateKeys, wg } from '../support/wireguard';
-
-const sh = (script: string): string =>
-  execFileSync('/bin/bash', ['--norc', '-ec', script], { encoding: 'utf8' }).trim();
+import { sh } from './shell';
 
 // The host has a device of the same name as Skein's.
 sh('mount -t tmpfs tmpfs /run; ip link set lo up; ip link add wg0 type bridge');

@@ -2,8 +2,8 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { createEndpointsContract, createNetworkContract } from '@skein/contracts';
-import { createServer, type AddressInfo } from 'node:net';
 import { RegistryStack } from './registry-stack';
+import { freePort } from '../support/nats-server';
 
 let stack: RegistryStack;
 const ports = { consensus: 0, ipam: 0, registry: 0 };
@@ -18,14 +18,6 @@ beforeAll(async () => {
   await stack.agent('h1', 1);
 }, 180_000);
 afterAll(() => stack?.stop(), 30_000);
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 async function read(service: keyof typeof ports): Promise<string> {
   return (await fetch(`http://127.0.0.1:${ports[service]}/metrics`)).text();

@@ -25,7 +25,7 @@ describeWherePossible(lacksEtcd, 'a cluster on an external etcd', () => {
   }, 30_000);
 
   const ask = async (method: string, path: string, request?: object, key?: string) => {
-    const headers = key === undefined ? {} : { 'idempotency-key': key };
+    const headers: Record<string, string> = key === undefined ? {} : { 'idempotency-key': key };
     const { status, body } = await stack.call(method, path, request, headers);
     return { status, body };
   };
