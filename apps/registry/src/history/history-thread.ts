@@ -1,7 +1,6 @@
 // Calls the methods of `HistoryStore` in a worker thread, which answers them in order (history-server.ts).
 // An uncaught error of that thread ends the process.
 
-import { setFlagsFromString } from 'node:v8';
 import { Worker, type MessagePort } from 'node:worker_threads';
 import { SkeinError } from '@skein/contracts';
 import { builtFile } from '@skein/machine';
@@ -17,8 +16,6 @@ export interface Call {
 export type Answer = { value: unknown } | { error: string } | { damage: string };
 
 export function startHistoryThread(path: string): Worker {
-  // Prisma's query compiler is WebAssembly. Optimizing it would take 11 MiB and gain nothing.
-  setFlagsFromString('--liftoff-only');
   const resourceLimits = { maxYoungGenerationSizeMb: 4 };
   return new Worker(builtFile('history-worker.js'), { workerData: path, resourceLimits });
 }

@@ -25,7 +25,6 @@ import { keepHealthFile } from './health-file';
 import { startMetrics } from './metrics';
 import { createLogger, type ServiceLogger } from './logging';
 import { stopOnSignals } from './shutdown';
-import { collectStartGarbage } from './start-garbage';
 import { startModule, type RunningApplication } from './start-module';
 import { startTraces } from './traces';
 
@@ -133,7 +132,6 @@ export async function runProcess(configure: Service['configure']): Promise<void>
     process.exit(1);
   }
   announceReady(logger, common);
-  void collectStartGarbage();
 }
 
 function configureOrExit(configure: Service['configure']): ProcessParts {
