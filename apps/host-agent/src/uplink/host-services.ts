@@ -2,7 +2,7 @@
 // regularly while there are uplinks. What was set stays when the agent ends (P4).
 
 import { networkInterfaces } from 'node:os';
-import { atMost, type Time } from '@skein/basics';
+import { atMost, Rounds, type Time } from '@skein/basics';
 import { noNetwork, type AgentFault, type Share, type ShareNetwork } from '@skein/contracts';
 import { hostLinkPrefix } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
@@ -20,7 +20,7 @@ export interface HostServicesOptions {
   readonly logger: Logger;
 }
 
-const checkEveryMs = 5_000;
+const pauseMs = { from: 5_000, to: 5_000 };
 /** How long the answer to a share waits at most for the programs. */
 const maxWaitMs = 1_000;
 
@@ -31,14 +31,13 @@ export class HostServices {
   /** Undefined before the first share. */
   #text: string | undefined;
   #isDue = false;
-  #isStopped = false;
-  #checking = Promise.resolve();
-  #cancel: (() => void) | undefined;
+  readonly #checks: Rounds;
   #faults: readonly AgentFault[] = [];
   #lastFailure = '';
 
   constructor(options: HostServicesOptions) {
     this.#options = options;
+    this.#checks = new Rounds(() => this.#tryKeep(), { time: options.time, pauseMs });
   }
 
   get faults(): readonly AgentFault[] {
@@ -62,22 +61,21 @@ export class HostServices {
 
   /** Never rejects. */
   check(): Promise<void> {
-    return (this.#checking = this.#checking.then(async () => {
-      this.#cancel?.();
-      if (this.#isStopped) return;
-      await this.#keep().catch(({ message: fault }: Error) => {
-        if (fault !== this.#lastFailure)
-          this.#options.logger.warn({ fault }, "failed to set up the host's firewall or resolver");
-        this.#lastFailure = fault;
-      });
-      if (this.#networks.length === 0 || this.#isStopped) return;
-      this.#cancel = this.#options.time.after(checkEveryMs, () => void this.check());
-    }));
+    return this.#checks.run();
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#cancel?.();
+    void this.#checks.stop();
+  }
+
+  /** Returns whether another check must follow. */
+  async #tryKeep(): Promise<boolean> {
+    await this.#keep().catch(({ message: fault }: Error) => {
+      if (fault !== this.#lastFailure)
+        this.#options.logger.warn({ fault }, "failed to set up the host's firewall or resolver");
+      this.#lastFailure = fault;
+    });
+    return this.#networks.length > 0;
   }
 
   async #keep(): Promise<void> {

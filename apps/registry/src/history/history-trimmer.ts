@@ -1,7 +1,7 @@
 // Keeps the history within its limits of age and size by removing its oldest part. Current holders always stay.
 
 import type { Logger } from '@skein/messaging';
-import { every, type Time } from '@skein/basics';
+import { Rounds, type Time } from '@skein/basics';
 import type { HistoryStore } from './history-store';
 
 export interface HistoryLimits {
@@ -21,29 +21,26 @@ const intervalMs = 10_000;
 
 export class HistoryTrimmer {
   readonly #options: HistoryTrimmerOptions;
-  #cancel: (() => void) | undefined;
-  #isTrimming = false;
+  readonly #rounds: Rounds;
   #isStopped = false;
 
   constructor(options: HistoryTrimmerOptions) {
     this.#options = options;
+    this.#rounds = new Rounds(() => this.trim(), options);
   }
 
   start(): void {
-    if (this.#isStopped) return;
-    this.#cancel = every(this.#options.time, intervalMs, () => void this.trim());
+    this.#rounds.every(intervalMs);
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#cancel?.();
+    void this.#rounds.stop();
   }
 
   /** Never rejects. */
   async trim(): Promise<void> {
     const { store, maxAgeMs, maxBytes, clusterMaxAgeMs, time, logger } = this.#options;
-    if (this.#isTrimming) return;
-    this.#isTrimming = true;
     try {
       // An external etcd has no such setting, and a store without a leader is asked again next time.
       const ofCluster = await clusterMaxAgeMs().catch(() => 0);
@@ -53,8 +50,6 @@ export class HistoryTrimmer {
         hasRemoved = await store.removeOldest(keptFrom, maxBytes);
     } catch (thrown) {
       logger.error({ error: String(thrown) }, 'failed to remove old history');
-    } finally {
-      this.#isTrimming = false;
     }
   }
 }

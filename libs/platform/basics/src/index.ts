@@ -1,6 +1,8 @@
-// Small pure helpers that every layer needs: text as users write it, checksums, searching, and the clock as a port.
+// Small pure helpers that every layer needs: text as users write it, checksums, searching, the clock as a port, and tasks that take turns.
 
 export * from './crc32';
+export * from './mutex';
+export * from './rounds';
 export * from './search';
 export * from './store-address';
 export * from './text';

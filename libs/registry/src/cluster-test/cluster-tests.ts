@@ -1,7 +1,7 @@
 // Runs the tests of the cluster one after another, and deletes what they have made. A test does not depend on its client. It lives in
 // the memory of one activation of the registry, so a test's network is abandoned whenever the active registry is running no test.
 
-import { elapsed, type Time } from '@skein/basics';
+import { elapsed, Mutex, type Time } from '@skein/basics';
 import {
   closeTestContract,
   deleteNetworkContract,
@@ -16,7 +16,6 @@ import type { Logger, RequestContext } from '@skein/messaging';
 import type { SendCommand } from '../network-commands';
 import type { IdGenerator } from '../ports';
 import type { NetworkEntry } from '../state/entries';
-import { Mutex } from '../state/mutex';
 import { testContext, TestRun, testService, type TestParts } from './test-run';
 import { byName } from './verdicts';
 

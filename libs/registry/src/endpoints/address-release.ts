@@ -3,7 +3,7 @@
 
 import { maxBatch, type DetachmentRecord } from '@skein/contracts';
 import type { Logger, RequestContext } from '@skein/messaging';
-import { every, type Time } from '@skein/basics';
+import { Rounds, type Time } from '@skein/basics';
 import type { SendCommand } from '../network-commands';
 import type { FreshView, DetachmentEntry } from '../state/fresh-view';
 import type { LastHolder } from './last-holder';
@@ -24,26 +24,25 @@ export class AddressRelease {
   readonly #options: AddressReleaseOptions;
   /** When a detachment without a host was first seen, by endpoint id. */
   readonly #seen = new Map<string, number>();
-  #cancel: (() => void) | undefined;
-  #isReleasing = false;
+  readonly #rounds: Rounds;
 
   constructor(options: AddressReleaseOptions) {
     this.#options = options;
+    this.#rounds = new Rounds(() => this.releaseDue(), options);
   }
 
   start(): void {
-    this.#cancel = every(this.#options.time, intervalMs, () => void this.releaseDue());
+    this.#rounds.every(intervalMs);
   }
 
   stop(): void {
-    this.#cancel?.();
+    void this.#rounds.stop();
   }
 
   /** Releases all addresses that are free now. Returns the number of endpoints that had any. */
   async releaseDue(): Promise<number> {
     const { view, lastHolder } = this.#options;
-    if (this.#isReleasing || view.detachments.size === 0) return 0;
-    this.#isReleasing = true;
+    if (view.detachments.size === 0) return 0;
     for (const id of this.#seen.keys()) if (!view.detachments.has(id)) this.#seen.delete(id);
     const due = new Map<string, string[]>();
     for (const detachment of view.detachments.values()) {
@@ -57,7 +56,6 @@ export class AddressRelease {
         released += await this.#release(networkId, ids.slice(start, start + maxBatch));
       }
     }
-    this.#isReleasing = false;
     return released;
   }
 

@@ -10,6 +10,7 @@ import {
 import { Deadline, type RequestContext } from '@skein/messaging';
 import { allowAddressLabel, allowedIn, canonicalJson } from '@skein/share';
 import { every, type Time } from '@skein/basics';
+import { Outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
@@ -67,7 +68,7 @@ export class Allowances {
     const { view } = this.options;
     const network = await view.findNetwork(request.network, context.deadline);
     const { id } = await view.findEndpoint(network.id, request.endpoint, context.deadline);
-    for (let attempt = 1; ; attempt += 1) {
+    return withAttempts(maxAttempts, async () => {
       const known = await view.findEndpoint(network.id, id, context.deadline);
       demandRevision(known.revision, request.ifRevisions);
       if (labelOf(network, known) !== undefined) {
@@ -78,11 +79,11 @@ export class Allowances {
       try {
         return await this.#write(network, known, { allowedAddresses }, request, context);
       } catch (thrown) {
-        const isOutdated = SkeinError.from(thrown).code === 'precondition_failed';
-        if (!isOutdated || attempt === maxAttempts) throw thrown;
+        if (SkeinError.from(thrown).code !== 'precondition_failed') throw thrown;
+        await view.refresh(keys.endpoint(network.id, id), context.deadline);
+        return new Outdated(thrown);
       }
-      await view.refresh(keys.endpoint(network.id, id), context.deadline);
-    }
+    });
   }
 
   /** Never rejects. */

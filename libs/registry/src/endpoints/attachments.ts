@@ -18,6 +18,7 @@ import {
 import { within, type RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
+import { outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
 import { unknownOutcome, type CommandContext, type SendCommand } from '../network-commands';
 import type { IdGenerator } from '../ports';
@@ -104,7 +105,7 @@ export class Attachments {
     const { view, send, time, restore } = this.#options;
     if (view.isRestored) await restore.demandMerged(context);
     const cause = { request: context.requestId, at: time.wallMs() };
-    for (let attempt = 1; ; attempt += 1) {
+    return withAttempts(maxAttempts, async () => {
       const network = view.state.network(found.id) ?? found;
       const current = plans.map((plan) => ({
         ...plan,
@@ -127,16 +128,11 @@ export class Attachments {
         if (renamed) return this.attach(found, renamed, context, once);
         const isRepeated = once !== undefined && facts['key'] === keys.idempotency(once.key.key);
         if (code !== 'precondition_failed' || isRepeated) throw thrown;
-        if (attempt === maxAttempts) {
-          throw new SkeinError(
-            'unavailable',
-            'Too many concurrent changes of hosts or networks: try again',
-          );
-        }
         await view.refresh(keys.hosts, context.deadline);
         await view.refresh(keys.networks, context.deadline);
+        return outdated('Too many concurrent changes of hosts or networks: try again');
       }
-    }
+    });
   }
 
   /**

@@ -4,7 +4,7 @@
 import { describeOwnContract } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
 import { sharedNamesOf } from '@skein/share';
-import { every, type Time } from '@skein/basics';
+import { Rounds, type Time } from '@skein/basics';
 import type { FreshView } from '../state/fresh-view';
 import type { OwnEndpoints } from './own-endpoints';
 
@@ -20,26 +20,24 @@ const updateTimeoutMs = 5_000;
 
 export class NameHandover {
   readonly #options: NameHandoverOptions;
-  #cancel: (() => void) | undefined;
-  #isRunning = false;
+  readonly #rounds: Rounds;
 
   constructor(options: NameHandoverOptions) {
     this.#options = options;
+    this.#rounds = new Rounds(() => this.handOverFree(), options);
   }
 
   start(): void {
-    this.#cancel = every(this.#options.time, intervalMs, () => void this.handOverFree());
+    this.#rounds.every(intervalMs);
   }
 
   stop(): void {
-    this.#cancel?.();
+    void this.#rounds.stop();
   }
 
   /** Never rejects. */
   async handOverFree(): Promise<void> {
     const { view, ownEndpoints, time, logger } = this.#options;
-    if (this.#isRunning) return;
-    this.#isRunning = true;
     for (const endpoint of view.endpointsWithSharedNames()) {
       const isFree = (name: string): boolean => !view.endpointNamed(endpoint.networkId, name);
       if (!sharedNamesOf(endpoint).some(isFree)) continue;
@@ -54,6 +52,5 @@ export class NameHandover {
           logger.warn(facts, 'failed to give an endpoint a name that is free: trying again');
         });
     }
-    this.#isRunning = false;
   }
 }

@@ -14,6 +14,7 @@ import { contains, parseAddress, parseCidr } from '@skein/ip';
 import { within, type RequestContext } from '@skein/messaging';
 import { canonicalJson } from '@skein/share';
 import { atMost, type Time } from '@skein/basics';
+import { outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
 import { unknownOutcome, type SendCommand } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
@@ -47,7 +48,7 @@ export interface Described {
 const maxAttempts = 3;
 /** How long a detach tries to release the addresses, also after its answer. Later, the periodic task of `AddressRelease` does it. */
 const releaseWithinMs = 15_000;
-const outdated: ReadonlySet<string> = new Set(['precondition_failed', 'endpoint_name_taken']);
+const outdatedCodes: ReadonlySet<string> = new Set(['precondition_failed', 'endpoint_name_taken']);
 
 export class OwnEndpoints {
   readonly #options: OwnEndpointsOptions;
@@ -131,7 +132,7 @@ export class OwnEndpoints {
     const { deadline } = context;
     const { id: networkId } = await view.findNetwork(request.network, deadline);
     const holderOf = (name: string): string | undefined => view.endpointNamed(networkId, name)?.id;
-    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+    return withAttempts(maxAttempts, async () => {
       const known = await view.findEndpoint(networkId, request.endpointId, deadline);
       this.#demandOwn(known, request);
       const { revision: before, ...record } = known;
@@ -145,12 +146,12 @@ export class OwnEndpoints {
         return { endpoint: { ...next, revision }, taken };
       } catch (thrown) {
         // The record has changed, or another endpoint has taken one of the names.
-        if (!outdated.has(SkeinError.from(thrown).code)) throw forAgent(thrown);
+        if (!outdatedCodes.has(SkeinError.from(thrown).code)) throw forAgent(thrown);
       }
       await view.refresh(keys.endpoint(networkId, known.id), deadline);
       await view.refresh(keys.endpointNames(networkId), deadline);
-    }
-    throw new SkeinError('unavailable', 'Too many concurrent changes of the endpoint: try again');
+      return outdated('Too many concurrent changes of the endpoint: try again');
+    });
   }
 
   async detach(request: Detach, context: RequestContext) {

@@ -18,12 +18,12 @@ import {
 import type { RequestContext } from '@skein/messaging';
 import { isIndirect } from '@skein/share';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/basics';
+import { Mutex, type Time } from '@skein/basics';
+import { outdated, withAttempts } from '../attempts';
 import type { Feeds } from '../feeds/feeds';
 import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { Mutex } from '../state/mutex';
 import type { DownSightings } from './down-sightings';
 import { flapsAfterDown, flapsAfterReboot, holdBackMs } from './flap-rule';
 import { HostReboot } from './host-reboot';
@@ -88,7 +88,7 @@ export class HostRegistry {
    * Throws `host_conflict`, `host_removed`, `boot_replaced`, `boot_unconfirmed` or `host_held_back`.
    */
   async register(registration: Registration, context: RequestContext): Promise<Registered> {
-    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+    return withAttempts(maxAttempts, async () => {
       const known = this.#options.view.state.host(registration.id);
       refuseDeadBoot(registration, known);
       refuseUnconfirmed(registration, known);
@@ -97,8 +97,8 @@ export class HostRegistry {
       const reply = await this.#mutex.pass(() => this.#tryRegister(registration, context));
       if (reply !== undefined) return reply;
       await this.#options.view.refresh(keys.hosts, context.deadline);
-    }
-    throw new SkeinError('unavailable', 'Timed out while registering the host');
+      return outdated('Timed out while registering the host');
+    });
   }
 
   /** Throws `host_conflict` or `host_removed` if a registration would. */
@@ -169,7 +169,7 @@ export class HostRegistry {
   ): Promise<HostEntry> {
     return this.#mutex.pass(async () => {
       const { store, view, fence } = this.#options;
-      for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+      return withAttempts(maxAttempts, async () => {
         const known = await view.findHost(reference, context.deadline);
         const record = changed(recordOf(known));
         const isDone = isSameRecord(record, recordOf(known));
@@ -184,8 +184,8 @@ export class HostRegistry {
           return view.findHost(known.id, context.deadline);
         }
         await view.refresh(keys.hosts, context.deadline);
-      }
-      throw new SkeinError('unavailable', 'Too many concurrent changes of the host: try again');
+        return outdated('Too many concurrent changes of the host: try again');
+      });
     });
   }
 

@@ -2,7 +2,7 @@
 // because missing heartbeats mean nothing until they have had time to arrive.
 
 import type { Logger } from '@skein/messaging';
-import { every, type Time } from '@skein/basics';
+import { Rounds, type Time } from '@skein/basics';
 import type { FreshView } from '../state/fresh-view';
 import type { HostRegistry } from './host-registry';
 import { decideCut, type LivenessLimits } from './liveness-rule';
@@ -29,27 +29,25 @@ export class LivenessLoop {
   #holdDownUntil: number;
   #checkedAt: number;
   #cutsAt: number[] = [];
-  #cancel: (() => void) | undefined;
-  #isChecking = false;
+  readonly #rounds: Rounds;
 
   constructor(options: LivenessOptions) {
     this.#options = options;
+    this.#rounds = new Rounds(() => this.check(), options);
     this.#checkedAt = options.time.monotonicMs();
     this.#holdDownUntil = this.#checkedAt + options.holdDownMs;
   }
 
   start(): void {
-    this.#cancel = every(this.#options.time, intervalMs, () => void this.check());
+    this.#rounds.every(intervalMs);
   }
 
   stop(): void {
-    this.#cancel?.();
+    void this.#rounds.stop();
   }
 
   /** Runs one check. Returns the hosts that it committed as down. */
   async check(): Promise<string[]> {
-    if (this.#isChecking) return [];
-    this.#isChecking = true;
     try {
       return await this.#check();
     } catch (thrown) {
@@ -57,7 +55,6 @@ export class LivenessLoop {
       this.#holdDown();
       return [];
     } finally {
-      this.#isChecking = false;
       this.#checkedAt = this.#options.time.monotonicMs();
     }
   }

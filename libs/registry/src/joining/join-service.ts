@@ -24,6 +24,7 @@ import {
 import type { RequestContext } from '@skein/messaging';
 import { readAll, type Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
+import { outdated, withAttempts } from '../attempts';
 import type { IdGenerator, Fence } from '../ports';
 import { joinTokenText, joinTokenView, judgeJoin, parseJoinToken } from './join-rule';
 
@@ -62,6 +63,7 @@ const rememberMs = dayMs;
 const rememberStandingMs = 30 * dayMs;
 const tokenIdLength = 8;
 const maxAttempts = 4;
+const concurrentChanges = 'Too many concurrent changes of the join token';
 
 interface Found<Record> {
   readonly record: Record;
@@ -130,7 +132,7 @@ export class JoinService {
   }
 
   async revoke({ id }: { id: string }, context: RequestContext): Promise<{ revision: number }> {
-    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+    return withAttempts(maxAttempts, async () => {
       const found = await this.#token(id, context);
       if (found === undefined) {
         throw new SkeinError('join_token_unknown', 'Join token not found', { field: 'id' });
@@ -144,8 +146,8 @@ export class JoinService {
         { context },
       );
       if (succeeded) return { revision };
-    }
-    throw outdated();
+      return outdated(concurrentChanges);
+    });
   }
 
   /** Throws what `join` would throw for a new key, or `forbidden` if the token allows no managers. */
@@ -174,7 +176,7 @@ export class JoinService {
     const request = { host, publicKey, digest: signer.digest(secret) };
     // Signed first, so that an invalid key does not cost a use.
     const credential = await signer.sign({ id: host, publicKey });
-    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+    return withAttempts(maxAttempts, async () => {
       const [found, identity] = await Promise.all([
         this.#token(id, context),
         this.#identity(host, context),
@@ -189,8 +191,8 @@ export class JoinService {
       if (await this.#spend(found, { record: made, revision: identity?.revision ?? 0 }, context)) {
         return credential;
       }
-    }
-    throw outdated();
+      return outdated(concurrentChanges);
+    });
   }
 
   async renew(
@@ -314,8 +316,4 @@ function notJoined(host: string): SkeinError {
     field: 'host',
     facts: { host },
   });
-}
-
-function outdated(): SkeinError {
-  return new SkeinError('unavailable', 'Too many concurrent changes of the join token');
 }

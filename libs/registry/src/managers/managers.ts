@@ -1,7 +1,7 @@
 // Keeps the list of managers, tells it to the agents, and changes the members of consensus to match. Only the active registry writes the
 // list, so it reads it once. The states are in the store, and another registry continues from them.
 
-import { every, type Time } from '@skein/basics';
+import { Mutex, Rounds, type Time } from '@skein/basics';
 import {
   changeMembersContract,
   clusterStatusContract,
@@ -24,7 +24,6 @@ import type { Store } from '@skein/store-client';
 import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { Mutex } from '../state/mutex';
 import { hasQuorumWithout, nextStep, votersOf, type Consensus, type Step } from './next-step';
 
 export interface ManagersOptions {
@@ -60,20 +59,20 @@ export class Managers {
   /** False until the list has been compared with consensus once. */
   #isChecked = false;
   #isSettled = false;
-  #isStepping = false;
-  #cancel: (() => void) | undefined;
+  readonly #rounds: Rounds;
 
   constructor(options: ManagersOptions) {
     this.#options = options;
+    this.#rounds = new Rounds(() => this.step(), options);
     this.#changedAtMs = options.time.monotonicMs();
   }
 
   start(): void {
-    this.#cancel = every(this.#options.time, stepEveryMs, () => void this.step());
+    this.#rounds.every(stepEveryMs);
   }
 
   stop(): void {
-    this.#cancel?.();
+    void this.#rounds.stop();
   }
 
   /** Whether the host must ask for the list. Each heartbeat needs it. */
@@ -151,14 +150,12 @@ export class Managers {
 
   /** Takes one step for each manager. Never rejects. */
   async step(): Promise<void> {
-    if (this.#isSettled || this.#isStepping) return;
-    this.#isStepping = true;
+    if (this.#isSettled) return;
     await this.#mutex
       .pass(() => this.#stepAll())
       .catch((thrown: unknown) => {
         this.#options.logger.warn({ error: String(thrown) }, 'failed to check the managers');
       });
-    this.#isStepping = false;
   }
 
   async #stepAll(): Promise<void> {

@@ -1,7 +1,7 @@
 // Networks that container engines declare. One with the label `skein.docker-network` belongs to the hosts that use it: each engine has a
 // list of those in the store, and a network that is on no list is deleted. A host that is down keeps its list until it is removed.
 
-import { every, type Time } from '@skein/basics';
+import { every, Mutex, type Time } from '@skein/basics';
 import {
   createNetworkContract,
   creationOf,
@@ -21,7 +21,6 @@ import { parseValue, readAll, type Store } from '@skein/store-client';
 import { demandEnrolled } from '../hosts/enrolments';
 import type { Fence } from '../ports';
 import type { FreshView } from '../state/fresh-view';
-import { Mutex } from '../state/mutex';
 import { demandAsDeclared } from './declared-difference';
 
 export interface DeclaredNetworksOptions {

@@ -4,7 +4,6 @@
 import {
   demandRevision,
   keys,
-  SkeinError,
   type changePolicyContract,
   type ParsedRequestOf,
   type policyContract,
@@ -15,14 +14,14 @@ import type { RequestContext } from '@skein/messaging';
 import { hasPolicy, ruleDifference, ruleText, unmatchedSelectors } from '@skein/share';
 import type { PolicyFact, PolicyRule } from '@skein/share';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/basics';
+import { Mutex, type Time } from '@skein/basics';
+import { outdated, withAttempts } from '../attempts';
 import { waitOf } from '../endpoints/attachments';
 import type { Feeds } from '../feeds/feeds';
 import { hostsOf, withDownHosts } from '../networks/network-hosts';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { Mutex } from '../state/mutex';
 import type { FlowQuery } from './flow-query';
 import { planRules } from './rule-changes';
 
@@ -87,7 +86,7 @@ export class PolicyService {
 
   async #commit(request: Request, context: RequestContext) {
     const { store, view, time, fence } = this.options;
-    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+    return withAttempts(maxAttempts, async () => {
       const network = await view.findNetwork(request.network, context.deadline);
       const before = await this.#current(network, context);
       demandRevision(before.revision, request.ifRevisions);
@@ -116,8 +115,8 @@ export class PolicyService {
       );
       if (succeeded) return { ...change, revision: isSame ? before.revision : revision };
       await view.refresh(keys.network(network.id), context.deadline);
-    }
-    throw new SkeinError('unavailable', 'Too many concurrent changes of the network: try again');
+      return outdated('Too many concurrent changes of the network: try again');
+    });
   }
 
   /** Not older than the store's. */

@@ -13,7 +13,7 @@ import {
   splitServiceId,
   type PublishedPort,
 } from '@skein/share';
-import { every, type Time } from '@skein/basics';
+import { every, Rounds, type Time } from '@skein/basics';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { PortRecords } from './port-records';
@@ -31,7 +31,7 @@ type Asking = readonly EndpointEntry[];
 
 export const keepIdlePortsMs = 24 * 3_600_000;
 /** Changes within this time are handled together. */
-const delayMs = 100;
+const pauseMs = { from: 100, to: 100 };
 /** For expiry, and after a failure. */
 const intervalMs = 5_000;
 const writeTimeoutMs = 5_000;
@@ -40,12 +40,11 @@ export class PortLabels {
   readonly #options: PortLabelsOptions;
   #faults: ReadonlyMap<string, readonly string[]> = new Map();
   #cancels: (() => void)[] = [];
-  #cancelDelay: (() => void) | undefined;
-  #isRunning = false;
-  #isDue = false;
+  readonly #rounds: Rounds;
 
   constructor(options: PortLabelsOptions) {
     this.#options = options;
+    this.#rounds = new Rounds(() => this.settle(), { time: options.time, pauseMs });
   }
 
   start(): void {
@@ -59,7 +58,7 @@ export class PortLabels {
 
   stop(): void {
     for (const cancel of this.#cancels.splice(0)) cancel();
-    this.#cancelDelay?.();
+    void this.#rounds.stop();
   }
 
   /** Why labels of the service have no effect. */
@@ -113,19 +112,9 @@ export class PortLabels {
   }
 
   #schedule(): void {
-    const { view, time } = this.#options;
-    this.#isDue = this.#isRunning;
-    if (this.#isRunning || this.#cancelDelay !== undefined || this.#cancels.length === 0) return;
-    if (!view.hasPublishLabels && view.state.publishedServices().size + this.#faults.size === 0)
-      return;
-    this.#cancelDelay = time.after(delayMs, () => {
-      this.#cancelDelay = undefined;
-      this.#isRunning = true;
-      void this.settle().then(() => {
-        this.#isRunning = false;
-        if (this.#isDue) this.#schedule();
-      });
-    });
+    const { view } = this.#options;
+    const hasPorts = view.state.publishedServices().size + this.#faults.size > 0;
+    if (hasPorts || view.hasPublishLabels || this.#rounds.isRunning) this.#rounds.wake();
   }
 
   /** Its service, else a name that it has together with other containers, else its own name. */

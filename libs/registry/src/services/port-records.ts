@@ -1,13 +1,13 @@
 // Writes the records of published ports, one change at a time. Each is planned from the view. The store commits it only if no record of
 // ports has been written since, so a view that is behind cannot give one port to two services.
 
-import { keys, SkeinError, type Compare, type Operation, type PortsRecord } from '@skein/contracts';
+import { keys, type Compare, type Operation, type PortsRecord } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/basics';
+import { Mutex, type Time } from '@skein/basics';
+import { outdated, withAttempts } from '../attempts';
 import type { Fence } from '../ports';
 import type { FreshView } from '../state/fresh-view';
-import { Mutex } from '../state/mutex';
 import { areSamePorts, type PortsChange } from './port-rules';
 
 export interface PortRecordsOptions {
@@ -34,7 +34,7 @@ export class PortRecords {
 
   async #change(plan: () => readonly PortsChange[], context: RequestContext): Promise<number> {
     const { store, view, fence } = this.#options;
-    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+    return withAttempts(maxAttempts, async () => {
       const success = plan().flatMap((change) => this.#operationFor(change, context) ?? []);
       if (success.length === 0) return view.revision;
       const unwritten: Compare = {
@@ -53,8 +53,8 @@ export class PortRecords {
         return revision;
       }
       await view.refresh(keys.allPorts, context.deadline);
-    }
-    throw new SkeinError('unavailable', 'Another replica of the registry is changing ports');
+      return outdated('Another replica of the registry is changing ports');
+    });
   }
 
   /** Undefined if the record would stay the same. */

@@ -21,6 +21,7 @@ import type { RequestContext } from '@skein/messaging';
 import { canonicalJson } from '@skein/share';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
+import { Outdated, withAttempts } from '../attempts';
 import { Repeats } from '../endpoints/attachments';
 import { unknownOutcome, type SendCommand } from '../network-commands';
 import type { PublishedPorts } from './published-ports';
@@ -87,7 +88,7 @@ export class ServiceCatalog {
   ): Promise<ServiceView> {
     const { service: name, change, ifRevisions } = request;
     const network = await this.#options.view.findNetwork(request.network, context.deadline);
-    for (let attempt = 1; ; attempt += 1) {
+    return withAttempts(maxAttempts, async (attempt) => {
       const service = await this.#find(network, name, context);
       const shown = this.#view(network, service);
       const { labels = {}, options = {}, revision = 0 } = service.record ?? {};
@@ -105,10 +106,10 @@ export class ServiceCatalog {
       try {
         return await this.#write(network, record, context, revision);
       } catch (thrown) {
-        const isChanged = SkeinError.from(thrown).code === 'precondition_failed';
-        if (!isChanged || attempt === maxAttempts) throw thrown;
+        if (SkeinError.from(thrown).code !== 'precondition_failed') throw thrown;
+        return new Outdated(thrown);
       }
-    }
+    });
   }
 
   async withdraw(

@@ -2,7 +2,7 @@
 // again and writes. So it also finishes what a failed process or an earlier release has left.
 
 import { addressesOfEachService, sendInParts, unlessRestored } from '@skein/address-service';
-import { every, type Time } from '@skein/basics';
+import { Rounds, type Time } from '@skein/basics';
 import { maxBatch } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { batchesOf, type SendCommand } from '../network-commands';
@@ -33,8 +33,7 @@ interface Idle {
 
 export class ServiceUpkeep {
   readonly #options: ServiceUpkeepOptions;
-  #cancel: (() => void) | undefined;
-  #isRunning = false;
+  readonly #rounds: Rounds;
   /** The view's revision when no service differed, or none could be helped. */
   #settledRevision: number | undefined;
   /** By the service's id. Undefined before the first look. */
@@ -42,21 +41,21 @@ export class ServiceUpkeep {
 
   constructor(options: ServiceUpkeepOptions) {
     this.#options = options;
+    this.#rounds = new Rounds(() => this.settleDue(), options);
   }
 
   start(): void {
-    this.#cancel = every(this.#options.time, intervalMs, () => void this.settleDue());
+    this.#rounds.every(intervalMs);
   }
 
   stop(): void {
-    this.#cancel?.();
+    void this.#rounds.stop();
   }
 
   /** Never rejects. */
   async settleDue(): Promise<void> {
     const { view, keepMs, time } = this.#options;
-    if (this.#isRunning || view.isRestored) return;
-    this.#isRunning = true;
+    if (view.isRestored) return;
     if (view.revision !== this.#settledRevision) {
       this.#settledRevision = view.revision;
       const services = view.state.services();
@@ -68,7 +67,6 @@ export class ServiceUpkeep {
       .filter(({ since, keptUntilMs }) => since <= idleBefore && keptUntilMs <= nowMs)
       .map(({ service }) => service);
     await this.#settle(expired, { idleBefore });
-    this.#isRunning = false;
   }
 
   #noteIdle(services: readonly KnownService[]): void {

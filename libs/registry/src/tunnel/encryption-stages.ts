@@ -2,7 +2,7 @@
 // before, so two hosts are never more than one stage apart, and no frame is lost. The stage is in the network's record, so the next active
 // replica continues.
 
-import { atMost, type Time } from '@skein/basics';
+import { atMost, Rounds, type Time } from '@skein/basics';
 import { keys, storedNetwork, type NetworkRecord, type TunnelStatus } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
@@ -11,7 +11,6 @@ import { hostsOf, withDownHosts } from '../networks/network-hosts';
 import type { Fence } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
-import { Rounds } from './rounds';
 import type { Handshakes } from './tunnel-status';
 
 export interface EncryptionStagesOptions {
@@ -39,7 +38,14 @@ export class EncryptionStages {
 
   constructor(options: EncryptionStagesOptions) {
     this.#options = options;
-    this.#rounds = new Rounds('change the encryption of networks', () => this.#round(), options);
+    const retry = (thrown: unknown): boolean => {
+      options.logger.warn(
+        { error: String(thrown) },
+        'failed to change the encryption of networks: trying again',
+      );
+      return true;
+    };
+    this.#rounds = new Rounds(() => this.#round().catch(retry), options);
   }
 
   start(): void {
@@ -56,7 +62,7 @@ export class EncryptionStages {
 
   stop(): void {
     this.#unsubscribe?.();
-    this.#rounds.stop();
+    void this.#rounds.stop();
   }
 
   /** Waits until the network has passed its stages. Returns it, and otherwise also the hosts that it waits for. */

@@ -12,6 +12,7 @@ import {
 import { Deadline, type RequestContext } from '@skein/messaging';
 import { canonicalJson, tunnelAddress } from '@skein/share';
 import type { Store } from '@skein/store-client';
+import { outdated, withAttempts } from '../attempts';
 import { putHost, recordOf, unchanged } from '../hosts/host-record';
 import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
@@ -90,7 +91,7 @@ export class HostKeys {
   async #commit(hostIds: readonly string[], change: Change): Promise<void> {
     const { store, view, fence } = this.options;
     const deadline = Deadline.after(changeMs);
-    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+    return withAttempts(maxAttempts, async () => {
       const hosts = hostIds.flatMap((id) => view.state.host(id) ?? []);
       const success = hosts.flatMap((host) => {
         const tunnel = change(host);
@@ -101,8 +102,8 @@ export class HostKeys {
       const { succeeded, revision } = await store.txn({ compare, success });
       if (succeeded) return success.length > 0 ? view.demandReached(revision, deadline) : undefined;
       await view.refresh(keys.hosts, deadline);
-    }
-    throw new SkeinError('unavailable', 'Too many concurrent changes of hosts: try again');
+      return outdated('Too many concurrent changes of hosts: try again');
+    });
   }
 
   #withKeys({ id, tunnel }: HostEntry, published: Published): HostTunnel {

@@ -1,7 +1,7 @@
 // Begins rotations on schedule, and ends them: the old key of a host is withdrawn when neither it nor a peer sends with it any more.
 // The state is in the records of the hosts, so the next active replica continues. Without a host that has a key there is no timer.
 
-import { elapsed, type Time } from '@skein/basics';
+import { elapsed, Rounds, type Time } from '@skein/basics';
 import { maxAwaitedHosts, pageOf, type HostKey, type PageRequest } from '@skein/contracts';
 import type { HostTunnel } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
@@ -9,7 +9,6 @@ import type { Feeds } from '../feeds/feeds';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { HostKeys } from './host-keys';
-import { Rounds } from './rounds';
 import { askTunnel } from './tunnel-status';
 
 export interface KeyRotationOptions {
@@ -52,7 +51,14 @@ export class KeyRotation {
 
   constructor(options: KeyRotationOptions) {
     this.#options = options;
-    this.#rounds = new Rounds('end rotations of keys', () => this.#endConfirmed(), options);
+    const retry = (thrown: unknown): boolean => {
+      options.logger.warn(
+        { error: String(thrown) },
+        'failed to end rotations of keys: trying again',
+      );
+      return true;
+    };
+    this.#rounds = new Rounds(() => this.#endConfirmed().catch(retry), options);
   }
 
   start(): void {
@@ -65,7 +71,7 @@ export class KeyRotation {
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;
     this.#cancelSchedule?.();
-    this.#rounds.stop();
+    void this.#rounds.stop();
   }
 
   list(page: PageRequest): { keys: HostKey[]; cursor?: string; revision: number } {

@@ -4,7 +4,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { every, type Time } from '@skein/basics';
+import { Mutex, Rounds, type Time } from '@skein/basics';
 import {
   creationOf,
   declareNetworkContract,
@@ -44,14 +44,14 @@ export class PodmanNetworks {
   /** The last list of used networks that the registry has confirmed. */
   #reported: string | undefined;
   /** One task at a time: a list from before a declaration would delete the new network. */
-  #lastTask: Promise<unknown> = Promise.resolve();
-  #isPassDue = false;
-  #cancel: (() => void) | undefined;
+  readonly #mutex = new Mutex();
+  readonly #passes: Rounds;
   /** The last error, to log it only once. */
   #fault: string | undefined;
 
   constructor(options: PodmanNetworksOptions) {
     this.#options = options;
+    this.#passes = new Rounds(() => this.#mutex.pass(() => this.#tryPass()), options);
   }
 
   /** Undefined until the list has been fetched, which a host without Podman never does. */
@@ -60,25 +60,25 @@ export class PodmanNetworks {
   }
 
   connect(side: ClusterSide): void {
-    const { hostId, logger, time } = this.#options;
+    const { hostId, logger } = this.#options;
     const enrolment = new Enrolment({
       ...{ hostId, logger, messenger: side.messenger },
       joined: () => [],
       onChange: () => undefined,
     });
     this.#cluster = { side, enrolment };
-    this.#cancel = every(time, passEveryMs, () => this.#passSoon());
-    this.#passSoon();
+    this.#passes.every(passEveryMs);
+    void this.#passes.run();
   }
 
   stop(): void {
-    this.#cancel?.();
+    void this.#passes.stop();
     this.#cluster = undefined;
   }
 
   followEnrolment(): void {
     this.#isOutdated = true;
-    this.#passSoon();
+    void this.#passes.run();
   }
 
   sendAgain(): void {
@@ -90,7 +90,7 @@ export class PodmanNetworks {
     const setup = this.#readSetup();
     if (setup === undefined) return;
     this.#isOutdated = true;
-    await this.#options.endpoints.ask(() => this.#inTurn(() => this.#pass()), limit);
+    await this.#options.endpoints.ask(() => this.#mutex.pass(() => this.#pass()), limit);
     const network = this.#cluster?.enrolment.networks?.find(({ id }) => id === networkId);
     if (network === undefined || goesWithLastUser(network)) return;
     if (new PodmanFolder(setup).list().some((each) => standsFor(each, network))) return;
@@ -104,7 +104,7 @@ export class PodmanNetworks {
     const { hostId: host, endpoints } = this.#options;
     const body = { host, engine: 'podman', network: creationOf(declaration) } as const;
     const send = ({ messenger }: ClusterSide, timeoutMs: number) =>
-      this.#inTurn(() => {
+      this.#mutex.pass(() => {
         this.#isOutdated = true;
         this.#reported = undefined;
         return messenger.request(declareNetworkContract, body, { timeoutMs });
@@ -117,22 +117,11 @@ export class PodmanNetworks {
     });
   }
 
-  #inTurn<T>(task: () => Promise<T>): Promise<T> {
-    const result = this.#lastTask.then(task, task);
-    this.#lastTask = result.catch(() => undefined);
-    return result;
-  }
-
-  #passSoon(): void {
-    if (this.#isPassDue) return;
-    this.#isPassDue = true;
-    void this.#inTurn(async () => {
-      this.#isPassDue = false;
-      const fault = await this.#pass().then(() => undefined, String);
-      if (fault !== undefined && fault !== this.#fault)
-        this.#options.logger.warn({ fault }, 'failed to update the networks of Podman');
-      this.#fault = fault;
-    });
+  async #tryPass(): Promise<void> {
+    const fault = await this.#pass().then(() => undefined, String);
+    if (fault !== undefined && fault !== this.#fault)
+      this.#options.logger.warn({ fault }, 'failed to update the networks of Podman');
+    this.#fault = fault;
   }
 
   async #pass(): Promise<void> {

@@ -1,7 +1,7 @@
 // Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: has its network objects
 // updated, has its containers reported to the registry, and releases endpoints without a container.
 
-import { elapsed, type Time } from '@skein/basics';
+import { elapsed, Rounds, type Time } from '@skein/basics';
 import {
   SkeinError,
   swarmDriver,
@@ -61,18 +61,17 @@ export class EngineLink {
   /** For requests that must not wait for others. */
   readonly #promptApi: EngineApi;
   readonly #reporter: ContainerReporter;
+  readonly #comparisons: Rounds;
   readonly #stopped = new AbortController();
   readonly #orphans = new OrphanWatch(orphanGraceMs);
   /** The last error of each task, to log it only once. */
   readonly #faults = new Map<string, string>();
   /** Checked once after each start of the agent or the engine. If the plugin is disabled later, an operator has done that. */
   #isSwarmPluginChecked = false;
-  #comparing: Promise<void> | undefined;
-  #isDue = false;
-  #timer: NodeJS.Timeout | undefined;
 
   constructor(options: EngineLinkOptions) {
     this.#options = options;
+    this.#comparisons = new Rounds(() => this.#tryCompare(), options);
     this.#api = new EngineApi(options.socket);
     this.#promptApi = new EngineApi(options.socket, null);
     this.restarts = new Restarts({
@@ -96,24 +95,21 @@ export class EngineLink {
 
   start(): void {
     void this.#follow();
-    this.#timer = setInterval(() => this.compare(), compareEveryMs);
+    this.#comparisons.every(compareEveryMs);
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer);
+    const compared = this.#comparisons.stop();
     this.#reporter.stop();
     this.#stopped.abort();
     await this.objects.stop();
     await Promise.all([this.#api.close(), this.#promptApi.close()]);
-    await this.#comparing;
+    await compared;
   }
 
   /** Starts a comparison, or another one after the one that is running. */
   compare(): void {
-    this.#isDue = true;
-    this.#comparing ??= this.#compareWhileDue().finally(() => {
-      this.#comparing = undefined;
-    });
+    void this.#comparisons.run();
   }
 
   /** Resolves when the engine has the network's objects, or if it does not run: it gets them after its start. */
@@ -151,14 +147,11 @@ export class EngineLink {
     this.compare();
   }
 
-  async #compareWhileDue(): Promise<void> {
-    while (this.#isDue && !this.#stopped.signal.aborted) {
-      this.#isDue = false;
-      await this.#compareOnce().then(
-        () => this.#faults.delete('compare'),
-        (thrown: unknown) => this.#fault('compare', thrown),
-      );
-    }
+  async #tryCompare(): Promise<void> {
+    await this.#compareOnce().then(
+      () => this.#faults.delete('compare'),
+      (thrown: unknown) => this.#fault('compare', thrown),
+    );
   }
 
   async #follow(): Promise<void> {

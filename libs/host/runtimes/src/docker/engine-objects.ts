@@ -1,6 +1,7 @@
 // Keeps the engine's network objects in line with the cluster: replaces placeholders, creates objects for the networks that the host may
 // attach to, and tells the registry which networks of Compose this engine still has. It has its own loop, since containers wait for it.
 
+import { Rounds, type Time } from '@skein/basics';
 import {
   creationOf,
   declareNetworkContract,
@@ -36,6 +37,7 @@ export interface EngineObjectsOptions {
   readonly pluginState: PluginState;
   /** Called with the outcome of each task: undefined if it has succeeded. */
   readonly onOutcome: (about: string, thrown?: unknown) => void;
+  readonly time: Time;
   readonly logger: Logger;
 }
 
@@ -54,33 +56,31 @@ export class EngineObjects {
   replacing: WantedNetwork | undefined;
   readonly #options: EngineObjectsOptions;
   readonly #barrier: StartBarrier;
+  readonly #passes: Rounds;
   /** Ids of the placeholders for which new containers wait. */
   readonly #awaited = new Set<string>();
   #engine: EngineInfo | undefined;
   /** The last list of used networks that the registry has confirmed. */
   #reported: string | undefined;
-  #running: Promise<void> | undefined;
-  #isDue = false;
-  #isStopped = false;
 
   constructor(options: EngineObjectsOptions) {
     this.#options = options;
     this.#barrier = new StartBarrier(options.api);
+    const pass = () => this.#attempt('network objects', () => this.#syncOnce());
+    this.#passes = new Rounds(pass, options);
   }
 
   /** Lets a replacement finish, since the engine has no object in the middle of it. */
   async stop(): Promise<void> {
-    this.#isStopped = true;
-    if (this.replacing !== undefined) await this.#running;
+    const finished = this.#passes.stop();
+    if (this.replacing !== undefined) await finished;
     this.#barrier.open();
   }
 
   /** Starts a pass, or another one after the one that is running. Never rejects. */
   sync(engine = this.#engine): Promise<void> {
     this.#engine = engine;
-    this.#isDue = true;
-    this.#running ??= this.#syncWhileDue().finally(() => (this.#running = undefined));
-    return this.#running;
+    return this.#passes.run();
   }
 
   /** Makes a pass, and returns the name of an object that the engine still lacks for the network. */
@@ -119,13 +119,6 @@ export class EngineObjects {
     const object = objects.find(({ id }) => id === objectId);
     if (object !== undefined) await this.#declareFor(object, deadline);
     void this.sync();
-  }
-
-  async #syncWhileDue(): Promise<void> {
-    while (this.#isDue && !this.#isStopped) {
-      this.#isDue = false;
-      await this.#attempt('network objects', () => this.#syncOnce());
-    }
   }
 
   async #syncOnce(): Promise<void> {
@@ -174,7 +167,7 @@ export class EngineObjects {
     const started = (await users()).filter(({ NetworkSettings: settings }) =>
       settings?.Networks.some(({ NetworkID }) => NetworkID === object.id),
     );
-    if (this.#isStopped || (binding !== undefined && isInUse())) return;
+    if (this.#passes.isStopped || (binding !== undefined && isInUse())) return;
     const moved = new Map<string, object>();
     this.replacing = network;
     try {
@@ -212,7 +205,7 @@ export class EngineObjects {
       this.#engine,
     )) {
       // Containers wait for the next pass.
-      if (this.#awaited.size > 0 || this.#isStopped) return;
+      if (this.#awaited.size > 0 || this.#passes.isStopped) return;
       const name = create?.Name ?? remove ?? '';
       await this.#attempt(`object ${name}`, async () => {
         if (remove !== undefined) await api.removeNetwork(remove);
