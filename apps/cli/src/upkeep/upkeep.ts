@@ -28,8 +28,8 @@ const tasks: readonly ((setup: HostSetup) => Promise<void>)[] = [rejoinStore, ba
 
 const maxFaultLength = 1_000;
 
-export function savedList(): ManagerList {
-  const path = join(stateDir, upkeepFiles.list);
+export function savedList(folder = stateDir): ManagerList {
+  const path = join(folder, upkeepFiles.list);
   return existsSync(path) ? managerListSchema.parse(readJson(path)) : { managers: [], revision: 0 };
 }
 

@@ -36,12 +36,21 @@ export class ManagerFolder {
     rmSync(join(this.folder, upkeepFiles.wish), { force: true });
   }
 
+  /** Tells `skein join --manager` why the host does not become a manager. */
+  refuseWish(reason: string): void {
+    this.#write(upkeepFiles.refusal, reason);
+  }
+
   /** Saves the list, and lets systemd start `skein upkeep`. */
   handOver(list: ManagerList): void {
-    const path = join(this.folder, upkeepFiles.list);
-    writeFileSync(`${path}.new`, `${JSON.stringify(list)}\n`, { flush: true });
-    renameSync(`${path}.new`, path);
+    this.#write(upkeepFiles.list, JSON.stringify(list));
     writeFileSync(join(this.folder, upkeepFiles.trigger), '');
+  }
+
+  #write(name: string, line: string): void {
+    const path = join(this.folder, name);
+    writeFileSync(`${path}.new`, `${line}\n`, { flush: true });
+    renameSync(`${path}.new`, path);
   }
 
   /** A damaged file counts as missing: the registry and `skein upkeep` give both again. */

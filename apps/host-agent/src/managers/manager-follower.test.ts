@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { upkeepFiles, type ManagerEntry, type ManagerList } from '@skein/contracts';
+import { SkeinError, upkeepFiles, type ManagerEntry, type ManagerList } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
 import { knownServers, ManagerFolder } from './manager-folder';
 import { ManagerFollower } from './manager-follower';
@@ -20,15 +20,22 @@ let list: ManagerList;
 let reports: unknown[];
 let servers: readonly string[];
 let nowMs: number;
+/** The registry's answer to a wish for a promotion. */
+let wishError: SkeinError | undefined;
 
 beforeEach(() => {
   path = mkdtempSync(join(tmpdir(), 'skein-follower-'));
+  wishError = undefined;
   [reports, servers, nowMs] = [[], [], 0];
   list = { revision: 5, managers: [entry(1, 'active'), entry(2, 'joining')] };
   follower = new ManagerFollower({
     ...{ ...own, folder: new ManagerFolder(path), logger: silentLogger },
     messenger: {
-      request: (async (_, report) => reports.push(report) && list) as Messenger['request'],
+      request: (async (_, report) => {
+        reports.push(report);
+        if (wishError && 'wantsPromotion' in (report as object)) throw wishError;
+        return list;
+      }) as Messenger['request'],
       servers: { all: [url(1)], current: url(1) },
       useServers: async (given) => void (servers = given),
     },
@@ -93,4 +100,37 @@ describe('an agent', () => {
       { host: 'h2', known: 5, upkeep: { revision: 5, isDone: true } },
     ]);
   });
+});
+
+describe('a wish for a promotion', () => {
+  async function wish(): Promise<{ isKept: boolean; refusal?: string }> {
+    const [wishPath, refusalPath] = [join(path, upkeepFiles.wish), join(path, upkeepFiles.refusal)];
+    writeFileSync(wishPath, '');
+    await follower.answered(true);
+    const refusal = existsSync(refusalPath) ? readFileSync(refusalPath, 'utf8') : undefined;
+    return { isKept: existsSync(wishPath), refusal };
+  }
+
+  it('ends when it is granted', async () => {
+    expect(await wish()).toEqual({ isKept: false });
+  });
+
+  it("is refused with the registry's reason, and the agent still follows the list", async () => {
+    wishError = new SkeinError('limit_reached', 'Too many managers');
+    expect(await wish()).toEqual({ isKept: false, refusal: 'Too many managers\n' });
+    expect(servers).toEqual([url(1)]);
+  });
+
+  it('is refused if the list lacks the host', async () => {
+    list = { revision: 5, managers: [entry(1, 'active')] };
+    expect(await wish()).toEqual({ isKept: false, refusal: expect.stringContaining('join token') });
+  });
+
+  it.each(['unavailable', 'unknown_outcome', 'host_not_up'] as const)(
+    'stays after %s',
+    async (code) => {
+      wishError = new SkeinError(code, 'Not now');
+      expect(await wish()).toEqual({ isKept: true });
+    },
+  );
 });

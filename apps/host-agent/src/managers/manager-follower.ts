@@ -1,7 +1,13 @@
 // Follows the list of managers: uses their NATS servers, hands the list to `skein upkeep`, and reports its result to the registry.
 
 import type { Time } from '@skein/basics';
-import { followManagersContract, SkeinError, type ManagerList } from '@skein/contracts';
+import {
+  followManagersContract,
+  SkeinError,
+  type ErrorCode,
+  type ManagerList,
+  type RequestOf,
+} from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import type { UnsavedFiles } from '../unsaved-files';
 import { natsServerOf, type ManagerFolder, type OwnPlace } from './manager-folder';
@@ -16,6 +22,14 @@ export interface ManagerFollowerOptions extends OwnPlace {
 
 /** For starting an upkeep again that has failed, and for reading the results of those that the timer has started. */
 const againMs = 10_000;
+/** Errors of a promotion that need an operator. After others, the agent asks again. */
+const refusals: ReadonlySet<ErrorCode> = new Set([
+  'invalid_configuration',
+  'joining_disabled',
+  'limit_reached',
+]);
+/** In this case the registry answers with a list that lacks the host. */
+const noRight = 'its join token allows no promotion, or the right has expired or been used';
 
 export class ManagerFollower {
   readonly #options: ManagerFollowerOptions;
@@ -55,10 +69,10 @@ export class ManagerFollower {
       wantsPromotion ||
       JSON.stringify(report) !== this.#reported
     ) {
-      const wish = wantsPromotion ? { wantsPromotion } : {};
-      list = await messenger.request(followManagersContract, { ...report, ...wish });
+      list = wantsPromotion
+        ? await this.#askForPromotion(report)
+        : await messenger.request(followManagersContract, report);
       this.#reported = JSON.stringify(report);
-      if (wantsPromotion) folder.forgetWish();
     }
     if (list.revision === 0) return void (this.#list = undefined);
     const isChanged = list.revision !== this.#list?.revision;
@@ -70,6 +84,27 @@ export class ManagerFollower {
     if (!isDone) this.#options.unsaved.save('the list of managers', () => folder.handOver(given));
     if (isChanged) await this.#useServers(list);
     this.#list = list;
+  }
+
+  /** The wish stays until the cluster has granted or refused it. */
+  async #askForPromotion(report: RequestOf<typeof followManagersContract>): Promise<ManagerList> {
+    const { hostId, folder, messenger } = this.#options;
+    try {
+      const list = await messenger.request(followManagersContract, {
+        ...report,
+        wantsPromotion: true,
+      });
+      const state = list.managers.find(({ id }) => id === hostId)?.state;
+      if (state !== 'joining' && state !== 'active') folder.refuseWish(noRight);
+      folder.forgetWish();
+      return list;
+    } catch (thrown) {
+      const { code, message } = SkeinError.from(thrown);
+      if (!refusals.has(code)) throw thrown;
+      folder.refuseWish(message);
+      folder.forgetWish();
+      return messenger.request(followManagersContract, report);
+    }
   }
 
   /** Keeps the server that it is connected to unless that is leaving: after a restore, the list may be outdated. */

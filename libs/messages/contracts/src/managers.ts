@@ -43,6 +43,8 @@ export const upkeepFiles = {
   trigger: 'upkeep-wanted',
   /** From `skein join --manager`. */
   wish: 'promotion-wanted',
+  /** The agent's answer to the wish, if the cluster has refused it: the reason as text. */
+  refusal: 'promotion-refused',
 } as const;
 
 export const managerViewSchema = managerEntrySchema.omit({ publicKey: true }).extend({
