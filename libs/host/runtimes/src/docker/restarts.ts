@@ -1,6 +1,6 @@
 // Finds out whether the engine requests an address for a container that has had one. The request does not name the container. But the
 // engine locks a container while it starts it, and so answers the inspections of all stopped containers except that one. A wrong
-// answer gives a container the free address of another, as a local bridge does.
+// answer gives a container the free address of another, as a local bridge does. So this is a guess, and the docs promise only "usually".
 
 import { atMost, type Time } from '@skein/basics';
 import type { FormerAddresses, FormerEndpoint } from '../former-addresses';
