@@ -31,7 +31,9 @@ describe('completion', () => {
     );
     expect(script).toMatch(/^ {4}"network create"\) words=".*--subnet/m);
     expect(script).toMatch(/^ {4}"network ls"\) words=".*--watch/m);
-    expect(script).toMatch(/^ {4}"verify"\) words="all consensus system encryption gateway policy/m);
+    expect(script).toMatch(
+      /^ {4}"verify"\) words="all consensus system encryption gateway policy/m,
+    );
     expect(script).not.toContain('simulate-part');
   });
 
