@@ -1,4 +1,4 @@
-// The machine that Skein is installed on. Every change goes through this port, so that tests can use a folder and fail any step.
+// The machine that Skein is installed on. This library writes, removes and calls systemctl through this port, so that tests can use a folder.
 
 import { execFile } from 'node:child_process';
 import { rmSync } from 'node:fs';
