@@ -74,6 +74,11 @@ const zodImport = {
   message: 'Write `import * as z`, so that the bundles contain only the used parts of Zod.',
 };
 
+const spreadLiteral = {
+  selector: 'ObjectExpression > SpreadElement > ObjectExpression',
+  message: 'Write the properties themselves, without `...{ }` around them.',
+};
+
 const serveCall = {
   selector:
     'CallExpression[callee.property.name="serve"]:matches([arguments.0.name=/contract$/i], [callee.object.name="messenger"], [callee.object.property.name="messenger"])',
@@ -104,7 +109,7 @@ export default tseslint.config(
         { argsIgnorePattern: '^_', varsIgnorePattern: '^_' },
       ],
       '@typescript-eslint/consistent-type-imports': ['error', { fixStyle: 'inline-type-imports' }],
-      'no-restricted-syntax': ['error', zodImport],
+      'no-restricted-syntax': ['error', zodImport, spreadLiteral],
       '@nx/enforce-module-boundaries': [
         'error',
         {
@@ -146,7 +151,7 @@ export default tseslint.config(
   {
     files: ['{apps,libs,lab}/**/src/**/*.ts'],
     ignores: ['**/*.test.ts', 'libs/messages/messaging/**', '**/service-transport.ts'],
-    rules: { 'no-restricted-syntax': ['error', zodImport, serveCall] },
+    rules: { 'no-restricted-syntax': ['error', zodImport, spreadLiteral, serveCall] },
   },
   {
     // Tests may use the fixtures of other projects.

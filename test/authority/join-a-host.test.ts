@@ -234,7 +234,8 @@ describe('a machine with the token of `skein join`', () => {
   it("gets the managers' secrets only after its promotion, and only with its own key", async () => {
     const { admin, secrets } = managed;
     await agent('h8', {
-      ...{ SKEIN_VTEP: '127.0.0.8', SKEIN_GOSSIP_PORT: String(await freePort()) },
+      SKEIN_VTEP: '127.0.0.8',
+      SKEIN_GOSSIP_PORT: String(await freePort()),
       SKEIN_JOIN_TOKEN: await tokenFor('h8'),
     });
     await upWithin('h8');

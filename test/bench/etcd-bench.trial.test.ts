@@ -18,9 +18,13 @@ describeWherePossible(lacksEtcd, 'skein bench with etcd', () => {
       expect(code).toBe(0);
       expect((JSON.parse(stdout) as { rows: object[] }).rows).toContainEqual(
         expect.objectContaining({
-          ...{ figure: 'watches-100', measure: 'events' },
-          ...{ skein: spread, peer: spread, ratio: expect.any(Number) },
-          ...{ etcdApi: spread, etcdApiRatio: expect.any(Number) },
+          figure: 'watches-100',
+          measure: 'events',
+          skein: spread,
+          peer: spread,
+          ratio: expect.any(Number),
+          etcdApi: spread,
+          etcdApiRatio: expect.any(Number),
         }),
       );
     },

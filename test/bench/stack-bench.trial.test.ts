@@ -75,7 +75,11 @@ describe('skein bench', () => {
       const { code, stdout } = await skein('bench', 'scale', '--endpoints', '60,300', '--json');
       const { rows } = JSON.parse(stdout) as { rows: { endpoints: number; counts: object }[] };
       const counts = (count: number) => ({
-        ...{ store: count, registry: count, history: count, list: count, kernel: count },
+        store: count,
+        registry: count,
+        history: count,
+        list: count,
+        kernel: count,
       });
       expect(rows.map((row) => row.counts)).toEqual([counts(60), counts(300)]);
       expect(code).toBe(0);

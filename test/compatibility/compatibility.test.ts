@@ -62,8 +62,15 @@ describe('a program that uses REST', () => {
     const { status, body: endpoint } = await attach();
     expect(status).toBe(201);
     expect(endpoint).toMatchObject({
-      ...{ host: 'h1', name: 'a', network: 'rest', state: 'live', addresses: ['10.92.0.2/24'] },
-      ...{ aliases: [], labels: {}, behind: expect.any(Array), revision: expect.any(Number) },
+      host: 'h1',
+      name: 'a',
+      network: 'rest',
+      state: 'live',
+      addresses: ['10.92.0.2/24'],
+      aliases: [],
+      labels: {},
+      behind: expect.any(Array),
+      revision: expect.any(Number),
     });
     expect((await attach()).body.id).toBe(endpoint.id);
     const endpoints = [{ host: 'h2', name: 'b' }, { host: 'h3' }];

@@ -68,7 +68,9 @@ export class LargeCluster {
       agent.reachability = this.agents
         .filter((other) => other !== agent)
         .map(({ id }, at) => ({
-          ...{ host: id, network: agent.share.networks[0]?.id ?? 'none', rttMs: 0.2 },
+          host: id,
+          network: agent.share.networks[0]?.id ?? 'none',
+          rttMs: 0.2,
           state: index === 3 && at === 10 ? 'small' : index === 20 && at === 2 ? 'none' : 'ok',
         }));
     }

@@ -77,7 +77,9 @@ export function describeComposeProjects(stack: () => DockerStack): void {
         expect(faultsOf([await first.up('h1'), await first.up('h2')])).toEqual([]);
         expect(await unreached('h2', 'on-h1')).toEqual([]);
         expect((await networkOf('yard-default')).body).toMatchObject({
-          ...{ subnets: [{ cidr: '172.28.0.0/16' }], mtu: 1300, outbound: true },
+          subnets: [{ cidr: '172.28.0.0/16' }],
+          mtu: 1300,
+          outbound: true,
           labels: { team: 'shop' },
         });
         const other = project(current, 'yard', { driver_opts: { mtu: 1400 } });

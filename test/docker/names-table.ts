@@ -147,7 +147,9 @@ const table: readonly (readonly [title: string, step: () => Promise<Answers>])[]
       const some = ['docker', 'podman'] as const;
       await change(some, (runtime, name) => runtime.rename?.(`new-${name}`, `renamed-${name}`));
       return {
-        ...{ 'new-app-docker': [], 'new-app-docker.rear': [], 'new-app-podman': [] },
+        'new-app-docker': [],
+        'new-app-docker.rear': [],
+        'new-app-podman': [],
         'renamed-app-docker': await addressesOf('docker', 'renamed-app-docker', 'rear'),
         'renamed-app-podman': await addressesOf('podman', 'renamed-app-podman', 'rear'),
       };
@@ -221,7 +223,9 @@ async function prepare(path: string): Promise<void> {
   // With a port, Podman's container is also on its bridge, and reaches the host's name server.
   const askers = forEach(runtimeNames, (each) =>
     runtimes[each].start({
-      ...{ name: `asker-${each}`, network: 'front', secondNetwork: 'rear' },
+      name: `asker-${each}`,
+      network: 'front',
+      secondNetwork: 'rear',
       ...(each === 'podman' ? { port: 8080 } : {}),
     }),
   );

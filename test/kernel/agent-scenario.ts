@@ -240,7 +240,10 @@ function reaches(): boolean {
 async function refusedNetwork(registry: SimulatedRegistry, known: ShareEndpoint[]) {
   const tight = {
     ...network,
-    ...{ id: 'tight-id', name: 'tight', vni: 101, mtu: 1279 },
+    id: 'tight-id',
+    name: 'tight',
+    vni: 101,
+    mtu: 1279,
     subnets: [{ cidr: 'fd00:1::/64', gateway: 'fd00:1::1', reserved: {} }],
   };
   const refused = {

@@ -18,10 +18,16 @@ export interface Underlay {
 }
 
 export const underlay4: Underlay = {
-  ...{ header: 'ip', hosts: '192.0.2.', bridge: '172.17.0.', prefixLength: 24 },
+  header: 'ip',
+  hosts: '192.0.2.',
+  bridge: '172.17.0.',
+  prefixLength: 24,
 };
 export const underlay6: Underlay = {
-  ...{ header: 'ip6', hosts: '2001:db8::', bridge: 'fd00:17::', prefixLength: 64 },
+  header: 'ip6',
+  hosts: '2001:db8::',
+  bridge: 'fd00:17::',
+  prefixLength: 64,
 };
 
 interface Sender {

@@ -272,7 +272,12 @@ async function tracking(h1: HostProcess) {
   return {
     heard: { before: forgedBefore, then: forgedThen, 'without the filter': forgedWithout },
     'strangers counted': { before: second - first, then: third - second },
-    ...{ way, back, 'member counted': counted, at1, at2, passing },
+    way,
+    back,
+    'member counted': counted,
+    at1,
+    at2,
+    passing,
     'output without the filter': withoutFilter,
   };
 }

@@ -123,8 +123,13 @@ describeWherePossible(await lackingNamespaces(), 'networks with spoofed and fore
     const none = { tracked: false, untracked: false };
     const both = { input: untracked, output: untracked, forward: none };
     expect(observed['tracking']).toMatchObject({
-      ...{ way: true, back: true, 'member counted': true, at1: both, at2: both },
-      ...{ passing: tracked, 'output without the filter': tracked },
+      way: true,
+      back: true,
+      'member counted': true,
+      at1: both,
+      at2: both,
+      passing: tracked,
+      'output without the filter': tracked,
     });
   });
 

@@ -41,7 +41,10 @@ const subnets = [
   { cidr: 'fd00:1::/64', gateway: 'fd00:1::1' },
 ];
 const service: OverlayService = {
-  ...{ id: 'web/app', networkId: 'web', name: 'app', addresses: ['10.1.0.254', 'fd00:1::fe'] },
+  id: 'web/app',
+  networkId: 'web',
+  name: 'app',
+  addresses: ['10.1.0.254', 'fd00:1::fe'],
   ports: [{ protocol: 'tcp', port: 8080, targetPort: 80 }],
   backends: [
     {
@@ -73,10 +76,15 @@ const share: OverlayShare = {
   ],
   rules: ['app', 'outside=203.0.113.0/24'].map((from) => ({
     ...parseRule({ from, to: 'app', ports: ['80-96', 'icmp'] }),
-    ...{ id: `web/${from}`, networkId: 'web', name: from },
+    id: `web/${from}`,
+    networkId: 'web',
+    name: from,
   })),
   endpoints: ['h1', 'h1', 'h2', 'h3'].map((host, at) => ({
-    ...{ id: `web-${at}`, networkId: 'web', host, mac: `02:42:0a:01:00:0${at + 5}` },
+    id: `web-${at}`,
+    networkId: 'web',
+    host,
+    mac: `02:42:0a:01:00:0${at + 5}`,
     addresses: [`10.1.0.${at + 5}/24`, `fd00:1::${at + 5}/64`],
     selectors: ['service=app'],
     ...(host === 'h1' ? { sandbox: { netns: `/run/netns/c${at + 5}`, interface: 'eth0' } } : {}),

@@ -23,7 +23,8 @@ const forgeries: Readonly<Record<string, Forgery>> = {
   'in fragments, the first without a VNI': { to: '192.0.2.1', cut: 8 },
   // The kernel keeps 8 bytes of a first fragment of 15 bytes, so the VNI in that fragment is not the frame's.
   'in fragments, the first with another VNI': {
-    ...{ to: '192.0.2.1', cut: 8 },
+    to: '192.0.2.1',
+    cut: 8,
     first: { vni: 200, length: 15 },
   },
 };

@@ -54,7 +54,8 @@ async function program({ backend = 'a', only, ...options }: Setup, ...texts: str
   const programming = [...agents].flatMap(([id, agent]) => {
     const share = shareOf(id, options, [{ ...app, backends }]);
     const endpoints = share.endpoints.map((each): OverlayShare['endpoints'][number] => ({
-      ...{ ...each, selectors: selectorsOf(each.id) },
+      ...each,
+      selectors: selectorsOf(each.id),
       ...(options.hasFloatingAddresses &&
         ['b', 'c'].includes(each.id) && { allowedAddresses: [floating, '172.20.0.0/16'] }),
     }));
@@ -68,13 +69,18 @@ async function program({ backend = 'a', only, ...options }: Setup, ...texts: str
 
 const deny = { policy: 'deny' } as const;
 const routed: Setup = {
-  ...{ ...deny, services: 'vip', outbound: true, hostAccess: true },
+  ...deny,
+  services: 'vip',
+  outbound: true,
+  hostAccess: true,
   entryHosts: ['h1', 'h3'],
 };
 
 const waysTo = (ip4: string, ip6: string, port = 80) => ({
-  ...{ tcp4: tcp(ip4, port), tcp6: tcp(ip6, port) },
-  ...{ udp4: udp(ip4, port), udp6: udp(ip6, port) },
+  tcp4: tcp(ip4, port),
+  tcp6: tcp(ip6, port),
+  udp4: udp(ip4, port),
+  udp6: udp(ip6, port),
 });
 const at = (last: number, port = 80) => waysTo(`10.1.0.${last}`, `fd00:1::${last}`, port);
 const [toOne, toA, toB, toC] = [at(2), at(4), at(5), at(6)];
@@ -195,8 +201,12 @@ async function ending() {
   const setup = { ...routed, backend: 'b' } as const;
   await program(setup, ...rules, 'name=one name=c');
   const connections = {
-    ...{ local: [one, toA.tcp4], remote: [one, toB.tcp6], vip4: [one, tcp(vip4)] },
-    ...{ vip6: [two, tcp(vip6)], published: [lan, host(3).tcp4], entered: [lan, host(1).tcp6] },
+    local: [one, toA.tcp4],
+    remote: [one, toB.tcp6],
+    vip4: [one, tcp(vip4)],
+    vip6: [two, tcp(vip6)],
+    published: [lan, host(3).tcp4],
+    entered: [lan, host(1).tcp6],
     outbound: [one, host(4, 80).tcp4],
   } satisfies Record<string, [Talker, Target]>;
   await forEach(
@@ -314,8 +324,16 @@ function abilities() {
 }
 
 const steps = {
-  ...{ abilities, switching, pairs, translated, ending },
-  ...{ staleHost, groups, furtherAddresses, damaged, flows },
+  abilities,
+  switching,
+  pairs,
+  translated,
+  ending,
+  staleHost,
+  groups,
+  furtherAddresses,
+  damaged,
+  flows,
 };
 export type Observations = Observed<typeof steps>;
 await observe(steps);

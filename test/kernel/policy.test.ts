@@ -25,7 +25,8 @@ for (const { title, environment, lacking } of await toolReleases()) {
     it('are turned on, changed and turned off without disturbing allowed connections', () => {
       const { answers, heard, left } = observed.switching;
       expect(answers).toEqual({
-        ...{ local: ['a 10.1.0.2 80'], remote: ['b fd00:1::2 80'] },
+        local: ['a 10.1.0.2 80'],
+        remote: ['b fd00:1::2 80'],
         flow: ['b 10.1.0.2 80'],
       });
       expect(heard).toEqual({ pushed: 'pushed', high: 'pushed' });
@@ -51,14 +52,22 @@ for (const { title, environment, lacking } of await toolReleases()) {
       const both = times(2, refused);
       expect(observed.translated).toEqual({
         allowed: {
-          ...{ vip: ['a', 'a'], hairpin: 'a', published: ['a', 'a'], loopback: 'a' },
-          ...{ host: ['a', 'b'], outbound: 'lan' },
+          vip: ['a', 'a'],
+          hairpin: 'a',
+          published: ['a', 'a'],
+          loopback: 'a',
+          host: ['a', 'b'],
+          outbound: 'lan',
         },
         client: { 'b 192.0.2.4 80': 1 },
         hasImpostor: false,
         refused: {
-          ...{ vip: both, hairpin: refused, published: both, loopback: refused },
-          ...{ host: both, outbound: refused },
+          vip: both,
+          hairpin: refused,
+          published: both,
+          loopback: refused,
+          host: both,
+          outbound: refused,
         },
         notOutside: both,
       });

@@ -31,8 +31,10 @@ const ports: NonNullable<OverlayService['ports']> = [
 const published = (states: Parameters<typeof service>[0], more = ports) =>
   service(states, { addresses: [], ports: more });
 const waysTo = (host: number, port = 8080) => ({
-  ...{ tcp4: tcp(`192.0.2.${host}`, port), tcp6: tcp(`fd99::${host}`, port) },
-  ...{ udp4: udp(`192.0.2.${host}`, port), udp6: udp(`fd99::${host}`, port) },
+  tcp4: tcp(`192.0.2.${host}`, port),
+  tcp6: tcp(`fd99::${host}`, port),
+  udp4: udp(`192.0.2.${host}`, port),
+  udp6: udp(`fd99::${host}`, port),
 });
 const ask = (host: number, times = 1, peer = lan) =>
   forEach(waysTo(host), (to) => peer.run('ask', to, times));

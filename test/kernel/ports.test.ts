@@ -35,18 +35,26 @@ for (const { title, environment, lacking } of await toolReleases()) {
     it('take ranges, single addresses and fragments, and clients on the host and in containers', () => {
       expect(observed.forwarding.fragments).toEqual({ 'b 192.0.2.4 80': 1 });
       expect(observed.forwarding.single).toEqual({
-        ...{ range: 'b 192.0.2.4 81', pastRange: 'ECONNREFUSED' },
-        ...{ bound: 'b 192.0.2.4 81', otherAddress: 'ECONNREFUSED' },
-        ...{ host: 'b 192.0.2.1 80', host6: 'b fd99::1 80' },
-        ...{ loopback: fromUplink, loopback6: 'ECONNREFUSED', boundLoopback: fromUplink },
-        ...{ ownContainer: fromUplink, otherContainer: 'b 192.0.2.2 80' },
+        range: 'b 192.0.2.4 81',
+        pastRange: 'ECONNREFUSED',
+        bound: 'b 192.0.2.4 81',
+        otherAddress: 'ECONNREFUSED',
+        host: 'b 192.0.2.1 80',
+        host6: 'b fd99::1 80',
+        loopback: fromUplink,
+        loopback6: 'ECONNREFUSED',
+        boundLoopback: fromUplink,
+        ownContainer: fromUplink,
+        otherContainer: 'b 192.0.2.2 80',
       });
     });
 
     it('open neither 127.0.0.1 to the LAN, nor other ports of the backends to anybody', () => {
       const none = { timeout: 1 };
       expect(observed.closed).toEqual({
-        ...{ loopback: none, entryFromLan: none, entryFromHost: none },
+        loopback: none,
+        entryFromLan: none,
+        entryFromHost: none,
         received: [],
       });
     });

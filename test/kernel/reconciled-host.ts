@@ -22,9 +22,15 @@ export interface Outcome {
 
 const ignore = (): void => undefined;
 const noNames: Names = {
-  ...{ withdraw: ignore, prepare: ignore, announce: ignore, release: ignore },
-  ...{ withdrawEndpoints: ignore, announceEndpoints: ignore, changeServices: ignore },
-  ...{ open: async () => undefined, openAll: async () => undefined },
+  withdraw: ignore,
+  prepare: ignore,
+  announce: ignore,
+  release: ignore,
+  withdrawEndpoints: ignore,
+  announceEndpoints: ignore,
+  changeServices: ignore,
+  open: async () => undefined,
+  openAll: async () => undefined,
 };
 
 export class ReconciledHost {

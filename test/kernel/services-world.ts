@@ -31,9 +31,13 @@ const subnets = [
 ];
 /** Their addresses end with 2 to 6. */
 const endpoints = Object.entries(places).map(([id, host], at) => ({
-  ...{ id, networkId: 'web', host, mac: `02:42:0a:01:00:0${at + 2}` },
+  id,
+  networkId: 'web',
+  host,
+  mac: `02:42:0a:01:00:0${at + 2}`,
   addresses: [`10.1.0.${at + 2}/16`, `fd00:1::${at + 2}/64`],
-  ...{ sandbox: { netns: `/run/netns/${id}` }, defaultRoutes: ['ipv4', 'ipv6'] as const },
+  sandbox: { netns: `/run/netns/${id}` },
+  defaultRoutes: ['ipv4', 'ipv6'] as const,
 }));
 
 export const [vip4, vip6] = ['10.1.0.254', 'fd00:1::fe'];
@@ -57,9 +61,13 @@ export function service(states: Backends, more: Partial<OverlayService> = {}): O
 export const agents = new Map(hosts.map(({ id, vtep }) => [id, new HostProcess(id, vtep)]));
 export const agentOf = (id: string): HostProcess => agents.get(id) as HostProcess;
 export const peers = {
-  ...{ one: new Talker('one'), two: new Talker('two'), lan: new Talker('lan') },
-  ...{ a: new Talker('a', [80, 81]), b: new Talker('b', [80, 81]) },
-  ...{ c: new Talker('c', [80, 81]), h1: new Talker('h1') },
+  one: new Talker('one'),
+  two: new Talker('two'),
+  lan: new Talker('lan'),
+  a: new Talker('a', [80, 81]),
+  b: new Talker('b', [80, 81]),
+  c: new Talker('c', [80, 81]),
+  h1: new Talker('h1'),
 };
 
 export type Options = Partial<OverlayShare['networks'][number]>;

@@ -10,8 +10,10 @@ const noModule = existsSync('/proc/sys/net/bridge') ? null : 'br_netfilter is no
 const [client4, client6] = ['10.1.0.2', 'fd00:1::2'];
 const from = (...backends: string[]) => answers(backends, client4, client6);
 const one = (backend: string) => ({
-  ...{ tcp4: `${backend} ${client4} 80`, tcp6: `${backend} ${client6} 80` },
-  ...{ udp4: `${backend} ${client4} 80`, udp6: `${backend} ${client6} 80` },
+  tcp4: `${backend} ${client4} 80`,
+  tcp6: `${backend} ${client6} 80`,
+  udp4: `${backend} ${client4} 80`,
+  udp6: `${backend} ${client6} 80`,
 });
 const resets = { tcp4: 'ECONNRESET', tcp6: 'ECONNRESET', half: 'ECONNRESET' };
 
@@ -101,8 +103,10 @@ for (const { title, environment, lacking } of await toolReleases()) {
 
     it('move a flow that drift has sent to a wrong backend', () => {
       expect(observed.strayFlow).toEqual({
-        ...{ before: one('c').udp4, after: one('b').udp4 },
-        ...{ repairs: ['balancer 2'], left: [] },
+        before: one('c').udp4,
+        after: one('b').udp4,
+        repairs: ['balancer 2'],
+        left: [],
       });
     });
   });

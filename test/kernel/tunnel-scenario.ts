@@ -253,8 +253,19 @@ async function unused() {
 }
 
 const steps = {
-  ...{ turnOn, traffic, rotation: () => rotate('h2'), relayed, restart, damages },
-  ...{ clearSender, withoutKey, stranger, turnOff, mixed, largerMtu, unused },
+  turnOn,
+  traffic,
+  rotation: () => rotate('h2'),
+  relayed,
+  restart,
+  damages,
+  clearSender,
+  withoutKey,
+  stranger,
+  turnOff,
+  mixed,
+  largerMtu,
+  unused,
 };
 export type Observations = Observed<typeof steps>;
 await observe(steps);

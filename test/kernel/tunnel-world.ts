@@ -41,7 +41,8 @@ function peerOf(self: Host, host: Host): PlannedPeer {
   return {
     host,
     keys: world.keys[host].map(({ publicKey, slot, port }) => ({
-      ...{ publicKey, slot },
+      publicKey,
+      slot,
       endpoint: `${vtepOf(host)}:${port}`,
     })),
     keepaliveSeconds: 25,

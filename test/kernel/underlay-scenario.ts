@@ -16,7 +16,10 @@ const kernel = new NetlinkKernel({ netnsDir: '/run/netns', netnsPrefix: 'sk-' })
 async function start(vtep: string, mayTune: boolean) {
   const settings = { self: 'h1', vtep, vxlanPort: 4_789, netnsPrefix: 'sk-' };
   const underlay = new Underlay({
-    ...{ vtep, mayTune, mtu: undefined, logger: silentLogger },
+    vtep,
+    mayTune,
+    mtu: undefined,
+    logger: silentLogger,
     tryKernel: () => tryKernel(kernel, settings, silentLogger),
     measuredMtu: () => null,
     onChange: () => undefined,

@@ -55,7 +55,10 @@ const subnets = [
 
 function endpoint(id: string, number: number, networkId: string, host: string): OverlayEndpoint {
   return {
-    ...{ id, networkId, host, mac: `02:42:0a:01:00:0${number}` },
+    id,
+    networkId,
+    host,
+    mac: `02:42:0a:01:00:0${number}`,
     addresses: [`10.1.0.${number}/24`, `fd00:1::${number}/64`],
     sandbox: { netns: `/run/netns/${id}` },
   };

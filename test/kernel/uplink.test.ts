@@ -32,9 +32,13 @@ for (const { title, environment, lacking } of await toolReleases()) {
 
     it("takes containers outside under their host's address, also those with the same address and port", () => {
       expect(seen['outbound']).toEqual({
-        ...{ tcp4: 'net 192.0.2.1 200000', tcp6: 'net 2001:db8::1 200000' },
-        ...{ udp4: 'net 192.0.2.2 5000', udp6: 'net 2001:db8::2 5000' },
-        ...{ web: 'net 192.0.2.1 30', twin: 'net 192.0.2.1 40', overlay: 'b 10.1.0.5 1' },
+        tcp4: 'net 192.0.2.1 200000',
+        tcp6: 'net 2001:db8::1 200000',
+        udp4: 'net 192.0.2.2 5000',
+        udp6: 'net 2001:db8::2 5000',
+        web: 'net 192.0.2.1 30',
+        twin: 'net 192.0.2.1 40',
+        overlay: 'b 10.1.0.5 1',
       });
     });
 
@@ -75,10 +79,14 @@ for (const { title, environment, lacking } of await toolReleases()) {
       'gives %s to containers on all hosts',
       (name) => {
         expect(seen[name]).toEqual({
-          ...{ local4: `a ${h1} 200000`, local6: `a ${h1Ipv6} 200000` },
-          ...{ remote4: `b ${h1} 200000`, remote6: `b ${h1Ipv6} 200000` },
-          ...{ fragments4: `b ${h1} 5000`, fragments6: `b ${h1Ipv6} 5000` },
-          ...{ 'other route4': 'c 10.1.0.1 1', 'other route6': 'c fd00:1::1 1' },
+          local4: `a ${h1} 200000`,
+          local6: `a ${h1Ipv6} 200000`,
+          remote4: `b ${h1} 200000`,
+          remote6: `b ${h1Ipv6} 200000`,
+          fragments4: `b ${h1} 5000`,
+          fragments6: `b ${h1Ipv6} 5000`,
+          'other route4': 'c 10.1.0.1 1',
+          'other route6': 'c fd00:1::1 1',
           'other route, same host': 'c 10.1.0.1 1',
           'bound elsewhere': `b ${h1} 1`,
           'from the second host': `a ${h2} 1`,
@@ -93,8 +101,10 @@ for (const { title, environment, lacking } of await toolReleases()) {
 
     it("shows a container on another host the client's address", () => {
       expect(seen['entry']).toEqual({
-        ...{ ipv4: 'b 198.51.100.1 200000', ipv6: 'b 2001:db8:ff::1 200000' },
-        ...{ loopback: `b ${h1} 200000`, 'same network': `b ${h1} 200000` },
+        ipv4: 'b 198.51.100.1 200000',
+        ipv6: 'b 2001:db8:ff::1 200000',
+        loopback: `b ${h1} 200000`,
+        'same network': `b ${h1} 200000`,
       });
     });
 

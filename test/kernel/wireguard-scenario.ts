@@ -130,7 +130,9 @@ async function start() {
     sandboxes: new Map(),
   });
   return {
-    ...{ changes, reaches, drift: await a.check() },
+    changes,
+    reaches,
+    drift: await a.check(),
     peers: await b.kernel.peers(b.netns),
     nowMs: Date.now(),
     hasKey: a.wg('show', 'public-key') === a.key,
@@ -163,8 +165,10 @@ async function roaming() {
 async function many() {
   const prefix = (net: number, at: number): string => `${net}.0.${at >> 8}.${at & 255}/32`;
   const peers = Array.from({ length: 2_000 }, (_, at) => ({
-    ...{ ...toB, publicKey: randomBytes(32).toString('base64') },
-    ...{ allowed: [prefix(241, at)], endpoint: `127.0.0.1:${1_000 + at}` },
+    ...toB,
+    publicKey: randomBytes(32).toString('base64'),
+    allowed: [prefix(241, at)],
+    endpoint: `127.0.0.1:${1_000 + at}`,
   }));
   const carried = Array.from({ length: 4_000 }, (_, at) => prefix(244, at));
   const relay = (more: string[]) => ({ ...toB, allowed: [...more, 'fd00::/64', ...toB.allowed] });
@@ -178,12 +182,10 @@ async function many() {
     await a.want([...a.device(), relay(carried.slice(gone % 50)), ...peers]);
   }
   return {
-    ...{
-      faults,
-      drift,
-      peers: shown.split('\n').length,
-      addresses: shown.match(/\/\d+(?=\s|$)/g)?.length,
-    },
+    faults,
+    drift,
+    peers: shown.split('\n').length,
+    addresses: shown.match(/\/\d+(?=\s|$)/g)?.length,
     loss: /(\S+) packet loss/.exec((await pings).stdout)?.[1],
     driftAfter: await a.check(),
     left: (await a.want(ofA), a.wg('show', 'allowed-ips').replace(b.key, 'b')),

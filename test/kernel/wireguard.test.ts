@@ -20,7 +20,10 @@ describeWherePossible(lacking, 'a WireGuard device', () => {
   it('carries packets, is found as wanted, and leaves the host’s links alone', () => {
     expect(observed['start']).toMatchObject({
       changes: [['put namespace'], ['put namespace']],
-      ...{ reaches: true, drift: [], hasKey: true, showsSecret: false },
+      reaches: true,
+      drift: [],
+      hasKey: true,
+      showsSecret: false,
       hostLinks: ['lo:', 'wg0:'],
     });
   });
@@ -41,15 +44,22 @@ describeWherePossible(lacking, 'a WireGuard device', () => {
 
   it('keeps the endpoint to which a peer has roamed, until another one is wanted', () => {
     expect(observed['roaming']).toEqual({
-      ...{ written: '127.0.0.9:9', roamed: '127.0.0.1:51831' },
-      ...{ changed: '[::1]:51831', reaches: true },
+      written: '127.0.0.9:9',
+      roamed: '127.0.0.1:51831',
+      changed: '[::1]:51831',
+      reaches: true,
     });
   });
 
   it('takes 2,000 peers and one with 4,000 addresses, which change without losing a packet', () => {
     expect(observed['many']).toEqual({
-      ...{ faults: [], drift: [], peers: 2_001, addresses: 6_002 },
-      ...{ loss: '0%', driftAfter: [], left: 'b\t240.0.0.2/32' },
+      faults: [],
+      drift: [],
+      peers: 2_001,
+      addresses: 6_002,
+      loss: '0%',
+      driftAfter: [],
+      left: 'b\t240.0.0.2/32',
     });
   });
 
@@ -82,7 +92,8 @@ describeWherePossible(lacking, 'a WireGuard device', () => {
     expect(observed['end']).toEqual({
       withoutDevice: programsFor(3),
       changes: [['remove namespace'], ['remove namespace']],
-      ...{ programs: [], left: '' },
+      programs: [],
+      left: '',
     });
   });
 });

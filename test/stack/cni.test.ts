@@ -43,7 +43,8 @@ async function addresses(): Promise<string[]> {
 it('connects containers of two hosts, and frees their addresses', async () => {
   const a = await cni('ADD', 'cni-a');
   expect(a).toMatchObject({
-    ...{ code: 0, cniVersion: '1.1.0' },
+    code: 0,
+    cniVersion: '1.1.0',
     interfaces: [{ name: 'eth0', sandbox: netns.get('cni-a') }],
     ips: [{ interface: 0 }],
   });
@@ -123,14 +124,16 @@ describeWherePossible(cnitool.lacking, 'cnitool', () => {
 
 it('says why a container cannot be connected, and leaves nothing behind', async () => {
   expect(await cni('ADD', 'cni-a', { config: { network: 'none' } })).toMatchObject({
-    ...{ code: 100, details: 'network_not_found' },
+    code: 100,
+    details: 'network_not_found',
   });
   const gone = await cni('ADD', 'cni-a', { env: { CNI_NETNS: '/run/netns/none' } });
   expect(gone).toMatchObject({ code: 100, details: 'sandbox_not_found' });
   expect(await addresses()).toEqual([]);
   expect(await cni('STATUS', '')).toEqual({ code: 0 });
   expect(await cni('STATUS', '', { config: { network: 'none' } })).toMatchObject({
-    ...{ code: 50, details: 'network_not_found' },
+    code: 50,
+    details: 'network_not_found',
   });
   const noAgent = { SKEIN_CNI_DIR: join(stack.cluster.record.dataDir, 'none') };
   expect(await cni('STATUS', '', { env: noAgent })).toMatchObject({ code: 50 });
@@ -147,7 +150,8 @@ it('changes no interface of another program, and checks what the namespace reall
   const show = 'ip address; ip route';
   const before = await inOther(show);
   expect(await cni('ADD', 'cni-other')).toMatchObject({
-    ...{ code: 100, msg: expect.stringContaining('already has an interface eth0') },
+    code: 100,
+    msg: expect.stringContaining('already has an interface eth0'),
   });
   expect(await inOther(show)).toBe(before);
   expect(await addresses()).toEqual([]);

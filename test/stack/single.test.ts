@@ -27,8 +27,11 @@ afterAll(async () => {
 }, 30_000);
 
 const environment = () => ({
-  ...{ PATH: process.env['PATH'], SKEIN_HOME: home, FORCE_COLOR: '1' },
-  ...{ SKEIN_URL: stack.cluster.url, SKEIN_TOKEN: stack.cluster.token },
+  PATH: process.env['PATH'],
+  SKEIN_HOME: home,
+  FORCE_COLOR: '1',
+  SKEIN_URL: stack.cluster.url,
+  SKEIN_TOKEN: stack.cluster.token,
 });
 
 /** Runs `skein` in a shell, and returns its output. */
@@ -159,7 +162,10 @@ describe('a temporary cluster', () => {
     const calling = new AbortController();
     const name = `${demoPrefix}called-off-${process.pid}`;
     const starting = Stack.start({
-      ...{ name, hosts: 1, managers: 1, single: true },
+      name,
+      hosts: 1,
+      managers: 1,
+      single: true,
       progress: () => calling.abort(new Error('not wanted any more')),
       signal: calling.signal,
     });

@@ -85,7 +85,10 @@ describe.each(recordedFiles(data))('the data of %s', (file) => {
       return [name, (await build.rest('GET', '/v1/networks', undefined, headers)).status];
     });
     expect(Object.fromEntries(await Promise.all(statuses))).toEqual({
-      ...{ viewer: 200, operator: 200, admin: 200, revoked: 401 },
+      viewer: 200,
+      operator: 200,
+      admin: 200,
+      revoked: 401,
     });
   });
 });

@@ -189,8 +189,15 @@ const clientPrograms = {
 };
 
 const known = {
-  ...{ ...programs, ...peerPrograms, ...enginePrograms, ...newerPrograms },
-  ...{ ...oldPrograms, ...nodePrograms, ...packagedPrograms, ...storePrograms, ...clientPrograms },
+  ...programs,
+  ...peerPrograms,
+  ...enginePrograms,
+  ...newerPrograms,
+  ...oldPrograms,
+  ...nodePrograms,
+  ...packagedPrograms,
+  ...storePrograms,
+  ...clientPrograms,
 };
 
 /** Path of the program, on PATH or unpacked; null if it is neither. */

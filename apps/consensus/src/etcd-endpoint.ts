@@ -84,8 +84,16 @@ export class EtcdEndpoint {
     const { revision, appliedIndex, bytes, quotaBytes } = replica.store.status;
     const isLearner = configuration.learners.includes(replicaId);
     return {
-      ...{ clusterId, replicaId, leaderId, term, revision },
-      ...{ lastIndex, appliedIndex, bytes, quotaBytes, isLearner },
+      clusterId,
+      replicaId,
+      leaderId,
+      term,
+      revision,
+      lastIndex,
+      appliedIndex,
+      bytes,
+      quotaBytes,
+      isLearner,
     };
   }
 

@@ -111,7 +111,9 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       logger,
     });
     this.#ledger = new EndpointLedger({
-      ...{ hostId, isOfRuntime, hasSandbox: isNamespace },
+      hostId,
+      isOfRuntime,
+      hasSandbox: isNamespace,
       storage:
         identityDir === undefined
           ? undefined
@@ -134,11 +136,20 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       logger,
     });
     this.flows = new FlowCollector({
-      ...{ hostId, netnsPrefix, kernel: this.#kernel, time: systemTime, logger },
+      hostId,
+      netnsPrefix,
+      kernel: this.#kernel,
+      time: systemTime,
+      logger,
       share: () => this.#programmer.share,
     });
     this.tunnel = new Tunnel({
-      ...{ hostId, netnsPrefix, messenger, kernel: this.#kernel, time: systemTime, logger },
+      hostId,
+      netnsPrefix,
+      messenger,
+      kernel: this.#kernel,
+      time: systemTime,
+      logger,
       port: config.tunnelPort,
       mtu: () => tunnelMtuOf({ vtep, underlayMtu: this.#underlay.mtu }),
       storage: tunnelStart.folder,
@@ -148,7 +159,10 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       onHandshakes: () => void this.#sites.follow(),
     });
     this.#sites = new Sites({
-      ...{ tunnel: this.tunnel, gossipPort: config.gossipPort, time: systemTime, logger },
+      tunnel: this.tunnel,
+      gossipPort: config.gossipPort,
+      time: systemTime,
+      logger,
       netns: this.#kernel.pathOf(tunnelNetns(netnsPrefix)),
       onReached: (addresses) => this.#gossip.rejoin(addresses),
     });

@@ -139,7 +139,10 @@ it('goes on when its files cannot be written, says so, and saves them later', ()
 
 it('keeps the addresses of services through a restart of the agent, and writes nothing for backends', () => {
   const service = (name: string, ...addresses: string[]) => ({
-    ...{ id: `n1/${name}`, networkId: 'n1', name, addresses },
+    id: `n1/${name}`,
+    networkId: 'n1',
+    name,
+    addresses,
   });
   const services = [service('api', '10.1.0.9'), service('gone', '10.1.0.8'), service('ports')];
   const openServices = () =>

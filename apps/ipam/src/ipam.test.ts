@@ -190,7 +190,9 @@ describe('networks', () => {
     const { catalog } = replica('a');
     await catalog.create(spec('web'), contextOf());
     const others = Array.from({ length: limits.networks - 1 }, (_, at) => ({
-      ...{ type: 'put' as const, key: keys.network(`n${at}`), value: '{}' },
+      type: 'put' as const,
+      key: keys.network(`n${at}`),
+      value: '{}',
     }));
     await store.txn({ success: others });
     const refusal = { code: 'limit_reached', field: 'name', facts: { limit: limits.networks } };

@@ -112,7 +112,15 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
     const consensus = config.store === undefined ? messenger : undefined;
     const managers = new Managers({ store, view, consensus, fence, time, logger });
     const parts: DomainParts = {
-      ...{ config, store, logger, messenger, time, ids, view, managers, ...activation },
+      config,
+      store,
+      logger,
+      messenger,
+      time,
+      ids,
+      view,
+      managers,
+      ...activation,
       send: networkCommands(messenger, time),
       program: fenced(agentPrograms(messenger, time), fence),
       admit: (host, context) => joinService.admit(host, context),

@@ -49,7 +49,9 @@ export class ReplicaState {
     this.#dataDir = options.dataDir;
     this.trimmer = new HistoryTrimmer({
       ...options.historyLimits,
-      ...{ store: this.history, time, logger },
+      store: this.history,
+      time,
+      logger,
       clusterMaxAgeMs: async () => (await messenger.request(settingsContract, {})).historyMs,
     });
     this.#follower = new StoreFollower({ store, time, logger }, this.#following());

@@ -77,7 +77,8 @@ export class Client {
     }
     const hit = ended.filter(({ outcome, tookMs }) => outcome !== 'ok' || tookMs >= lateMs);
     return {
-      ...{ sent: requests.length, failed },
+      sent: requests.length,
+      failed,
       outageMs: (hit.at(-1)?.sentAt ?? 0) - (hit[0]?.sentAt ?? 0),
       slowestMs: ended.reduce((most, { tookMs }) => Math.max(most, tookMs), 0),
     };

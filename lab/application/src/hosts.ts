@@ -48,7 +48,8 @@ export class Hosts {
     this.#env = { ...process.env, world: join(home, '.skein', name), groups: join(cgroups, name) };
     // The world's first process ends when its input is closed, also if this process is killed.
     const world = spawn(this.#script, ['in_world', 'bash', '-c', 'echo ready; cat; exit'], {
-      ...{ env: this.#env, detached: true },
+      env: this.#env,
+      detached: true,
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     this.#world = world;

@@ -103,8 +103,16 @@ export async function runApplication(options: ApplicationOptions): Promise<Appli
     });
     const reports: StepReport[] = [
       {
-        ...{ name: 'install', title: 'install', passed: problems.length === 0, seen, problems },
-        ...{ seconds: secondsSince(startedAt), sent: 0, failed: {}, outageMs: 0, slowestMs: 0 },
+        name: 'install',
+        title: 'install',
+        passed: problems.length === 0,
+        seen,
+        problems,
+        seconds: secondsSince(startedAt),
+        sent: 0,
+        failed: {},
+        outageMs: 0,
+        slowestMs: 0,
       },
     ];
     for (const line of problems) detail(line);

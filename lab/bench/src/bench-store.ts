@@ -147,7 +147,10 @@ export class StoreBench {
   private skein(etcdApi: boolean): SkeinPeer {
     const { home, dataDir, natsServer, profileDir } = this.settings;
     return new SkeinPeer({
-      ...{ home, natsServer, profileDir, etcdApi },
+      home,
+      natsServer,
+      profileDir,
+      etcdApi,
       dataDir: join(dataDir, 'skein'),
     });
   }

@@ -3,17 +3,36 @@ import type { AllReport, GoalRow } from '@skein/bench';
 import { withTable } from './bench-all';
 
 const row: GoalRow = {
-  ...{ group: 'store', figure: 'puts-1', measure: 'p50', title: 'put', unit: 'ms' },
+  group: 'store',
+  figure: 'puts-1',
+  measure: 'p50',
+  title: 'put',
+  unit: 'ms',
   skein: { median: 1, least: 1, most: 3 },
   peer: { median: 2, least: 1, most: 3 },
-  ...{ peerName: 'etcd', ratio: 0.5, ratioError: null, goal: '≤ 1×', met: true, notMeasured: null },
+  peerName: 'etcd',
+  ratio: 0.5,
+  ratioError: null,
+  goal: '≤ 1×',
+  met: true,
+  notMeasured: null,
 };
 const report: AllReport = {
-  ...{ what: 'all', engine: null, quick: false, seconds: 1, processes: [] },
+  what: 'all',
+  engine: null,
+  quick: false,
+  seconds: 1,
+  processes: [],
   build: { version: '1.0.0', commit: 'abc1234', modified: false },
   machine: {
-    ...{ processors: 2, processor: 'EPYC', memoryMib: 1_024, kernel: '6.1', flushUs: 100 },
-    ...{ node: '20.20.0', natsServer: '2.9.10', etcd: null },
+    processors: 2,
+    processor: 'EPYC',
+    memoryMib: 1_024,
+    kernel: '6.1',
+    flushUs: 100,
+    node: '20.20.0',
+    natsServer: '2.9.10',
+    etcd: null,
   },
   rows: [row, { ...row, peer: null, ratio: null, met: null, notMeasured: 'not\nfound' }],
 };

@@ -86,16 +86,40 @@ function recordsOf(at: number, networkSize: number, random: Random) {
   const vtep = `198.18.${octets.join('.')}`;
   const tunnel = { port, keys: [{ publicKey: keyOf(random), slot: 0, since: 0 }] };
   const network = storedNetwork({
-    ...{ id: networkId, name: networkId, vni: number + 1, labels: {}, created, encrypted: true },
-    ...{ attachable: true, internal: false, multicast: false, onHostLoss: 'keep' as const },
+    id: networkId,
+    name: networkId,
+    vni: number + 1,
+    labels: {},
+    created,
+    encrypted: true,
+    attachable: true,
+    internal: false,
+    multicast: false,
+    onHostLoss: 'keep' as const,
     subnets: [{ cidr: '10.0.0.0/16', gateway: '10.0.0.1', reserved: {} }],
   });
   const host = {
-    ...{ id, name: id, vtep, gossip: '', underlayMtu: 1_500, bootId: 'b', epoch: 1, labels: {} },
-    ...{ state: 'up', since: 0, features: ['encryption'], ...(id !== subject && { tunnel }) },
+    id,
+    name: id,
+    vtep,
+    gossip: '',
+    underlayMtu: 1_500,
+    bootId: 'b',
+    epoch: 1,
+    labels: {},
+    state: 'up',
+    since: 0,
+    features: ['encryption'],
+    ...(id !== subject && { tunnel }),
   };
   const endpoint = {
-    ...{ id, networkId, host: id, name: id, aliases: [], labels: {}, created },
+    id,
+    networkId,
+    host: id,
+    name: id,
+    aliases: [],
+    labels: {},
+    created,
     addresses: [`10.0.${octets.join('.')}/16`],
     mac: `02:42:0a:00:${octets.map((each) => each.toString(16).padStart(2, '0')).join(':')}`,
   };

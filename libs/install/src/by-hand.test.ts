@@ -35,8 +35,12 @@ describe('a manager that was set up by hand', () => {
   it('is described by its settings', () => {
     add('agent.env', 'SKEIN_GOSSIP_PORT=7948');
     expect(setupByHand(managersByHand(root), root)?.host).toMatchObject({
-      ...{ hostId: 'h2', address: '2001:db8::2', role: 'manager', managers },
-      ...{ voters: ['h1', 'h2'], ports: { gossip: 7_948 } },
+      hostId: 'h2',
+      address: '2001:db8::2',
+      role: 'manager',
+      managers,
+      voters: ['h1', 'h2'],
+      ports: { gossip: 7_948 },
     });
   });
 

@@ -49,7 +49,10 @@ export function setupByHand(list: readonly Manager[], root = '/'): HostSetup | u
   if (isManager) demandUsualManager(root, { id: hostId, address }, list);
   const ca = readText(pathOf(root, 'ca.pem'));
   const host: HostDescription = {
-    ...{ format: 1, hostId, address, role: isManager ? 'manager' : 'worker' },
+    format: 1,
+    hostId,
+    address,
+    role: isManager ? 'manager' : 'worker',
     clusterId: clusterIdOf(ca),
     managers: list.map((each) => ({ id: each.id, address: each.address })),
     ports: {

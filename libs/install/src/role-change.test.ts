@@ -8,8 +8,13 @@ const entry = (text: string): ManagerEntry => {
   return { id, address: `192.0.2.${id.slice(1)}`, state: state as ManagerEntry['state'] };
 };
 const worker: HostDescription = {
-  ...{ format: 1, hostId: 'h1', address: '192.0.2.1', role: 'worker', clusterId: 'c' },
-  ...{ managers: [{ id: 'h1', address: '192.0.2.1' }], ports: defaultPorts },
+  format: 1,
+  hostId: 'h1',
+  address: '192.0.2.1',
+  role: 'worker',
+  clusterId: 'c',
+  managers: [{ id: 'h1', address: '192.0.2.1' }],
+  ports: defaultPorts,
 };
 const first: HostDescription = { ...worker, role: 'manager', voters: ['h1'] };
 

@@ -34,8 +34,16 @@ function runs(name: string): void {
 /** If nothing else prevents the start, it fails because programs are missing. */
 const start = (name: string, path = '') =>
   LocalCluster.start({
-    ...{ home, name, path, hosts: 1, managers: 1, httpPort: 0, natsPort: 0 },
-    ...{ attached: false, ephemeral: false, restart: false },
+    home,
+    name,
+    path,
+    hosts: 1,
+    managers: 1,
+    httpPort: 0,
+    natsPort: 0,
+    attached: false,
+    ephemeral: false,
+    restart: false,
     progress: () => undefined,
   });
 

@@ -138,7 +138,12 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const allowances = new Allowances({ view, attachments, send, time, restore });
   const enrolments = new Enrolments({ view });
   const declaredNetworks = new DeclaredNetworks({
-    ...{ view, store, messenger, fence, time, logger },
+    view,
+    store,
+    messenger,
+    fence,
+    time,
+    logger,
     demandDeclares: parts.demandDeclares,
   });
   const ownEndpoints = new OwnEndpoints({
@@ -214,8 +219,16 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     portLabels,
     policies,
     clusterTests: new ClusterTests({
-      ...{ view, messenger, attachments, policies, ports },
-      ...{ send, isActive, ids, time, logger },
+      view,
+      messenger,
+      attachments,
+      policies,
+      ports,
+      send,
+      isActive,
+      ids,
+      time,
+      logger,
     }),
     serviceUpkeep: new ServiceUpkeep({ view, send, keepMs, time, logger }),
     explainer: new Explainer({ store, view, feeds, services, messenger }),

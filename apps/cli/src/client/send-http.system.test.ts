@@ -32,7 +32,10 @@ it('sends the body, and reads an answer whose characters are divided between two
   });
   const sent = { name: 'café' };
   expect(await api.post('/v1/networks', sent)).toEqual({
-    ...{ method: 'POST', url: '/v1/networks', sent, by: 'Bearer t' },
+    method: 'POST',
+    url: '/v1/networks',
+    sent,
+    by: 'Bearer t',
   });
 });
 

@@ -52,8 +52,17 @@ afterEach(() => {
 async function installed(more: Partial<InstallOptions> = {}) {
   output = '';
   await install({
-    ...{ json: true, dryRun: false, root, home, start: true, docker: true, replace: false },
-    ...{ hostId: 'h4', vtep: '192.0.2.4', nats: 'nats://n1:4222,nats://n2:4222', token },
+    json: true,
+    dryRun: false,
+    root,
+    home,
+    start: true,
+    docker: true,
+    replace: false,
+    hostId: 'h4',
+    vtep: '192.0.2.4',
+    nats: 'nats://n1:4222,nats://n2:4222',
+    token,
     creds: join(folder, 'join.creds'),
     ca: join(folder, 'ca.pem'),
     settings: join(folder, 'agent.env'),

@@ -193,7 +193,10 @@ function filesOf(options: InstallOptions): InstalledFile[] {
     throw invalidField('gossip-port', 'expected a port from 1 to 65535');
   }
   const choices = {
-    ...{ hostId, vtep, gossipPort, labels },
+    hostId,
+    vtep,
+    gossipPort,
+    labels,
     natsUrls: nats,
     hasAuthority: ca !== undefined,
     hasDocker: docker,

@@ -28,8 +28,14 @@ it('shows only the hosts with a problem in a large cluster', () => {
     checks: { clear: at === 6 ? 'failed' : 'passed' },
   }));
   const report: TestReport = {
-    ...{ id: 'abcd1234', state: 'done', steps: { done: 2, total: 2 }, ok: false, hosts },
-    ...{ elapsedMs: 12_340, pairs: { tested: 1_000, total: 19_900 }, leftovers: [] },
+    id: 'abcd1234',
+    state: 'done',
+    steps: { done: 2, total: 2 },
+    ok: false,
+    hosts,
+    elapsedMs: 12_340,
+    pairs: { tested: 1_000, total: 19_900 },
+    leftovers: [],
     findings: [{ result: 'failed', hosts: ['h7'], checks: ['clear'], detail: 'open the port' }],
   };
   const text = stripVTControlCharacters(forTerminal(reportText(report, new Output(false))));

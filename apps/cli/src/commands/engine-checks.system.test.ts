@@ -73,7 +73,8 @@ it.each([
   await engine({ Swarm: { LocalNodeState: 'active' }, Plugins: { Network } });
   await serve(places.plugin, {});
   expect((await checkEngines(places))[1]).toMatchObject({
-    ...{ check: 'Docker Swarm', state },
+    check: 'Docker Swarm',
+    state,
     detail: expect.stringContaining(text),
   });
 });

@@ -6,7 +6,12 @@ const read = (at: number, ways: [from: string, frames: number, bytes: number][])
   revision: 1,
   silent: [],
   ways: ways.map(([from, frames, bytes]) => ({
-    ...{ from, to: 'h9', networkId: 'n1', frames, bytes, at },
+    from,
+    to: 'h9',
+    networkId: 'n1',
+    frames,
+    bytes,
+    at,
   })),
 });
 

@@ -6,7 +6,11 @@ const hostsOf = (count: number) =>
   Array.from({ length: count }, (_, at) => ({ id: `h${at + 1}`, state: 'up' as const }));
 const managersOf = (count: number, first: Partial<ManagerView> = {}): ManagerView[] =>
   hostsOf(count).map(({ id }, at) => ({
-    ...{ id, address: '', state: 'active', isUp: true, isCurrent: true },
+    id,
+    address: '',
+    state: 'active',
+    isUp: true,
+    isCurrent: true,
     ...(at === 0 ? first : {}),
   }));
 

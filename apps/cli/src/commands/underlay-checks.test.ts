@@ -3,7 +3,10 @@ import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-check
 
 function findingsOf(mtu: number | undefined, underlays: number[]): string[] {
   const hosts = underlays.map((underlayMtu, at) => ({
-    ...{ id: `id${at}`, name: `h${at}`, vtep: '192.0.2.1', underlayMtu },
+    id: `id${at}`,
+    name: `h${at}`,
+    vtep: '192.0.2.1',
+    underlayMtu,
   }));
   const outside = { id: 'x', name: 'x', vtep: '192.0.2.2', underlayMtu: 576 };
   const network = { name: 'web', mtu, hosts: hosts.map(({ id }) => id) };

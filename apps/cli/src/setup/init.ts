@@ -174,8 +174,14 @@ async function create(steps: Steps, place: Place, options: InitOptions): Promise
   const id = place.hostId;
   const { rootKeys, secrets, access } = await createCluster(Date.now());
   const host: HostSetup['host'] = {
-    ...{ format: 1, ...place, role: 'manager', clusterId: clusterIdOf(access.ca) },
-    ...{ managers: [{ id, address }], voters: [id], store, firstPool },
+    format: 1,
+    ...place,
+    role: 'manager',
+    clusterId: clusterIdOf(access.ca),
+    managers: [{ id, address }],
+    voters: [id],
+    store,
+    firstPool,
     ...((options.publicAddress !== undefined || isPublic(address)) && { isWide: true }),
     ...(address !== place.address && { isBehindNat: true }),
   };

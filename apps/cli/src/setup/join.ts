@@ -133,7 +133,10 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   const contact = await out.progress('looking for the cluster', contactCluster(token, from));
   const { api, ownAddress: address } = contact;
   const request = {
-    ...{ token: token.joinToken, host: hostId, vtep: address, manager: isManager },
+    token: token.joinToken,
+    host: hostId,
+    vtep: address,
+    manager: isManager,
     bootId: bootId(),
     routes: await routedPrefixes(),
   };
@@ -184,7 +187,14 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   );
   return {
     host: {
-      ...{ format: 1, hostId, address, role: 'worker', clusterId, managers, ports, store },
+      format: 1,
+      hostId,
+      address,
+      role: 'worker',
+      clusterId,
+      managers,
+      ports,
+      store,
       ...(enrolment.isWide && { isWide: true }),
       firstPool: enrolment.firstPool,
       ...(publicAddress !== undefined && { isBehindNat: true }),

@@ -25,7 +25,9 @@ export async function fetchSecrets(
     const signal = AbortSignal.timeout(timeoutMs);
     const gateway = new GatewayClient({
       url: `https://${hostAndPort(address, host.ports.gateway)}`,
-      ...{ token: undefined, name: 'upkeep', attempts: 1 },
+      token: undefined,
+      name: 'upkeep',
+      attempts: 1,
       send: (url, request) => sendWithNode(url, { ...request, signal }, { ca: access.ca }),
     });
     try {

@@ -3,8 +3,15 @@ import type { Flow } from '@skein/share';
 import { flowMapOf, maxDrawnFlows } from './flow-map';
 
 const flow = (from: string, to: string, port: number, more: Partial<Flow> = {}): Flow => ({
-  ...{ from: { kind: 'service', name: from }, to: { kind: 'service', name: to } },
-  ...{ protocol: 'tcp', port, verdict: 'allowed', count: 9, firstAt: 0, lastAt: 0, ...more },
+  from: { kind: 'service', name: from },
+  to: { kind: 'service', name: to },
+  protocol: 'tcp',
+  port,
+  verdict: 'allowed',
+  count: 9,
+  firstAt: 0,
+  lastAt: 0,
+  ...more,
 });
 
 it('draws the rare refused flow among 3,000, on top, and with boxes that do not overlap', () => {

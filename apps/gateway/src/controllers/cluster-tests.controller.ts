@@ -15,8 +15,15 @@ const testParams = z.strictObject({
 });
 
 const started: TestReport = {
-  ...{ id: 'k3x9d0qa', state: 'waiting', steps: { done: 0, total: 10 }, ok: false, elapsedMs: 0 },
-  ...{ pairs: { tested: 0, total: 0 }, hosts: [], findings: [], leftovers: [] },
+  id: 'k3x9d0qa',
+  state: 'waiting',
+  steps: { done: 0, total: 10 },
+  ok: false,
+  elapsedMs: 0,
+  pairs: { tested: 0, total: 0 },
+  hosts: [],
+  findings: [],
+  leftovers: [],
 };
 
 @Controller()
@@ -49,7 +56,10 @@ export class ClusterTestsController {
     reply: getTestContract.reply,
     example: {
       ...started,
-      ...{ state: 'done', steps: { done: 10, total: 10 }, ok: true, elapsedMs: 2_140 },
+      state: 'done',
+      steps: { done: 10, total: 10 },
+      ok: true,
+      elapsedMs: 2_140,
       pairs: { tested: 1, total: 1 },
       hosts: ['h1', 'h2'].map((name) => ({ name, checks: { names: 'passed', clear: 'passed' } })),
     },

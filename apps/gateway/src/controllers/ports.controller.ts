@@ -20,7 +20,10 @@ const reply = publishPortsContract.reply.meta({ id: 'PublishedPorts' });
 const example = {
   ports: [{ protocol: 'tcp', port: 8080, targetPort: 80 }],
   hostCount: 3,
-  ...{ unsupportedHosts: [], masqueraded: [], labelFaults: [], hostFaults: [] },
+  unsupportedHosts: [],
+  masqueraded: [],
+  labelFaults: [],
+  hostFaults: [],
   revision: 23,
   behind: [],
 };

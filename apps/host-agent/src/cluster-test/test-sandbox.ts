@@ -99,7 +99,9 @@ export class TestSandbox {
   /** The first IPv4 address of the name, or the fault. */
   async #resolve(name: string): Promise<string | ProbeResult> {
     const query = packet.encode({
-      ...{ type: 'query', id: randomInt(65_536), flags: packet.RECURSION_DESIRED },
+      type: 'query',
+      id: randomInt(65_536),
+      flags: packet.RECURSION_DESIRED,
       questions: [{ type: 'A', name }],
     });
     const to = { address: resolverAddress, port: resolverPort };

@@ -29,7 +29,9 @@ beforeEach(() => {
   [reports, servers, nowMs] = [[], [], 0];
   list = { revision: 5, managers: [entry(1, 'active'), entry(2, 'joining')] };
   follower = new ManagerFollower({
-    ...{ ...own, folder: new ManagerFolder(path), logger: silentLogger },
+    ...own,
+    folder: new ManagerFolder(path),
+    logger: silentLogger,
     messenger: {
       request: (async (_, report) => {
         reports.push(report);

@@ -45,7 +45,9 @@ export class Gossip {
     const answerMs = Math.max(minAnswerMs, swimConfig(preset).probeTimeoutMs);
     this.#options = options;
     this.#lostHosts = new LostHosts({
-      ...{ onChange, time, logger },
+      onChange,
+      time,
+      logger,
       services: () => share().services ?? [],
       suspects: () => this.#suspects(),
       answers: (address) => kernelAnswers(address, answerMs, options.detour),

@@ -20,7 +20,10 @@ export class TunnelStart {
     this.#stopRevival =
       plan &&
       reviveTunnel({
-        ...{ plan, settings: { self, vtep, vxlanPort, netnsPrefix }, time: systemTime, logger },
+        plan,
+        settings: { self, vtep, vxlanPort, netnsPrefix },
+        time: systemTime,
+        logger,
         openKernel: () =>
           (this.#kernel ??= new NetlinkKernel({ netnsDir, netnsPrefix, privateKeyOf })),
       });

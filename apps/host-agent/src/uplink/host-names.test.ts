@@ -3,7 +3,12 @@ import type { ShareNetwork } from '@skein/contracts';
 import { hiddenNetworks } from './host-names';
 
 const network = (name: string, vni: number, cidr: string, hostAccess = true): ShareNetwork => ({
-  ...{ id: name, name, vni, mtu: 1_450, internal: false, hostAccess },
+  id: name,
+  name,
+  vni,
+  mtu: 1_450,
+  internal: false,
+  hostAccess,
   subnets: [{ cidr, gateway: '', reserved: {} }],
 });
 

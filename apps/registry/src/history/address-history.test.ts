@@ -16,7 +16,9 @@ import { sameThread } from '../../test/same-thread';
 let folder: string;
 let store: HistoryStore;
 const view = new FreshView({
-  ...{ store: createMemoryStore(), time: systemTime, logger: silentLogger },
+  store: createMemoryStore(),
+  time: systemTime,
+  logger: silentLogger,
 });
 const context = { deadline: Deadline.after(1_000) } as RequestContext;
 

@@ -53,7 +53,10 @@ async function start(limits: Partial<HistoryLimits> = {}): Promise<void> {
   };
   replica = await ReplicaState.open({
     historyThread: sameThread,
-    ...{ store, dataDir, logger: silentLogger, time: { ...systemTime, wallMs: () => now } },
+    store,
+    dataDir,
+    logger: silentLogger,
+    time: { ...systemTime, wallMs: () => now },
     messenger: { request, publishEvent: () => undefined } as unknown as Messenger,
     historyLimits: { maxAgeMs: 365 * dayMs, maxBytes: 2 ** 30, ...limits },
   });
@@ -123,7 +126,8 @@ describe('limits', () => {
     const gap = { fromRevision: 1, throughRevision: 20, until: 10.5 * dayMs };
     expect(await show()).toMatchObject({ past: { length: 10 }, missing: [gap] });
     await expect(show({ address: '10.1.0.3' })).rejects.toMatchObject({
-      ...{ code: 'address_not_found', message: expect.stringContaining('holders are unknown') },
+      code: 'address_not_found',
+      message: expect.stringContaining('holders are unknown'),
     });
     expect(await replica.history.events({ from: 1, limit: 2 })).toMatchObject([
       { type: 'history.gap', revision: 20 },
@@ -142,7 +146,8 @@ describe('limits', () => {
     await written();
     await replica.trimmer.trim();
     expect(await show({ atRevision: 1 })).toMatchObject({
-      ...{ holders: [{ endpointId: 'old' }], missing: [{ throughRevision: 2 }] },
+      holders: [{ endpointId: 'old' }],
+      missing: [{ throughRevision: 2 }],
     });
   });
 

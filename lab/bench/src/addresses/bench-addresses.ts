@@ -47,7 +47,9 @@ export async function benchAddresses(options: AddressBenchOptions): Promise<Stac
       peerName === undefined
         ? undefined
         : new AddressBench(plan, {
-            ...{ path, store, home: build ?? home },
+            path,
+            store,
+            home: build ?? home,
             progress: (text) => parts.progress(`${peerName}: ${text}`),
             profileDir: profileDir === undefined ? undefined : join(profileDir, store ?? 'build'),
           });

@@ -95,7 +95,16 @@ export function goalRows(group: GoalGroup, { rows, reason }: GroupResult): GoalR
     const { skein = null, peer = null, ratio = null, ratioError = null } = found ?? {};
     const isComplete = skein !== null && (peerName === null || peer !== null);
     return {
-      ...{ group, figure, measure, title, unit, skein, peerName, peer, ratio, ratioError },
+      group,
+      figure,
+      measure,
+      title,
+      unit,
+      skein,
+      peerName,
+      peer,
+      ratio,
+      ratioError,
       goal: goalText(goal, unit),
       met: isMet(goal, skein?.median ?? null, ratio),
       notMeasured: isComplete ? null : (reason ?? 'the benchmark has no such figure'),

@@ -239,7 +239,8 @@ class DataplaneBench {
       const over = (other: (typeof all)[number] | undefined) =>
         other === undefined ? null : (ofPairs(rates, other.rates)?.ratio ?? null);
       return {
-        ...{ step, title },
+        step,
+        title,
         throughput: spreadIn(samples, 'throughput'),
         processorTime: spreadIn(samples, cpu.name),
         ofVeth: at === 0 ? null : over(all[0]),

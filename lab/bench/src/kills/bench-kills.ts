@@ -98,7 +98,10 @@ async function attachAndKill(
   const process = await processOf(stack, target, kill);
   let killed: Promise<unknown> = Promise.resolve();
   const attaches = await attachSteadily(stack, {
-    ...{ count: attachesPerKill, perSecond, networks, hosts },
+    count: attachesPerKill,
+    perSecond,
+    networks,
+    hosts,
     sent: (number) => {
       if (number !== killedDuring || process === null) return;
       killed = delay(Math.random() * killWithinMs).then(() =>

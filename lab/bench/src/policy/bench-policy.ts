@@ -156,14 +156,17 @@ class PolicyBench {
     const { rules: count, progress } = this.options;
     progress(`attaching ${count * endpointsOfRule} endpoints`);
     const all = Array.from({ length: count * endpointsOfRule }, (_, at) => ({
-      ...{ host: hosts[at % hosts.length], service: `s${Math.floor(at / endpointsOfRule)}` },
+      host: hosts[at % hosts.length],
+      service: `s${Math.floor(at / endpointsOfRule)}`,
     }));
     for (let at = 0; at < all.length; at += batchSize) {
       const endpoints = all.slice(at, at + batchSize);
       await this.#confirmed('POST', 'large', `endpoints:batch?${wait}`, { endpoints });
     }
     const rules = Array.from({ length: count - 1 }, (_, at) => ({
-      ...{ name: `r${at}`, from: `service=s${at}`, ports: [String(1_000 + at)] },
+      name: `r${at}`,
+      from: `service=s${at}`,
+      ports: [String(1_000 + at)],
       to: at % 10 === 0 ? measured.to : `service=s${at + 1}`,
     }));
     const apply = () =>

@@ -84,7 +84,11 @@ export async function benchRuntimes(options: RuntimesOptions): Promise<RuntimesR
         rows.push(...(await measured(runtime, network, rounds, signal)));
       }
       return {
-        ...{ what: 'runtimes', machine, rounds, rows, lacking },
+        what: 'runtimes',
+        machine,
+        rounds,
+        rows,
+        lacking,
         missed: rows.filter(({ met }) => met === false).length,
       };
     } finally {

@@ -67,8 +67,12 @@ class Run {
     proofs.push(await this.#injectFaults(), await this.#removeHost());
     proofs.push(...(await this.#sightings(secret)));
     return {
-      ...{ passed: proofs.every(({ held }) => held), seed, seconds, proofs },
-      ...{ faults: sortedCounts(this.#counts), recoveryMs: sortedCounts(this.#recoveryMs) },
+      passed: proofs.every(({ held }) => held),
+      seed,
+      seconds,
+      proofs,
+      faults: sortedCounts(this.#counts),
+      recoveryMs: sortedCounts(this.#recoveryMs),
     };
   }
 

@@ -136,7 +136,11 @@ export class Scene {
     const paths = (name: string, addresses: readonly string[], more: Partial<Path> = {}): Path[] =>
       addresses.map((address) => ({
         name: `${name}, ${address.includes(':') ? 'IPv6' : 'IPv4'}`,
-        ...{ from, to, address, port: witnessPort, ...more },
+        from,
+        to,
+        address,
+        port: witnessPort,
+        ...more,
       }));
     const end = (host: Host, container: Station) => ({
       host: this.#hosts.get(host) as Station,

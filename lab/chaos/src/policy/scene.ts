@@ -109,12 +109,13 @@ export class Scene {
     const host = { kind: 'host', name: 'h1', netns: `/run/netns/${netnsOfHost('h1')}` } as const;
     const published = served.flatMap((name) =>
       hostIds.map((id): Call => ({
-        ...{ way: 'published port', from: outside, to: backendsOf(name), netns: outsideNetns },
-        ...{
-          address: underlayAddress.replace(/\d+$/, id.slice(1)),
-          protocol: 'tcp',
-          port: firstPublished + services.indexOf(name),
-        },
+        way: 'published port',
+        from: outside,
+        to: backendsOf(name),
+        netns: outsideNetns,
+        address: underlayAddress.replace(/\d+$/, id.slice(1)),
+        protocol: 'tcp',
+        port: firstPublished + services.indexOf(name),
         targetPort: 80,
       })),
     );
@@ -139,5 +140,9 @@ export function callText({ from, to, way, address, port, protocol }: Call): stri
 }
 
 export const dialOf = ({ netns, address, protocol, port, keep }: Dial): Dial => ({
-  ...{ netns, address, protocol, port, keep },
+  netns,
+  address,
+  protocol,
+  port,
+  keep,
 });

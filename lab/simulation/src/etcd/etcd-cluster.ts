@@ -72,7 +72,9 @@ export class EtcdCluster {
   connect(place: Place, member: EtcdMember): Connection {
     const { queue, random, conditions, isCut } = this.world;
     const wire = {
-      ...{ queue, random, conditions },
+      queue,
+      random,
+      conditions,
       isCut: (from: string, to: string) => isCut(from, 'out') || isCut(to, 'in'),
     };
     const connection = new Connection(wire, place.name, member.id);

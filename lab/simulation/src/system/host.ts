@@ -139,8 +139,14 @@ export class Host implements KernelPlace {
     });
     const guard = new LeaseGuard({ ...common, guarded: () => reconciler.guarded });
     const tunnel = new Tunnel({
-      ...{ ...common, hostId, netnsPrefix, messenger, storage: this.disk },
-      ...{ port: 51_830, mtu: () => 1_440, onPlan: () => programmer.replan() },
+      ...common,
+      hostId,
+      netnsPrefix,
+      messenger,
+      storage: this.disk,
+      port: 51_830,
+      mtu: () => 1_440,
+      onPlan: () => programmer.replan(),
       hasOutdatedRows: () => reconciler.hasOutdatedRows,
     });
     const programmer: Programmer = new Programmer({

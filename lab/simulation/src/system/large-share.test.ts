@@ -15,15 +15,25 @@ const share: Share = {
   hosts: [{ id: 'h1', vtep: '192.0.2.1', live: true }],
   networks: [],
   endpoints: Array.from({ length: 50_000 }, (_, at) => ({
-    ...{ id: `endpoint-${at}`, networkId: 'n1', host: 'h1', name: `e${at}`, aliases: [] },
+    id: `endpoint-${at}`,
+    networkId: 'n1',
+    host: 'h1',
+    name: `e${at}`,
+    aliases: [],
     addresses: [`10.${at >> 16}.${(at >> 8) & 255}.${at & 255}/8`],
     mac: '02:42:0a:01:00:02',
   })),
   services: Array.from({ length: 10_000 }, (_, at) => ({
-    ...{ id: `n1/s${at}`, networkId: 'n1', name: `s${at}`, addresses: ['10.255.0.1'] },
+    id: `n1/s${at}`,
+    networkId: 'n1',
+    name: `s${at}`,
+    addresses: ['10.255.0.1'],
     backends: Array.from({ length: at === 0 ? 2_000 : 1 }, (_, number) => ({
-      ...{ endpointId: `endpoint-${at + number}`, host: 'h1', mac: '02:42:0a:01:00:02' },
-      ...{ addresses: ['10.0.0.2', 'fd00:1234:5678:9abc::2'], state: 'serving' as const },
+      endpointId: `endpoint-${at + number}`,
+      host: 'h1',
+      mac: '02:42:0a:01:00:02',
+      addresses: ['10.0.0.2', 'fd00:1234:5678:9abc::2'],
+      state: 'serving' as const,
     })),
   })),
 };
@@ -38,7 +48,10 @@ const push = {
 function agent(): Programmer {
   const reconciler = { isComplete: true, faults: [], program: () => Promise.resolve([]) };
   const programmer = new Programmer({
-    ...{ hostId: 'h1', bootId: 'b1', reconcileMs: 60_000, onRepair: () => undefined },
+    hostId: 'h1',
+    bootId: 'b1',
+    reconcileMs: 60_000,
+    onRepair: () => undefined,
     reconciler: reconciler as unknown as Reconciler,
     time: { ...systemTime, after: () => () => undefined },
     logger: silentLogger,

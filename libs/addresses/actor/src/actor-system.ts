@@ -32,7 +32,10 @@ export class ActorSystem {
     const address = `${kind}/${id}`;
     if (this.#cells.has(address)) throw new Error(`actor ${address} is running already`);
     const cell = new ActorCell({
-      ...{ address, createBehavior, mailboxLimit, timers: this.#options.timers },
+      address,
+      createBehavior,
+      mailboxLimit,
+      timers: this.#options.timers,
       onFailure: (fault, outcome) => this.#options.onFailure({ address, fault, outcome }),
       onEnd: () => this.#cells.delete(address),
     });

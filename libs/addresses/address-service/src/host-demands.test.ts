@@ -14,7 +14,8 @@ let catalog: NetworkCatalog;
 let networkId: string;
 
 const context = (): RequestContext => ({
-  ...{ requestId: 'r1', subject: 's' },
+  requestId: 'r1',
+  subject: 's',
   deadline: Deadline.after(20_000),
 });
 const host = (id: string, features?: string[]): Promise<unknown> =>

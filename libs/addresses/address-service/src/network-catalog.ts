@@ -214,7 +214,10 @@ export class NetworkCatalog {
       const network = await this.find(reference, context);
       demandRevision(network.modRevision, ifRevisions);
       const { revision, releasedEndpoints } = await demandUnused(network.record, {
-        ...{ store: this.store, options, time: this.time, force },
+        store: this.store,
+        options,
+        time: this.time,
+        force,
         remainingMs: context.deadline.remainingMs(),
       });
       const table = await this.readTable(options);

@@ -14,7 +14,8 @@ let catalog: NetworkCatalog;
 const ids = new Map<string, string>();
 
 const context = (): RequestContext => ({
-  ...{ requestId: 'r1', subject: 's' },
+  requestId: 'r1',
+  subject: 's',
   deadline: Deadline.after(2_000),
 });
 

@@ -12,7 +12,13 @@ interface Fields {
 }
 
 const record = (id: string, name: string, { host = 'h1', aliases = [], ...rest }: Fields = {}) => ({
-  ...{ id, networkId: 'web', host, name, aliases, labels: {}, created: cause },
+  id,
+  networkId: 'web',
+  host,
+  name,
+  aliases,
+  labels: {},
+  created: cause,
   ...rest,
 });
 const requestFor = (id: string, name = id, fields: Fields = {}) => ({
@@ -64,7 +70,10 @@ describe('an attach', () => {
     expect(outcome).toMatchObject({ reply: { allocations: [{ addresses: ['10.0.0.2/24'] }] } });
     const { revision } = store;
     expect(endpoint('a')).toMatchObject({
-      ...{ name: 'db', addresses: ['10.0.0.2/24'], mac: '02:42:0a:00:00:02', revision },
+      name: 'db',
+      addresses: ['10.0.0.2/24'],
+      mac: '02:42:0a:00:00:02',
+      revision,
     });
     expect([holder('db'), holder('sql')]).toEqual(Array(2).fill('{"endpointId":"a"}'));
     expect(store.get(keys.address('web', '4-0a000002'))?.modRevision).toBe(revision);
@@ -124,7 +133,9 @@ describe('an attach', () => {
       }) as NetworkCommand;
     run(keyed('a'));
     expect(JSON.parse(store.get(keys.idempotency('k'))?.value ?? '')).toMatchObject({
-      ...{ state: 'attached', request: 'r', endpoint: { id: 'a', addresses: ['10.0.0.2/24'] } },
+      state: 'attached',
+      request: 'r',
+      endpoint: { id: 'a', addresses: ['10.0.0.2/24'] },
     });
     const turn = turnOn(view());
     turn.run(keyed('b'));
@@ -164,7 +175,8 @@ describe('a detach', () => {
     turnOn(rolledBack).run(detach('a'));
     rolledBack.rollBack(0);
     expect(turnOn(rolledBack).run(detach('a'))).toEqual({
-      ...{ ok: true, reply: { kind: 'detach', detached: ['a'] } },
+      ok: true,
+      reply: { kind: 'detach', detached: ['a'] },
     });
   });
 
@@ -234,8 +246,10 @@ describe('a detach', () => {
 
 describe('an update', () => {
   const update = (name: string, ifRevision: number, aliases: string[] = []): NetworkCommand => ({
-    ...{ kind: 'update', record: { ...endpoint('a'), ...record('a', name, { aliases }) } },
-    ...{ ifRevision, cause },
+    kind: 'update',
+    record: { ...endpoint('a'), ...record('a', name, { aliases }) },
+    ifRevision,
+    cause,
   });
 
   it('changes the names with the record, and is refused if the record has changed', () => {

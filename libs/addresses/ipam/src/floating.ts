@@ -40,8 +40,14 @@ export function joinFloating(
     const free = staticAddress(view, addressFromSortable(sortable), { field, dependencies });
     if (!free.ok) return free;
     holdAddress(view, free.reply.address, {
-      ...{ address: formatAddress(free.reply.address), networkId: view.network.id, state: 'held' },
-      ...{ kind: 'reserved', reservedAs: 'floating', floating, fencing, cause },
+      address: formatAddress(free.reply.address),
+      networkId: view.network.id,
+      state: 'held',
+      kind: 'reserved',
+      reservedAs: 'floating',
+      floating,
+      fencing,
+      cause,
     });
   }
   return accept(null);

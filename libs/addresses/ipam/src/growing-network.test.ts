@@ -44,7 +44,10 @@ describe('adding a subnet', () => {
         { cidr: '10.1.2.0/24' },
         { record: lab.network, modRevision: lab.networkRevision },
         {
-          ...{ keys, pools: defaultPools, cause, directory: store.directory() },
+          keys,
+          pools: defaultPools,
+          cause,
+          directory: store.directory(),
           sharedContainers: { networkIds: new Set(networkIds), checked: ['lab', 'web'], revision },
         },
       );

@@ -152,8 +152,14 @@ function addressFor(
   if (chosen === null) return null;
   const { fencing, cause } = context;
   holdAddress(view, chosen, {
-    ...{ address: formatAddress(chosen), networkId: view.network.id, state: 'held' },
-    ...{ kind: 'reserved', reservedAs: `service ${name}`, service: name, fencing, cause },
+    address: formatAddress(chosen),
+    networkId: view.network.id,
+    state: 'held',
+    kind: 'reserved',
+    reservedAs: `service ${name}`,
+    service: name,
+    fencing,
+    cause,
   });
   return chosen;
 }

@@ -82,7 +82,12 @@ export function checkRoomForServices(content: NetworkContent, now: number): Outc
   }
   const ignored = (): void => undefined;
   const context = {
-    ...{ cause: { request: '', at: now }, now, monotonicMs: 0, fencing: 0, until: 0, restedAt: 0 },
+    cause: { request: '', at: now },
+    now,
+    monotonicMs: 0,
+    fencing: 0,
+    until: 0,
+    restedAt: 0,
     dependencies: { address: ignored, mac: ignored, key: ignored },
     defersServices: false,
   };

@@ -20,8 +20,13 @@ export interface KernelAbilities {
 
 /** Until the trials tell more. */
 export const assumedAbilities: KernelAbilities = {
-  ...{ canFence: true, takesBigTcp: false },
-  ...{ canBalance: true, canPublish: true, canMasquerade: true, canReturn: true, canFilter: true },
+  canFence: true,
+  takesBigTcp: false,
+  canBalance: true,
+  canPublish: true,
+  canMasquerade: true,
+  canReturn: true,
+  canFilter: true,
 };
 
 export async function tryKernel(

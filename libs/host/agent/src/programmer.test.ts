@@ -81,7 +81,9 @@ function start(): void {
     },
   };
   programmer = new Programmer({
-    ...{ hostId: 'h1', bootId: 'b1', reconcileMs },
+    hostId: 'h1',
+    bootId: 'b1',
+    reconcileMs,
     reconciler: reconciler as unknown as Reconciler,
     time: {
       after,
@@ -211,8 +213,13 @@ describe('the check for drift', () => {
   it('runs less often if there are very many entries to read', async () => {
     lookMs = 1_000;
     const endpoints = Array.from({ length: 50_000 }, (_, at) => ({
-      ...{ id: `e${at}`, networkId: 'n1', host: 'h2', name: `e${at}`, aliases: [] },
-      ...{ addresses: ['10.1.0.2/8'], mac: '02:42:0a:01:00:02' },
+      id: `e${at}`,
+      networkId: 'n1',
+      host: 'h2',
+      name: `e${at}`,
+      aliases: [],
+      addresses: ['10.1.0.2/8'],
+      mac: '02:42:0a:01:00:02',
     }));
     void push({ ...share, endpoints });
     await pass(60_000);

@@ -9,12 +9,20 @@ const delta = (put: string, removed: string): ShareDelta => ({
 });
 type Part = Extract<ProgramRequest, { kind: 'part' }>;
 const part = (at: number, more: Partial<Part> = {}): Part => ({
-  ...{ kind: 'part', fencing: 3, revision: 7, digest: 'd', part: at, parts: 3 },
+  kind: 'part',
+  fencing: 3,
+  revision: 7,
+  digest: 'd',
+  part: at,
+  parts: 3,
   delta: delta(`h${at}`, `x${at}`),
   ...more,
 });
 const whole = {
-  ...{ kind: 'snapshot', fencing: 3, revision: 7, digest: 'd' },
+  kind: 'snapshot',
+  fencing: 3,
+  revision: 7,
+  digest: 'd',
   share: { hosts: [host('h1'), host('h2'), host('h3')], networks: [], endpoints: [] },
 };
 

@@ -322,7 +322,11 @@ function networkPart({ network, netns, hasTunnel }: NetworkPart): SharePart {
 function publishedBackends({ networkId, ports = [], backends }: OverlayService): OverlayEndpoint[] {
   if (ports.length === 0) return [];
   return backends.map(({ endpointId, host, mac, addresses, selectors }) => ({
-    ...{ id: endpointId, networkId, host, mac, selectors },
+    id: endpointId,
+    networkId,
+    host,
+    mac,
+    selectors,
     addresses: addresses.map((bare) => `${bare}/${isIpv6(bare) ? 128 : 32}`),
   }));
 }

@@ -31,11 +31,12 @@ it('the oldest supported nftables knows every word of the rules', () => {
     hosts: [1, 2].map((number) => ({ id: `h${number}`, vtep: `192.0.2.${number}` })),
     networks: [{ id: 'web', vni: 100, mtu: 1450, subnets: [], onHostLoss: 'fence' }],
     endpoints: [1, 2].map((number) => ({
-      ...{ id: `web-${number}`, networkId: 'web', host: `h${number}`, engine: 'docker' },
-      ...{
-        mac: `02:42:0a:01:00:0${number}`,
-        addresses: [`10.1.0.${number}/24`, `fd00::${number}/64`],
-      },
+      id: `web-${number}`,
+      networkId: 'web',
+      host: `h${number}`,
+      engine: 'docker',
+      mac: `02:42:0a:01:00:0${number}`,
+      addresses: [`10.1.0.${number}/24`, `fd00::${number}/64`],
     })),
   });
   const changes = [

@@ -20,7 +20,11 @@ export const router: Feature = (part) => {
   if (part.type !== 'network' || !isRouted(part.network)) return [];
   const { netns } = part;
   const sysctl = (name: string, value: string, device?: string): KernelObject => ({
-    ...{ kind: 'sysctl', netns, purpose: 'router', name: `net/${name}`, value },
+    kind: 'sysctl',
+    netns,
+    purpose: 'router',
+    name: `net/${name}`,
+    value,
     ...(device !== undefined && { device }),
   });
   return [

@@ -23,7 +23,10 @@ export function tableWith(
   return [
     { kind: 'table', ...place },
     ...Object.entries(chains).map(([name, [type, hook, priority, rules]]): Chain => ({
-      ...{ kind: 'chain', ...place, name, rules },
+      kind: 'chain',
+      ...place,
+      name,
+      rules,
       hook: { type, name: hook, priority, policy: 'accept' },
     })),
   ];

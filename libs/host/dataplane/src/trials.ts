@@ -19,10 +19,17 @@ export const bigTcpBytes = 196_608;
 const network = { id: 'trial', vni: 0, mtu: 1_450, subnets: [], onHostLoss: 'fence' } as const;
 
 const service: OverlayService = {
-  ...{ id: 'trial', networkId: network.id, name: 'trial', addresses: ['192.0.2.254'] },
+  id: 'trial',
+  networkId: network.id,
+  name: 'trial',
+  addresses: ['192.0.2.254'],
   ports: [{ protocol: 'tcp', port: 1, targetPort: 1 }],
   backends: ['192.0.2.1', '192.0.2.2'].map((address) => ({
-    ...{ endpointId: address, host: 'trial', mac: '', addresses: [address], state: 'serving' },
+    endpointId: address,
+    host: 'trial',
+    mac: '',
+    addresses: [address],
+    state: 'serving',
   })),
 };
 

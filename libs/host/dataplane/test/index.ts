@@ -3,12 +3,18 @@
 import type { OverlayEndpoint, OverlaySettings, OverlayShare } from '../src';
 
 export const settings: OverlaySettings = {
-  ...{ self: 'h1', vtep: '192.0.2.1', vxlanPort: 4_789, netnsPrefix: 'sk-' },
-  ...{ hasProbes: true, anycast: ['169.254.83.107/32'] },
+  self: 'h1',
+  vtep: '192.0.2.1',
+  vxlanPort: 4_789,
+  netnsPrefix: 'sk-',
+  hasProbes: true,
+  anycast: ['169.254.83.107/32'],
 };
 export const hosts = [1, 2, 3].map((at) => ({ id: `h${at}`, vtep: `192.0.2.${at}` }));
 export const web: OverlayShare['networks'][number] = {
-  ...{ id: 'web', vni: 100, mtu: 1_450 },
+  id: 'web',
+  vni: 100,
+  mtu: 1_450,
   subnets: [{ cidr: '10.1.0.0/16', gateway: '10.1.0.1' }],
 };
 

@@ -9,8 +9,12 @@ import type { Peer } from './objects';
 
 const netns = 'sk-tunnel';
 const peer: Peer = {
-  ...{ kind: 'peer', netns, device: 'wg0', publicKey: 'KEY' },
-  ...{ allowed: ['240.0.0.1/32', '244.0.0.1/32'], endpoint: '192.0.2.1:51830' },
+  kind: 'peer',
+  netns,
+  device: 'wg0',
+  publicKey: 'KEY',
+  allowed: ['240.0.0.1/32', '244.0.0.1/32'],
+  endpoint: '192.0.2.1:51830',
 };
 const roamed = { endpoint: '198.51.100.7:40000' };
 const status = (hasSession: boolean) => ({

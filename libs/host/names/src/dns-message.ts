@@ -105,8 +105,11 @@ export function readMessage(message: Buffer, via: 'datagram' | 'stream'): ReadMe
 /** Includes as many records as fit and sets the truncation flag if some don't. Some clients never retry over TCP. */
 export function replyTo(question: Question, { code, records = [], forwards }: Reply): Buffer {
   const answers = records.map(({ type, data }): Answer => ({
-    ...{ type, data, name: question.name },
-    ...{ ttl: answerTtlS, class: 'IN' as const },
+    type,
+    data,
+    name: question.name,
+    ttl: answerTtlS,
+    class: 'IN' as const,
   }));
   const whole = encoded(question, { code, answers, forwards });
   if (whole.length <= question.room) return whole;

@@ -224,7 +224,9 @@ export class NameService {
     const resolver: SandboxResolver =
       this.#sandboxes.get(sandbox.key) ??
       new SandboxResolver(sandbox, {
-        ...{ libc, warn, dockerSocket: settings.dockerSocket },
+        libc,
+        warn,
+        dockerSocket: settings.dockerSocket,
         respond: (message, via, engine) =>
           this.#respond(
             message,

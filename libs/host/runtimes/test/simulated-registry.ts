@@ -108,7 +108,9 @@ export class SimulatedRegistry {
           internal: action.network.internal === true,
           subnets: (action.network.subnets ?? []).map(
             ({ cidr, gateway = cidr, reserved = {} }) => ({
-              ...{ cidr, gateway, reserved },
+              cidr,
+              gateway,
+              reserved,
             }),
           ),
         });

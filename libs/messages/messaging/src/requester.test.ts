@@ -11,12 +11,18 @@ import type { Message, Transport } from './transport';
 import { encodeJson, errorReply } from './wire';
 
 const contract = defineContract({
-  ...{ service: 'test', verb: 'do', description: 'Does it.', idempotent: true },
+  service: 'test',
+  verb: 'do',
+  description: 'Does it.',
+  idempotent: true,
   request: z.object({}),
   reply: z.object({ by: z.string() }),
 });
 const message = (body: object, all = headers()): Message => ({
-  ...{ subject: '', data: encodeJson(body), headers: all, respond: () => true },
+  subject: '',
+  data: encodeJson(body),
+  headers: all,
+  respond: () => true,
 });
 
 it('accepts a late result of an attempt that counted as lost, but not a late error', async () => {

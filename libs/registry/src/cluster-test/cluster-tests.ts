@@ -78,8 +78,15 @@ export class ClusterTests {
       throw new SkeinError('overloaded', 'Other tests are still running: try again in a minute');
     const run = new TestRun(ids.id().slice(0, 8), hosts, outside, this.#options);
     const report: TestReport = {
-      ...{ id: run.id, state: 'waiting', steps: run.steps, ok: false, elapsedMs: 0 },
-      ...{ pairs: { tested: 0, total: 0 }, hosts: [], findings: [], leftovers: [] },
+      id: run.id,
+      state: 'waiting',
+      steps: run.steps,
+      ok: false,
+      elapsedMs: 0,
+      pairs: { tested: 0, total: 0 },
+      hosts: [],
+      findings: [],
+      leftovers: [],
     };
     this.#reports.set(command, report);
     for (const old of [...this.#reports.keys()].slice(0, -keptReports)) this.#reports.delete(old);

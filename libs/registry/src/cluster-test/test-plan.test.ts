@@ -4,7 +4,11 @@ import { networkSpecOf, pairsOf, planTest, type TestHost } from './test-plan';
 
 const features = featureNeeds.map(({ feature }) => feature);
 const host = (name: string, fields: Partial<TestHost> = {}): TestHost => ({
-  ...{ id: name, name, state: 'up', vtep: '192.0.2.1', features },
+  id: name,
+  name,
+  state: 'up',
+  vtep: '192.0.2.1',
+  features,
   ...fields,
 });
 const hostsByKind = (hosts: TestHost[], hasOutside = false) =>

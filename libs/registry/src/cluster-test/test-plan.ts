@@ -100,7 +100,10 @@ export function networkSpecOf(test: string, kind: NetworkKind): NetworkSpec {
     ...testNetworkMarks(test, kind),
     ...optionsOff,
     ...kinds[kind].options,
-    ...{ subnets: [{ cidr: subnet }], allowOverlap: true, attachable: false, internal: false },
+    subnets: [{ cidr: subnet }],
+    allowOverlap: true,
+    attachable: false,
+    internal: false,
   };
 }
 

@@ -6,10 +6,16 @@ type Fault = (from: string, to: string) => Partial<Path>;
 
 function judge(length: number, fault: Fault) {
   const ends = Array.from({ length }, (_, at) => ({
-    ...{ name: `h${at + 1}`, vxlanPort: 4_789, tunnelPort: 51_830, underlayMtu: 1_500 },
+    name: `h${at + 1}`,
+    vxlanPort: 4_789,
+    tunnelPort: 51_830,
+    underlayMtu: 1_500,
   }));
   const paths = pairsOf(ends).map(([from, to]): Path => ({
-    ...{ from, to, via: 'vxlan', isLost: false },
+    from,
+    to,
+    via: 'vxlan',
+    isLost: false,
     ...fault(from.name, to.name),
   }));
   const names = ends.map(({ name }) => name);

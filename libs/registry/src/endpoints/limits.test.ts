@@ -13,7 +13,11 @@ import { demandPossible, planned } from './attachment-plan';
 let view: FreshView;
 
 const kv = (key: string, record: object): KeyValue => ({
-  ...{ key, value: JSON.stringify(record), createRevision: 1, modRevision: 1, version: 1 },
+  key,
+  value: JSON.stringify(record),
+  createRevision: 1,
+  modRevision: 1,
+  version: 1,
 });
 
 function fill(count: number, host: string, networkId = 'n1'): KeyValue[] {

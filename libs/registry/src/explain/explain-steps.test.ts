@@ -16,11 +16,25 @@ function way(host: string, fields: Partial<TriedWay> = {}): TriedWay {
 
 function end(name: Name, host: string, other: Name, ways: TriedWay[]): End {
   const endpoint = {
-    ...{ id: name, networkId: 'n1', host, name, aliases: [], labels: {}, mac: mac[name] },
-    ...{ addresses: [`${address[name]}/24`], created: { request: 'r', at: 1 }, revision: 7 },
+    id: name,
+    networkId: 'n1',
+    host,
+    name,
+    aliases: [],
+    labels: {},
+    mac: mac[name],
+    addresses: [`${address[name]}/24`],
+    created: { request: 'r', at: 1 },
+    revision: 7,
   } as unknown as End['endpoint'];
   const status: AgentStatus = {
-    ...{ host, bootId: 'b', programmed: 9, digest: 'd', networks: [], repairs: {}, members: [] },
+    host,
+    bootId: 'b',
+    programmed: 9,
+    digest: 'd',
+    networks: [],
+    repairs: {},
+    members: [],
     rows: [
       { networkId: 'n1', kind: 'fdb', key: mac[other], value: 'vxlan0' },
       { networkId: 'n1', kind: 'neighbor', key: address[other], value: mac[other] },
@@ -180,7 +194,10 @@ describe('the steps of a path', () => {
     const judged = (...marks: string[]) =>
       verdictOf(
         marks.map((mark) => ({
-          ...{ step: mark, detail: '', facts: {}, ok: mark === 'ok' },
+          step: mark,
+          detail: '',
+          facts: {},
+          ok: mark === 'ok',
           ...(mark === 'unknown' ? { isUnknown: true as const } : {}),
         })),
       );

@@ -8,9 +8,18 @@ import type { HostEnd } from './step';
 describe('the step about the kernel of a host', () => {
   const wanted = { text: '10.0.0.254', address: '10.0.0.254', targets: ['10.0.0.2', '10.0.0.3'] };
   const hostWith = (value: string | null, digest = 'd'): HostEnd => ({
-    ...{ hostId: 'h1', host: undefined, digest: 'd', acked: 9 },
+    hostId: 'h1',
+    host: undefined,
+    digest: 'd',
+    acked: 9,
     status: {
-      ...{ host: 'h1', bootId: 'b', programmed: 9, digest, networks: [], repairs: {}, members: [] },
+      host: 'h1',
+      bootId: 'b',
+      programmed: 9,
+      digest,
+      networks: [],
+      repairs: {},
+      members: [],
       rows:
         value === null ? [] : [{ networkId: 'n1', kind: 'balancer', key: wanted.address, value }],
     },
@@ -38,7 +47,11 @@ describe('the step about the kernel of a host', () => {
 describe('the steps about published ports', () => {
   const publishing: Publishing = {
     ports: [{ protocol: 'tcp', port: 8080, targetPort: 80 }],
-    ...{ hostCount: 2, unsupportedHosts: [], masqueraded: [], labelFaults: [], hostFaults: [] },
+    hostCount: 2,
+    unsupportedHosts: [],
+    masqueraded: [],
+    labelFaults: [],
+    hostFaults: [],
   };
   const taken = { host: 'h2', code: 'port_in_use', message: 'a program has it' };
 

@@ -122,7 +122,13 @@ function partsOf(push: ProgramRequest, maxBytes: number): Part[] {
       ? { base: push.base }
       : push.knowsPolicies && { knowsPolicies: true as const };
   return deltas.map((delta, at) => ({
-    ...{ kind: 'part', ...base, revision, digest, part: at + 1, parts: deltas.length, delta },
+    kind: 'part',
+    ...base,
+    revision,
+    digest,
+    part: at + 1,
+    parts: deltas.length,
+    delta,
     ...(fencing === undefined ? {} : { fencing }),
   }));
 }

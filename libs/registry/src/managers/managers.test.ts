@@ -13,7 +13,12 @@ let group: { leaderId: string; members: MemberStatus[] };
 let calls: string[];
 
 const member = (id: string, isLearner = false): MemberStatus => ({
-  ...{ id, role: 'follower', matchIndex: 0, lag: 0, healthy: true, isLearner },
+  id,
+  role: 'follower',
+  matchIndex: 0,
+  lag: 0,
+  healthy: true,
+  isLearner,
 });
 
 const request = (async ({ verb }, body) => {
@@ -28,7 +33,9 @@ const request = (async ({ verb }, body) => {
 
 function activate(hasConsensus = true): void {
   managers = new Managers({
-    ...{ store: world.store, view: world.view, logger: silentLogger },
+    store: world.store,
+    view: world.view,
+    logger: silentLogger,
     consensus: hasConsensus ? { request } : undefined,
     fence: () => ({ key: 'fence', target: 'version', operator: '=', value: 0 }),
     time: { ...systemTime, wallMs: () => world.now, monotonicMs: () => world.now },

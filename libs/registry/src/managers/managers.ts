@@ -103,7 +103,10 @@ export class Managers {
   async list(): Promise<{ managers: ManagerView[]; revision: number }> {
     const { managers, revision } = this.#list ?? (await this.#mutex.pass(() => this.#read()));
     const viewOf = ({ id, address, state }: ManagerEntry): ManagerView => ({
-      ...{ id, address, state, isCurrent: this.#isCurrent(id) },
+      id,
+      address,
+      state,
+      isCurrent: this.#isCurrent(id),
       isUp: this.#options.view.state.host(id)?.state === 'up',
       waitsFor: this.#waitsFor.get(id),
       fault: this.#upkeepOf(id)?.fault,

@@ -23,7 +23,11 @@ beforeEach(async () => {
   const request = ({ verb }: { verb: string }, body: never) =>
     verb === 'create-network' ? catalog.create(body, context()) : catalog.delete(body, context());
   networks = new DeclaredNetworks({
-    ...{ view, store, time: systemTime, logger: silentLogger, messenger: { request } as never },
+    view,
+    store,
+    time: systemTime,
+    logger: silentLogger,
+    messenger: { request } as never,
     fence: () => ({ key: 'active', target: 'version', operator: '=', value: 0 }),
     demandDeclares: async (host) => {
       if (host === 'h3') throw new SkeinError('forbidden', 'no permission');

@@ -12,8 +12,14 @@ let answers: Record<string, { flows: Flow[]; since?: number; isRestarted?: true;
 let asked: string[];
 
 const flow = (name: string, port: number, verdict: Flow['verdict'] = 'allowed'): Flow => ({
-  ...{ from: { kind: 'endpoint', name, service: 'web' }, to: { kind: 'endpoint', name: 'db' } },
-  ...{ protocol: 'tcp', port, verdict, count: 2, firstAt: 1, lastAt: 2 },
+  from: { kind: 'endpoint', name, service: 'web' },
+  to: { kind: 'endpoint', name: 'db' },
+  protocol: 'tcp',
+  port,
+  verdict,
+  count: 2,
+  firstAt: 1,
+  lastAt: 2,
 });
 const list = (more = {}) => world.domain.flows.list({ network: 'shop', ...more }, context());
 const lines = ({ flows }: Pick<FlowList, 'flows'>): string[] =>

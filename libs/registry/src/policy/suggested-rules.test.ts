@@ -7,7 +7,10 @@ import { suggestedRules } from './suggested-rules';
 fc.configureGlobal({ seed: 1 });
 
 const endpoint = (name: string, service?: string, more = {}): SelectedFacts => ({
-  ...{ name, aliases: [], service, ...more },
+  name,
+  aliases: [],
+  service,
+  ...more,
 });
 const endpoints = [
   endpoint('web-1', 'web', { labels: { tier: 'front' } }),
@@ -30,8 +33,14 @@ function flow(text: string): Flow {
   const [from = '', to = '', way = ''] = text.split(' ');
   const [protocol = '', port] = way.split('/').reverse();
   return {
-    ...{ from: peer(from), to: peer(to), protocol, ...(port && { port: Number(port) }) },
-    ...{ verdict: 'allowed', count: 1, firstAt: 0, lastAt: 0 },
+    from: peer(from),
+    to: peer(to),
+    protocol,
+    ...(port && { port: Number(port) }),
+    verdict: 'allowed',
+    count: 1,
+    firstAt: 0,
+    lastAt: 0,
   };
 }
 

@@ -51,8 +51,12 @@ async function restore(): Promise<void> {
   const services = new Map<string, ServiceLedger>();
   for (const [hostId, agent] of before.agents) {
     const ledger = new EndpointLedger({
-      ...{ hostId, storage: undefined, share: () => agent.kept.toShare() as Share },
-      ...{ isOfRuntime: () => false, hasSandbox: () => true, onRestored: () => undefined },
+      hostId,
+      storage: undefined,
+      share: () => agent.kept.toShare() as Share,
+      isOfRuntime: () => false,
+      hasSandbox: () => true,
+      onRestored: () => undefined,
     });
     ledger.follow(null);
     ledgers.set(hostId, ledger);

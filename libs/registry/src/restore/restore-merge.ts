@@ -252,7 +252,10 @@ export class RestoreMerge {
       if (host === undefined || host.bootId !== this.#reports.get(host.id)?.bootId) return [];
       hosts.set(host.id, host);
       return {
-        ...{ endpointId: record.id, host: host.id, bootId: host.bootId, mac },
+        endpointId: record.id,
+        host: host.id,
+        bootId: host.bootId,
+        mac,
         addresses: addresses.map((text) => text.slice(0, text.indexOf('/'))),
         families: [...new Set(addresses.map((text) => (text.includes(':') ? 'ipv6' : 'ipv4')))],
         record: { ...record, labels: {}, created: this.#cause() },

@@ -23,7 +23,11 @@ import { CONFIG, startModule } from './start-module';
 
 const contractOf = (verb: string, perInstance = false) =>
   defineContract({
-    ...{ service: 'shop', verb, description: '', idempotent: true, perInstance },
+    service: 'shop',
+    verb,
+    description: '',
+    idempotent: true,
+    perInstance,
     request: z.object({ item: z.string() }),
     reply: z.object({ text: z.string() }),
   });

@@ -26,7 +26,9 @@ export async function startTraces(
   const traces = await openTraces({
     serviceName: `skein-${name}`,
     givenName: common.OTEL_SERVICE_NAME,
-    ...{ version, instance, url },
+    version,
+    instance,
+    url,
     onIgnored: (setting) => logger.warn({ setting }, 'setting ignored'),
     onFault: (fault) => {
       if (fault === undefined) logger.info({ url }, 'trace export has resumed');

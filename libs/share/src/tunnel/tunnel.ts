@@ -98,7 +98,8 @@ export function tunnelEndpoint(address: string, port: number): string {
 /** The host as its peers get it. */
 export function sharedPeer({ id, vtep, tunnel }: KeyedHost): TunnelPeer {
   const keys = tunnel?.keys.map(({ publicKey, slot }) => ({
-    ...{ publicKey, slot },
+    publicKey,
+    slot,
     endpoints: [tunnelEndpoint(vtep, tunnel.port + slot)],
   }));
   return { id, keys: keys ?? [] };

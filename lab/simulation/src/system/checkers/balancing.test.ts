@@ -8,7 +8,9 @@ import { misbalanced } from './balancing';
 const [networkId, name] = ['n1', 'api'];
 const ports = (port: number) => ({
   [keys.ports(networkId, name)]: {
-    ...{ networkId, name, cause: { request: 'test', at: 0 } },
+    networkId,
+    name,
+    cause: { request: 'test', at: 0 },
     ports: [{ protocol: 'tcp', port, targetPort: 80 }],
   },
 });

@@ -51,7 +51,9 @@ describe('P2, admission', () => {
 describe('P2, activations', () => {
   const key = keys.actor('network', 'n1');
   const kv = (createRevision: number): KeyValue => ({
-    ...{ key, value: '{}', version: 1 },
+    key,
+    value: '{}',
+    version: 1,
     createRevision,
     modRevision: createRevision,
   });

@@ -11,8 +11,16 @@ const addressKey = keys.address(networkId, '4-0a0100fe');
 const serviceKey = keys.service(networkId, 'api');
 const endpoint = (id: string, service: string, own: string) => ({
   [keys.endpoint(networkId, id)]: {
-    ...{ id, networkId, host: 'h1', name: id, aliases: [], service, labels: {}, created: cause },
-    ...{ addresses: [`${own}/24`], mac: '02:00:00:00:00:01' },
+    id,
+    networkId,
+    host: 'h1',
+    name: id,
+    aliases: [],
+    service,
+    labels: {},
+    created: cause,
+    addresses: [`${own}/24`],
+    mac: '02:00:00:00:00:01',
   },
 });
 const ports = (name: string, port: number, count?: number) => ({

@@ -155,7 +155,10 @@ export class Prober {
         if (known && rank(known.state, !known.path) >= rank(state, !facts?.path)) continue;
         const size = path.size?.settled ?? null;
         worst.set(host, {
-          ...{ host, network, state, ...facts },
+          host,
+          network,
+          state,
+          ...facts,
           ...(rttMs === null ? {} : { rttMs }),
           ...(size === null ? {} : { mtu: size + headersBytes }),
         });
@@ -173,7 +176,10 @@ export class Prober {
         const size = path.size?.settled ?? null;
         const triedAt = tries.at(-1)?.sentAt;
         return {
-          ...{ networkId: path.networkId, host, state: stateOf(path), mtu: network.mtu },
+          networkId: path.networkId,
+          host,
+          state: stateOf(path),
+          mtu: network.mtu,
           ...this.#options.pathTo?.(host, network),
           ...(size === null ? {} : { carriesMtu: size + headersBytes }),
           ...(rttMs === null ? {} : { rttMs }),
@@ -291,8 +297,13 @@ function pathsTo(networkId: string, hosts: ReadonlySet<string>, known: Map<strin
     paths.set(
       host,
       known.get(host) ?? {
-        ...{ networkId, host, address: probeOf(host).address, tries: [] },
-        ...{ rttMs: null, answeredAt: null, size: null },
+        networkId,
+        host,
+        address: probeOf(host).address,
+        tries: [],
+        rttMs: null,
+        answeredAt: null,
+        size: null,
       },
     );
   }

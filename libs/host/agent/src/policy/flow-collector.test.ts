@@ -18,18 +18,31 @@ const network: ShareNetwork = {
 
 function endpoint(name: string, host: string, address: string, service?: string): ShareEndpoint {
   return {
-    ...{ id: name, networkId: 'n', host, name, aliases: [], mac: '', service },
-    ...{ addresses: [`${address}/16`], ...(host === 'h1' && { sandbox: { netns: `/${name}` } }) },
+    id: name,
+    networkId: 'n',
+    host,
+    name,
+    aliases: [],
+    mac: '',
+    service,
+    addresses: [`${address}/16`],
+    ...(host === 'h1' && { sandbox: { netns: `/${name}` } }),
   };
 }
 const db = endpoint('db', 'h1', '10.1.0.2');
 const web = endpoint('web-1', 'h2', '10.1.0.3', 'web');
 
 const counted = (source: string, destination: string, port: number, count = 1): CountedFlow => ({
-  ...{ source, destination, protocol: 6, port, count },
+  source,
+  destination,
+  protocol: 6,
+  port,
+  count,
 });
 const element = (verdict: string, flow: CountedFlow, expiresInMs = 20_000): FlowElement => ({
-  ...{ ...flow, set: `sk-flows-${verdict}-ipv4-ports`, expiresInMs },
+  ...flow,
+  set: `sk-flows-${verdict}-ipv4-ports`,
+  expiresInMs,
 });
 
 let share: Share;
@@ -60,11 +73,17 @@ beforeEach(() => {
   [requests, timers, now] = [[], [], 0];
   reading = { elements: [], counters: {}, open: [] };
   const time: Time = {
-    ...{ wallMs: () => now, monotonicMs: () => now, soon: (action) => action() },
+    wallMs: () => now,
+    monotonicMs: () => now,
+    soon: (action) => action(),
     after: (_, action) => (timers.push(action), () => undefined),
   };
   collector = new FlowCollector({
-    ...{ hostId: 'h1', netnsPrefix: 'sk-', share: () => share, time, logger: silentLogger },
+    hostId: 'h1',
+    netnsPrefix: 'sk-',
+    share: () => share,
+    time,
+    logger: silentLogger,
     kernel: { readFlows: async (request) => (requests.push(request), reading) },
   });
 });

@@ -85,7 +85,9 @@ export class FlowCollector {
     const now = this.#options.time.wallMs();
     const { flows, lost } = flowsInMessage(table.flows(now));
     return {
-      ...{ flows, since: Math.max(since, now - keepMs), missed: table.missed + lost },
+      flows,
+      since: Math.max(since, now - keepMs),
+      missed: table.missed + lost,
       ...(isRestarted && now - since < keepMs && { isRestarted }),
     };
   }
@@ -127,8 +129,13 @@ export class FlowCollector {
   #begin(network: ShareNetwork): Collecting {
     const peers = new FlowPeers(this.#options.hostId);
     return {
-      ...{ network, since: this.#options.time.wallMs(), isRestarted: !this.#hasShare },
-      ...{ listedAt: undefined, reading: Promise.resolve(), peers, table: new FlowTable(peers) },
+      network,
+      since: this.#options.time.wallMs(),
+      isRestarted: !this.#hasShare,
+      listedAt: undefined,
+      reading: Promise.resolve(),
+      peers,
+      table: new FlowTable(peers),
     };
   }
 

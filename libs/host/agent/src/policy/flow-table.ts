@@ -84,9 +84,14 @@ export class FlowTable {
     const isToEndpoint = to.peer.kind === 'endpoint' || to.peer.kind === 'service';
     if (!isDenied && !(isToEndpoint ? to : from).isLocal) return undefined;
     return {
-      ...{ from: from.peer, to: to.peer, protocol: protocolNames[protocol] ?? String(protocol) },
+      from: from.peer,
+      to: to.peer,
+      protocol: protocolNames[protocol] ?? String(protocol),
       ...(port !== undefined && (protocol === 6 || protocol === 17) && { port }),
-      ...{ verdict: isDenied ? 'denied' : 'allowed', count, firstAt: now, lastAt: now },
+      verdict: isDenied ? 'denied' : 'allowed',
+      count,
+      firstAt: now,
+      lastAt: now,
     };
   }
 }

@@ -13,7 +13,9 @@ function planOf(rotating: readonly string[], sendsWith = 0): TunnelPlan {
   return {
     keys: keysOf('h2'),
     peers: hosts.map((host) => ({
-      ...{ host, keys: keysOf(host), keepaliveSeconds: 25 },
+      host,
+      keys: keysOf(host),
+      keepaliveSeconds: 25,
       send: { ownKey: `h2/${sendsWith}`, peerKey: `${host}/${sendsWith}` },
     })),
   };

@@ -8,7 +8,10 @@ import { planTunnel } from './tunnel-plan';
 const [inside, outside] = ['10.0.0.2:51830', '198.51.100.2:51830'];
 const own = [{ publicKey: 'own', slot: 0 as const }];
 const peerWith = (...endpoints: string[]): TunnelPeer => ({
-  ...{ id: 'h2', isIndirect: true, relay: 'h3', gossip: '10.0.0.2:7946' },
+  id: 'h2',
+  isIndirect: true,
+  relay: 'h3',
+  gossip: '10.0.0.2:7946',
   keys: [{ publicKey: 'old', slot: 0, endpoints }],
 });
 const session = (
@@ -17,7 +20,12 @@ const session = (
   endpoint = outside,
   publicKey = 'old',
 ): Peer => ({
-  ...{ kind: 'peer', netns: 'tunnel', device, publicKey, allowed: [], endpoint },
+  kind: 'peer',
+  netns: 'tunnel',
+  device,
+  publicKey,
+  allowed: [],
+  endpoint,
   status: { hasSession: true, receivedBytes, sentBytes: 0 },
 });
 

@@ -12,8 +12,12 @@ const keysOf = (...names: string[]) =>
 /** `a0b1` stands for the own key a0 with the peer's key b1. */
 function sessions(...pairs: string[]): Peer[] {
   return pairs.map((pair) => ({
-    ...{ kind: 'peer', netns: 'tunnel', device: `wg${pair[1]}`, publicKey: pair.slice(2) },
-    ...{ allowed: [], status: { hasSession: true, receivedBytes: 0, sentBytes: 0 } },
+    kind: 'peer',
+    netns: 'tunnel',
+    device: `wg${pair[1]}`,
+    publicKey: pair.slice(2),
+    allowed: [],
+    status: { hasSession: true, receivedBytes: 0, sentBytes: 0 },
   }));
 }
 
@@ -25,7 +29,11 @@ it.each([
 ])('sends with %s', (_, pairs, before, wanted) => {
   const send = { ownKey: before?.slice(0, 2) ?? '', peerKey: before?.slice(2) ?? '' };
   const facts: TunnelFacts = {
-    ...{ self: 'a', port: 51_830, mtu: 1_440, keys: keysOf('a0', 'a1'), found: sessions(...pairs) },
+    self: 'a',
+    port: 51_830,
+    mtu: 1_440,
+    keys: keysOf('a0', 'a1'),
+    found: sessions(...pairs),
     peers: [
       { id: 'b', keys: keysOf('b0', 'b1') },
       { id: 'without-key', keys: [] },
@@ -38,8 +46,12 @@ it.each([
 
 it('remembers the keys that it has left, while both exist', () => {
   const facts: TunnelFacts = {
-    ...{ self: 'a', port: 51_830, mtu: 1_440, keys: keysOf('a0', 'a1') },
-    ...{ found: sessions('a0b0', 'a1b1'), peers: [{ id: 'b', keys: keysOf('b0', 'b1') }] },
+    self: 'a',
+    port: 51_830,
+    mtu: 1_440,
+    keys: keysOf('a0', 'a1'),
+    found: sessions('a0b0', 'a1b1'),
+    peers: [{ id: 'b', keys: keysOf('b0', 'b1') }],
     previous: { keys: [], peers: [{ host: 'b', keys: [], send: { ownKey: 'a0', peerKey: 'b0' } }] },
   };
   const previous = planTunnel(facts);

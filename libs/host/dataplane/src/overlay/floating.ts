@@ -18,7 +18,9 @@ export const floating: Feature = (part) => {
   if (part.type === 'member') return floodRows(part);
   if (part.type !== 'local' && part.type !== 'remote') return [];
   return floatingAddressesOf(part.endpoint).map((text) => ({
-    ...{ kind: 'element', netns, ...own },
+    kind: 'element',
+    netns,
+    ...own,
     ...(isIpv6(text)
       ? { set: 'sk-solicited', key: solicitedNode(text) }
       : { set: 'sk-ipv4', key: text }),
@@ -47,7 +49,11 @@ function ofNetwork(part: NetworkPart): KernelObject[] {
   const { netns, network } = part;
   const toOtherHosts = `oifname ${vxlanMatch(part)} ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00`;
   const chain = (name: string, rules: readonly string[], priority?: number): Chain => ({
-    ...{ kind: 'chain', netns, ...own, name, rules },
+    kind: 'chain',
+    netns,
+    ...own,
+    name,
+    rules,
     ...(priority !== undefined && { hook: { type: 'filter', name, priority, policy: 'accept' } }),
   });
   const copied = [

@@ -152,13 +152,25 @@ function localEndpoint(
   const isOfProcess = hasEngine && end.netns.startsWith('/proc/');
   return [
     {
-      ...{ kind: 'link', ...own, purpose: 'veth', type: 'veth', name: device, mtu, peer },
+      kind: 'link',
+      ...own,
+      purpose: 'veth',
+      type: 'veth',
+      name: device,
+      mtu,
+      peer,
       ...gsoOf(settings),
       ...(isOfProcess && { isOptional: true }),
     },
     {
-      ...{ kind: 'interface', ...own, device, sandbox: sandbox?.netns ?? null },
-      ...{ mac, mtu, isUp: true, addresses: endpoint.addresses.map(withPrefixLength) },
+      kind: 'interface',
+      ...own,
+      device,
+      sandbox: sandbox?.netns ?? null,
+      mac,
+      mtu,
+      isUp: true,
+      addresses: endpoint.addresses.map(withPrefixLength),
       routes: [
         ...routesOf(place, endpoint, settings),
         ...defaultRoutesOf(place, endpoint),

@@ -160,8 +160,12 @@ function flowCounts(netns: string, verdict: Verdict): KernelObject[] {
   const own = { netns, purpose: policyPurpose, table: policyTable };
   const missed = `sk-flows-missed-${verdict}`;
   const setOf = (name: string, type: string): KernelObject => ({
-    ...{ kind: 'set', ...own, name, type },
-    ...{ hasTimeouts: true, filledByRules: flowLimits },
+    kind: 'set',
+    ...own,
+    name,
+    type,
+    hasTimeouts: true,
+    filledByRules: flowLimits,
   });
   const ofFamilies = families.map((family) => {
     const { header: ip, type } = nftNames[family];

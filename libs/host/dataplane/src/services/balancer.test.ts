@@ -8,13 +8,21 @@ import type { OverlayBackend, OverlayService } from '../share';
 
 const addressAt = (at: number): string => `10.1.${at >> 8}.${at & 255}`;
 const backend = (at: number, more: Partial<OverlayBackend> = {}): OverlayBackend => ({
-  ...{ endpointId: `e${at}`, host: 'h2', mac: b.mac, addresses: [addressAt(at)] },
-  ...{ state: 'serving', ...more },
+  endpointId: `e${at}`,
+  host: 'h2',
+  mac: b.mac,
+  addresses: [addressAt(at)],
+  state: 'serving',
+  ...more,
 });
 const backends = (length: number) => Array.from({ length }, (_, at) => backend(at + 2));
 const service = (at: number, more: Partial<OverlayService> = {}): OverlayService => ({
-  ...{ id: `web/s${at}`, networkId: 'web', name: `s${at}` },
-  ...{ addresses: [addressAt(50_000 + at)], backends: backends(3), ...more },
+  id: `web/s${at}`,
+  networkId: 'web',
+  name: `s${at}`,
+  addresses: [addressAt(50_000 + at)],
+  backends: backends(3),
+  ...more,
 });
 const port = { protocol: 'tcp', port: 8080, targetPort: 80 } as const;
 

@@ -123,8 +123,11 @@ export function trackingSettings(netns: string): KernelObject[] {
     'ipv6/icmp/ratemask': 0,
   };
   return Object.entries(values).map(([name, value]) => ({
-    ...{ kind: 'sysctl', netns, purpose },
-    ...{ name: `net/${name}`, value: String(value) },
+    kind: 'sysctl',
+    netns,
+    purpose,
+    name: `net/${name}`,
+    value: String(value),
   }));
 }
 
@@ -145,8 +148,10 @@ function hairpin(netns: string, { id, addresses }: OverlayEndpoint): KernelObjec
   return [
     { ...own, table: bridgeTable, set: 'sk-hairpins', key: `${vethName(id)} . ${vethName(id)}` },
     ...addresses.map(bareAddress).map((address) => ({
-      ...{ ...own, table },
-      ...{ set: `sk-self-${familyOfAddress(address)}`, key: `${address} . ${address}` },
+      ...own,
+      table,
+      set: `sk-self-${familyOfAddress(address)}`,
+      key: `${address} . ${address}`,
     })),
   ];
 }

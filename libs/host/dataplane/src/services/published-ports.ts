@@ -33,8 +33,13 @@ export function hostSide(
     entries
       .filter((entry) => entry.family === family)
       .map(({ address }): KernelObject => ({
-        ...{ kind: 'route', netns, purpose, device: uplinkName, isOfHostEnd: true },
-        ...{ prefix: `${address}/${family === 'ipv4' ? 32 : 128}`, gateway },
+        kind: 'route',
+        netns,
+        purpose,
+        device: uplinkName,
+        isOfHostEnd: true,
+        prefix: `${address}/${family === 'ipv4' ? 32 : 128}`,
+        gateway,
       })),
   );
   return [

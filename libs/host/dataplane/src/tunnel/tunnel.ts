@@ -66,8 +66,11 @@ function deviceObjects(
   return [
     { kind: 'link', type: 'wireguard', purpose, ...link },
     ...addresses.map((address): KernelObject => ({
-      ...{ kind: 'address', netns, purpose },
-      ...{ device, address: `${address}/32` },
+      kind: 'address',
+      netns,
+      purpose,
+      device,
+      address: `${address}/32`,
     })),
     ...deviceSettings(netns, device),
   ];
@@ -76,8 +79,12 @@ function deviceObjects(
 /** A peer may send to another device than the one by which this host answers, and a relay forwards on the device on which it receives. */
 function deviceSettings(netns: string, device?: string): KernelObject[] {
   return ['rp_filter', 'send_redirects'].map((setting) => ({
-    ...{ kind: 'sysctl', netns, purpose, name: `net/ipv4/conf/${device ?? 'all'}/${setting}` },
-    ...{ value: '0', ...(device !== undefined && { device }) },
+    kind: 'sysctl',
+    netns,
+    purpose,
+    name: `net/ipv4/conf/${device ?? 'all'}/${setting}`,
+    value: '0',
+    ...(device !== undefined && { device }),
   }));
 }
 
@@ -99,7 +106,8 @@ function peersOn(netns: string, slot: Slot, own: OwnTunnel, peer: PeerPart, key:
   const { publicKey, endpoint } = key;
   const common = { kind: 'peer', netns, purpose, publicKey } as const;
   const on = (device: string, more: readonly string[], at: string | undefined): Peer => ({
-    ...{ ...common, device },
+    ...common,
+    device,
     allowed: [tunnelAddress(publicKey), ...more].map((address) => `${address}/32`),
     ...(at !== undefined && { endpoint: at }),
     ...(keepaliveSeconds !== undefined && { keepaliveSeconds }),
@@ -119,8 +127,12 @@ function routesTo(netns: string, own: OwnTunnel, peer: PeerPart, key: PeerKey): 
   if (sender === undefined) return [];
   const hasRelay = peer.relaySlot !== undefined;
   const route = (device: string, addressOf: (publicKey: string) => string): KernelObject => ({
-    ...{ kind: 'route', netns, purpose, device },
-    ...{ prefix: `${addressOf(key.publicKey)}/32`, source: addressOf(sender.publicKey) },
+    kind: 'route',
+    netns,
+    purpose,
+    device,
+    prefix: `${addressOf(key.publicKey)}/32`,
+    source: addressOf(sender.publicKey),
   });
   const outer = outerDevice(sender.slot);
   return [

@@ -180,7 +180,12 @@ function masqueraded(
   return addresses
     .filter((address) => !defaultRoutes.includes(familyOfAddress(address)))
     .map((address) => ({
-      ...{ kind: 'element', netns, purpose, endpointId: id, table: packets },
-      ...{ set: `sk-masqueraded-${familyOfAddress(address)}`, key: bareAddress(address) },
+      kind: 'element',
+      netns,
+      purpose,
+      endpointId: id,
+      table: packets,
+      set: `sk-masqueraded-${familyOfAddress(address)}`,
+      key: bareAddress(address),
     }));
 }

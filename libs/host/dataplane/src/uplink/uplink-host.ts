@@ -31,7 +31,10 @@ export const uplinkHost: Feature = (part, settings) => {
   return [
     ...firewall(settings),
     ...familiesOf(part.network).map((family): KernelObject => ({
-      ...{ kind: 'forwarding', ...own, family, isOn: true },
+      kind: 'forwarding',
+      ...own,
+      family,
+      isOn: true,
       devices: lanDevices[family] ?? [],
     })),
     { kind: 'chain', ...place, name: 'sk-invited', rules: [...acceptInvited, 'drop'] },

@@ -55,14 +55,22 @@ function link(
   return [
     { kind: 'link', ...own, type: 'veth', name: uplinkName, isUp: true, peer, ...sizes },
     {
-      ...{ kind: 'interface', ...onLink, sandbox: hostNetns, mac: hostMac, isUp: true, ...sizes },
+      kind: 'interface',
+      ...onLink,
+      sandbox: hostNetns,
+      mac: hostMac,
+      isUp: true,
+      ...sizes,
       filteredBy: { netns: hostNetns, table: uplinkTable(netnsPrefix) },
       addresses: families.map(({ outer, prefixLength }) => `${outer}/${prefixLength}`),
       routes: families.map(({ outer, prefixLength }) => ({ prefix: `${outer}/${prefixLength}` })),
     },
     ...Object.entries(hostSettings).map(([name, value]): KernelObject => ({
-      ...{ kind: 'sysctl', ...onLink, isOfHostEnd: true },
-      ...{ name: `net/${name.replace('%', hostDevice)}`, value },
+      kind: 'sysctl',
+      ...onLink,
+      isOfHostEnd: true,
+      name: `net/${name.replace('%', hostDevice)}`,
+      value,
     })),
     ...families.flatMap(({ family, inner, outer, prefixLength }): KernelObject[] => {
       const address = `${inner}/${prefixLength}`;
@@ -82,12 +90,14 @@ function hostRoutes({ netns, network }: InNetwork, { families }: Uplink): Kernel
     network.subnets
       .filter((subnet) => familyOfAddress(subnet.cidr) === family)
       .map((subnet): KernelObject => ({
-        ...{ kind: 'route', netns, purpose, device: uplinkName, isOfHostEnd: true },
-        ...{
-          prefix: cidrText(cidr(subnet.cidr)),
-          gateway: inner,
-          metric: accessMetric + network.vni,
-        },
+        kind: 'route',
+        netns,
+        purpose,
+        device: uplinkName,
+        isOfHostEnd: true,
+        prefix: cidrText(cidr(subnet.cidr)),
+        gateway: inner,
+        metric: accessMetric + network.vni,
       })),
   );
 }

@@ -139,7 +139,10 @@ export class WireguardDevices {
     const { keepaliveSeconds, lastHandshakeMs, receivedBytes, sentBytes, ...rest } = state;
     const hasSession = Date.now() - lastHandshakeMs < sessionMs;
     return {
-      ...{ kind: 'peer', netns: this.netns, device, ...rest },
+      kind: 'peer',
+      netns: this.netns,
+      device,
+      ...rest,
       ...(keepaliveSeconds > 0 && { keepaliveSeconds }),
       status: {
         ...(lastHandshakeMs > 0 && { lastHandshakeMs }),

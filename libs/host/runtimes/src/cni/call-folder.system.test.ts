@@ -49,13 +49,13 @@ function open(): void {
 
 function run(command: string, config = '{}', signal?: AbortSignal) {
   const env = {
-    ...{ PATH: process.env['PATH'], SKEIN_CNI_DIR: path, CNI_COMMAND: command },
-    ...{
-      CNI_CONTAINERID: 'c1',
-      CNI_NETNS: '/run/netns/a',
-      CNI_IFNAME: 'eth0',
-      CNI_ARGS: 'A=1;B=2',
-    },
+    PATH: process.env['PATH'],
+    SKEIN_CNI_DIR: path,
+    CNI_COMMAND: command,
+    CNI_CONTAINERID: 'c1',
+    CNI_NETNS: '/run/netns/a',
+    CNI_IFNAME: 'eth0',
+    CNI_ARGS: 'A=1;B=2',
   };
   return new Promise<{ status: number | null; output: string }>((resolve) => {
     const program = spawn(script, { env, signal, killSignal: 'SIGKILL' });

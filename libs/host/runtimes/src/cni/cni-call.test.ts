@@ -21,14 +21,20 @@ describe('readCall', () => {
     const args = 'IgnoreUnknown=1;K8S_POD_NAME=db;IP=10.1.0.9;MAC=02:00:00:00:00:01';
     const podman = { ...web, runtimeConfig: { aliases: { web: ['store'], other: ['x'] } } };
     expect(readCall(textOf(podman, ['ADD', 'c1', '/run/netns/a', 'eth0', args]))).toMatchObject({
-      ...{ network: 'web', name: 'db', aliases: ['store'] },
-      ...{ addresses: ['10.1.0.9'], mac: '02:00:00:00:00:01' },
+      network: 'web',
+      name: 'db',
+      aliases: ['store'],
+      addresses: ['10.1.0.9'],
+      mac: '02:00:00:00:00:01',
     });
     const runtimeConfig = { ips: ['10.1.0.7/24', 'fd00::7'], aliases: ['a'] };
     const containerd = { ...web, name: 'pods', network: 'web', runtimeConfig };
     expect(readCall(textOf(containerd))).toMatchObject({
-      ...{ configName: 'pods', network: 'web', name: 'c1' },
-      ...{ addresses: ['10.1.0.7', 'fd00::7'], aliases: ['a'] },
+      configName: 'pods',
+      network: 'web',
+      name: 'c1',
+      addresses: ['10.1.0.7', 'fd00::7'],
+      aliases: ['a'],
     });
   });
 
@@ -118,7 +124,9 @@ it('keeps a configured interface in GC, and collects no others of the chain', ()
 
 describe('resultOf', () => {
   const attached = {
-    ...{ addresses: ['10.1.0.5/24', 'fd00::5/64'], mac: '02:42:0a:01:00:05', mtu: 1_450 },
+    addresses: ['10.1.0.5/24', 'fd00::5/64'],
+    mac: '02:42:0a:01:00:05',
+    mtu: 1_450,
     defaultGateways: [],
     gateways: ['10.1.0.1', undefined],
     dns: { nameservers: ['169.254.83.107'], search: ['skein.internal'] },

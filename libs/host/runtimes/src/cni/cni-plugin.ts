@@ -75,7 +75,9 @@ export class CniPlugin implements RuntimePlugin {
     const isClusterUp = (): boolean => endpoints.isConnected && endpoints.untilOutageMs > 0;
     this.#restarts = new PodmanRestarts({ ...options, isClusterUp });
     this.#folder = new CallFolder({
-      ...{ path, logger, time },
+      path,
+      logger,
+      time,
       answer: (call) => this.#answer(call),
     });
   }
@@ -144,7 +146,9 @@ export class CniPlugin implements RuntimePlugin {
         const { configName, valid } = call;
         if (valid === undefined) return;
         const kept = valid.map(({ containerID: containerId, ifname }) => ({
-          ...{ configName, containerId, ifname },
+          configName,
+          containerId,
+          ifname,
         }));
         return this.#interfaces.keepOnly(configName, kept, isRunning);
       }

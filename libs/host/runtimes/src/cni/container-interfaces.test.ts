@@ -7,9 +7,17 @@ import type { ClusterSide } from '../runtime-plugin';
 import { ContainerInterfaces, type InterfaceSpec } from './container-interfaces';
 
 const spec: InterfaceSpec = {
-  ...{ runtime: 'cni', configName: 'web', containerId: 'c1' },
-  ...{ ifname: 'eth0', netns: '/run/netns/a' },
-  ...{ network: 'web', name: 'db', aliases: [], addresses: [], mac: undefined, ports: [] },
+  runtime: 'cni',
+  configName: 'web',
+  containerId: 'c1',
+  ifname: 'eth0',
+  netns: '/run/netns/a',
+  network: 'web',
+  name: 'db',
+  aliases: [],
+  addresses: [],
+  mac: undefined,
+  ports: [],
 };
 
 interface Request {
@@ -122,7 +130,8 @@ it('says that the managers must be upgraded if the registry knows only Docker', 
     throw new SkeinError('invalid_request', "Field 'engine': missing", { field: 'engine' });
   };
   await expect(interfaces.attach(spec, '1', wanted)).rejects.toMatchObject({
-    ...{ code: 'version_unsupported', message: expect.stringContaining('upgrade the managers') },
+    code: 'version_unsupported',
+    message: expect.stringContaining('upgrade the managers'),
   });
 });
 

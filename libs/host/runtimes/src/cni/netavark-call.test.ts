@@ -2,8 +2,15 @@ import { expect, it } from '@jest/globals';
 import { createdNetwork, declarationOfCall, readContainer, statusOf } from './netavark-call';
 
 const network = {
-  ...{ name: 'web', id: 'a1', driver: 'skein', network_interface: '', dns_enabled: true },
-  ...{ subnets: null, internal: false, options: { network: 'pods' }, ipam_options: null },
+  name: 'web',
+  id: 'a1',
+  driver: 'skein',
+  network_interface: '',
+  dns_enabled: true,
+  subnets: null,
+  internal: false,
+  options: { network: 'pods' },
+  ipam_options: null,
 };
 
 const subnet = '10.1.0.0/24';
@@ -11,7 +18,11 @@ const subnet = '10.1.0.0/24';
 function create(options: object, internal = false): Promise<object> {
   const subnets = [{ cidr: subnet, gateway: '10.1.0.1', reserved: {} }];
   return createdNetwork(JSON.stringify({ ...network, ...options }), async (name) => ({
-    ...{ id: 'n1', name, subnets, internal, labels: {} },
+    id: 'n1',
+    name,
+    subnets,
+    internal,
+    labels: {},
   }));
 }
 
@@ -63,7 +74,9 @@ it.each([
 ])('a container in a network created with %j declares %j', async (given, declaration) => {
   const created = await create({ name: 'shop_default', options: null, ...given });
   const call = JSON.stringify({
-    ...{ container_id: 'c1', container_name: 'db', network: { ...created, labels: undefined } },
+    container_id: 'c1',
+    container_name: 'db',
+    network: { ...created, labels: undefined },
     network_options: { interface_name: 'eth0' },
   });
   expect(declarationOfCall(call)).toEqual(declaration);
@@ -72,7 +85,9 @@ it.each([
 
 it('refuses to attach a container with an unknown option, but detaches it', () => {
   const container = JSON.stringify({
-    ...{ container_id: 'c1', container_name: 'db', network },
+    container_id: 'c1',
+    container_name: 'db',
+    network,
     network_options: { interface_name: 'eth0', options: { host_interface_name: 'v1' } },
   });
   expect(() => readContainer(container, '/n', true)).toThrow('host_interface_name is not');
@@ -81,18 +96,29 @@ it('refuses to attach a container with an unknown option, but detaches it', () =
 
 it('reads the container, and reports its interface', () => {
   const container = {
-    ...{ container_id: 'c1', container_name: 'db', network },
+    container_id: 'c1',
+    container_name: 'db',
+    network,
     port_mappings: [{ host_port: 8080, container_port: 80, protocol: 'tcp', range: 2 }],
     network_options: {
-      ...{ aliases: ['db', 'store'], interface_name: 'eth0' },
-      ...{ static_ips: ['10.1.0.9'], static_mac: null, options: null },
+      aliases: ['db', 'store'],
+      interface_name: 'eth0',
+      static_ips: ['10.1.0.9'],
+      static_mac: null,
+      options: null,
     },
   };
   const spec = readContainer(JSON.stringify(container), '/run/netns/a', true);
   expect(spec).toEqual({
-    ...{ runtime: 'podman', configName: 'web', containerId: 'c1' },
-    ...{ ifname: 'eth0', netns: '/run/netns/a' },
-    ...{ network: 'pods', name: 'db', aliases: ['store'], addresses: ['10.1.0.9'] },
+    runtime: 'podman',
+    configName: 'web',
+    containerId: 'c1',
+    ifname: 'eth0',
+    netns: '/run/netns/a',
+    network: 'pods',
+    name: 'db',
+    aliases: ['store'],
+    addresses: ['10.1.0.9'],
     mac: undefined,
     ports: [
       { hostPort: 8080, containerPort: 80, protocol: 'tcp' },

@@ -90,7 +90,9 @@ export class PodmanFolder {
       id: createHash('sha256').update(`skein/${name}`).digest('hex'),
       driver: 'skein',
       created: new Date(nowMs).toISOString(),
-      ...{ ipv6_enabled: false, internal: false, dns_enabled: false },
+      ipv6_enabled: false,
+      internal: false,
+      dns_enabled: false,
       labels,
       ipam_options: { driver: 'none' },
     };

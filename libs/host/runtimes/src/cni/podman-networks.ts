@@ -62,7 +62,9 @@ export class PodmanNetworks {
   connect(side: ClusterSide): void {
     const { hostId, logger } = this.#options;
     const enrolment = new Enrolment({
-      ...{ hostId, logger, messenger: side.messenger },
+      hostId,
+      logger,
+      messenger: side.messenger,
       joined: () => [],
       onChange: () => undefined,
     });

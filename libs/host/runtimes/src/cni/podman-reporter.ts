@@ -105,8 +105,11 @@ export class PodmanReporter implements RuntimePlugin {
         ? (containers ?? []).filter(({ Pod }) => Pod === container.Pod)
         : [container];
       const description = {
-        ...{ host, network: endpoint.networkId, endpointId: endpoint.id },
-        ...{ name: names.name, service: names.service },
+        host,
+        network: endpoint.networkId,
+        endpointId: endpoint.id,
+        name: names.name,
+        service: names.service,
         labels: labelsOf(container, members),
         readiness: readinessOf(container, members),
       };
@@ -173,8 +176,10 @@ function readinessOf(container: Container, members: readonly Container[]): Readi
     .filter(({ State }) => aliveStates.has(State))
     .map(({ State: state, Status: health, Labels: labels }) =>
       containerReadiness({
-        ...{ isPaused: state === 'paused', isStopping: state === 'stopping' },
-        ...{ health, labels: labels ?? {} },
+        isPaused: state === 'paused',
+        isStopping: state === 'stopping',
+        health,
+        labels: labels ?? {},
       }),
     );
   return states.find((state) => state !== 'ready') ?? 'ready';

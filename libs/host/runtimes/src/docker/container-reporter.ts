@@ -167,7 +167,10 @@ export class ContainerReporter {
     const netns = sandboxPath(container);
     const network = share()?.networks.find((each) => each.id === hold.network);
     const description: Description = {
-      ...{ host, network: hold.network, endpointId: hold.id, ...names },
+      host,
+      network: hold.network,
+      endpointId: hold.id,
+      ...names,
       // Otherwise a container that gets an unusable name would keep its former one.
       name: names.name ?? `ep-${hold.id.slice(0, 8)}`,
       labels: { ...names.labels, ...portLabels(container.NetworkSettings.Ports) },

@@ -43,14 +43,30 @@ afterAll(async () => {
 
 /** A list has no `Containers` any more. */
 const listed = (more: object): object => ({
-  ...{ Id: 'o1', Name: 'shop_default', Scope: 'local', Driver: 'skein', Internal: false },
-  ...{ ConfigFrom: { Network: '' }, ConfigOnly: false, Options: {}, Labels: {} },
+  Id: 'o1',
+  Name: 'shop_default',
+  Scope: 'local',
+  Driver: 'skein',
+  Internal: false,
+  ConfigFrom: { Network: '' },
+  ConfigOnly: false,
+  Options: {},
+  Labels: {},
   ...more,
 });
 /** Addresses that are not set are empty, or left out. */
 const attachment = (IPAMConfig: object | null): object => ({
-  ...{ IPAMConfig, Links: null, Aliases: null, DriverOpts: null, GwPriority: 0, DNSNames: null },
-  ...{ NetworkID: '', EndpointID: '', Gateway: '', IPAddress: '', MacAddress: '' },
+  IPAMConfig,
+  Links: null,
+  Aliases: null,
+  DriverOpts: null,
+  GwPriority: 0,
+  DNSNames: null,
+  NetworkID: '',
+  EndpointID: '',
+  Gateway: '',
+  IPAddress: '',
+  MacAddress: '',
 });
 
 describe('the subnet of a placeholder, which always has a gateway', () => {
@@ -133,7 +149,10 @@ it('a template for Swarm mode, which is listed without subnets, is replaced only
 
 it('a container and an event are read without the fields that were removed', async () => {
   answers['/containers/c1/json'] = {
-    ...{ Id: 'c1', Name: '/db', State: { Running: true }, Config: { Labels: {} } },
+    Id: 'c1',
+    Name: '/db',
+    State: { Running: true },
+    Config: { Labels: {} },
     NetworkSettings: {
       SandboxKey: '/run/docker/netns/1',
       Ports: { '80/tcp': null },

@@ -40,7 +40,9 @@ beforeEach(async () => {
   const time = { ...systemTime, monotonicMs: () => nowMs };
   endpoints = new HostEndpoints({ hostId: 'h1', time, logger: silentLogger });
   plugin = new DockerPlugin({
-    ...{ hostId: 'h1', stateDir: folder, pluginSocket: join(folder, 'skein.sock') },
+    hostId: 'h1',
+    stateDir: folder,
+    pluginSocket: join(folder, 'skein.sock'),
     endpoints,
     logger: silentLogger,
   });

@@ -147,7 +147,12 @@ export class DockerPlugin implements RuntimePlugin {
     const { hostId, logger, dockerSocket: socket } = this.#options;
     if (socket === undefined) return undefined;
     return new EngineLink({
-      ...{ hostId, socket, messenger, logger, enrolment, committed },
+      hostId,
+      socket,
+      messenger,
+      logger,
+      enrolment,
+      committed,
       pluginState: this.#plugin.pluginState,
       ask: (send, limit) => this.#options.endpoints.ask(send, limit),
       former: this.#options.endpoints.former,

@@ -66,7 +66,11 @@ beforeEach(async () => {
       return;
     }
     const object = (id: string) => ({
-      ...{ Id: id, Name: id, Driver: 'skein', IPAM: { Driver: 'skein' }, Options: { net: id } },
+      Id: id,
+      Name: id,
+      Driver: 'skein',
+      IPAM: { Driver: 'skein' },
+      Options: { net: id },
     });
     const answers: Record<string, unknown> = {
       '/info': { ServerVersion: version },
@@ -87,14 +91,23 @@ beforeEach(async () => {
   const pluginState = new PluginState();
   for (const network of ['vault', 'open']) {
     pluginState.put({
-      ...{ id: `own-${network}`, network, mac: '02:00:00:00:00:01', addresses: ['10.1.0.5/24'] },
-      ...{ engineId: `e-${network}`, isClaimed: false, isReleased: false, isPlugged: true },
+      id: `own-${network}`,
+      network,
+      mac: '02:00:00:00:00:01',
+      addresses: ['10.1.0.5/24'],
+      engineId: `e-${network}`,
+      isClaimed: false,
+      isReleased: false,
+      isPlugged: true,
     });
   }
   const committed = [{ id: 'own-vault', networkId: 'vault', host: 'h1', engine: 'docker' }];
   const find = (id: string) => (id === '' ? undefined : { id, internal: id === 'vault' });
   link = new EngineLink({
-    ...{ hostId: 'h1', socket, pluginState, logger: silentLogger },
+    hostId: 'h1',
+    socket,
+    pluginState,
+    logger: silentLogger,
     ask: () => Promise.reject(new Error('unexpected')),
     former: new FormerAddresses(systemTime),
     messenger: {

@@ -232,8 +232,14 @@ export class EngineLink {
         if (found === undefined) continue;
         const { id, networkId: network, addresses } = found;
         const hold: Hold = {
-          ...{ id, network, mac, addresses, engineId },
-          ...{ isClaimed: binding.claims, isReleased: false, isPlugged: true },
+          id,
+          network,
+          mac,
+          addresses,
+          engineId,
+          isClaimed: binding.claims,
+          isReleased: false,
+          isPlugged: true,
         };
         pluginState.put(hold);
       }

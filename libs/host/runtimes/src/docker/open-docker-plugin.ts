@@ -29,7 +29,12 @@ export async function openDockerPlugin(
   const agentSocket = join(stateDir, 'plugin.sock');
   const proxy = new ProxyKeeper({ engineSocket, agentSocket, logger });
   const plugin = new DockerPlugin({
-    ...{ hostId, pluginSocket: agentSocket, dockerSocket, stateDir, endpoints, logger },
+    hostId,
+    pluginSocket: agentSocket,
+    dockerSocket,
+    stateDir,
+    endpoints,
+    logger,
     onSandboxes: (sandboxes) => names.serveSandboxes(sandboxes),
     onStop: () => proxy.stop(),
   });

@@ -35,8 +35,14 @@ function open(): PluginStateFile {
   return file;
 }
 const hold = (id: string, sandbox = ''): Hold => ({
-  ...{ id, network: 'n1', mac: '02:00:00:00:00:01', addresses: ['10.1.0.2/24'], sandbox },
-  ...{ isClaimed: false, isReleased: false, isPlugged: true },
+  id,
+  network: 'n1',
+  mac: '02:00:00:00:00:01',
+  addresses: ['10.1.0.2/24'],
+  sandbox,
+  isClaimed: false,
+  isReleased: false,
+  isPlugged: true,
 });
 const readBack = () => [...open().read(silentLogger).holds.values()];
 

@@ -13,11 +13,16 @@ let isRegistryAway: boolean;
 let checks: ServiceChecks;
 
 const backend = (at: number, more = {}) => ({
-  ...{ endpointId: `e${at}`, host: 'h1', state: 'serving' },
-  ...{ addresses: [`10.0.${at >> 8}.${at & 255}`], ...more },
+  endpointId: `e${at}`,
+  host: 'h1',
+  state: 'serving',
+  addresses: [`10.0.${at >> 8}.${at & 255}`],
+  ...more,
 });
 const service = (name: string, backends: readonly object[], port = 80) => ({
-  ...{ networkId: 'n1', name, backends },
+  networkId: 'n1',
+  name,
+  backends,
   options: { check: { type: 'tcp', port } },
 });
 const pass = (ms: number) => jest.advanceTimersByTimeAsync(ms);
@@ -36,8 +41,11 @@ beforeEach(() => {
     return () => clearTimeout(timer);
   };
   checks = new ServiceChecks({
-    ...{ hostId: 'h1', namespaceOf: String, run: (target) => run(target) },
-    ...{ time: { ...systemTime, after }, logger: silentLogger },
+    hostId: 'h1',
+    namespaceOf: String,
+    run: (target) => run(target),
+    time: { ...systemTime, after },
+    logger: silentLogger,
   });
   const request = async (_: unknown, body: object) => {
     if (isRegistryAway) throw new SkeinError('unavailable', 'simulated');

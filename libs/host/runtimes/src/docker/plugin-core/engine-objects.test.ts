@@ -11,12 +11,20 @@ import {
 } from './network-objects';
 
 const web: WantedNetwork = {
-  ...{ id: 'n1', name: 'web', internal: false, labels: { tier: 'front' } },
+  id: 'n1',
+  name: 'web',
+  internal: false,
+  labels: { tier: 'front' },
   subnets: [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }],
 };
 const kept: EngineNetwork = {
-  ...{ id: 'obj', name: 'web', driver: 'skein', addressDriver: 'skein', internal: false },
-  ...{ subnets: [{ cidr: '10.1.0.0/24' }], options: { net: 'n1' } },
+  id: 'obj',
+  name: 'web',
+  driver: 'skein',
+  addressDriver: 'skein',
+  internal: false,
+  subnets: [{ cidr: '10.1.0.0/24' }],
+  options: { net: 'n1' },
   labels: { tier: 'front', [keptLabel]: 'n1' },
 };
 const { [keptLabel]: _, ...userLabels } = kept.labels;
@@ -31,11 +39,17 @@ describe('network objects', () => {
       {
         reason: 'object missing',
         create: {
-          ...{ Name: 'web', CheckDuplicate: true, Driver: 'skein', Internal: false },
-          ...{ EnableIPv4: true, EnableIPv6: false, Options: { net: 'n1' } },
+          Name: 'web',
+          CheckDuplicate: true,
+          Driver: 'skein',
+          Internal: false,
+          EnableIPv4: true,
+          EnableIPv6: false,
+          Options: { net: 'n1' },
           Labels: { tier: 'front', [keptLabel]: 'n1' },
           IPAM: {
-            ...{ Driver: 'skein', Options: { net: 'n1' } },
+            Driver: 'skein',
+            Options: { net: 'n1' },
             Config: [{ Subnet: '10.1.0.0/24', Gateway: '10.1.0.1' }],
           },
         },
@@ -103,7 +117,8 @@ describe('names of a container', () => {
     const aliases = ['Pay_API', '0123456789ab', 'Data.Base', 'data.base', 'pay_api_1'];
     expect(endpointNames({ name: '/shop_Pay.1', aliases, labels })).toEqual({
       names: {
-        ...{ name: 'shop_pay.1', service: 'pay_api' },
+        name: 'shop_pay.1',
+        service: 'pay_api',
         aliases: ['0123456789ab', 'data.base', 'pay_api_1'],
         labels: { 'com.docker.compose.service': 'Pay_API' },
       },

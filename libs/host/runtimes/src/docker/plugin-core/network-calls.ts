@@ -43,7 +43,9 @@ export function createNetwork(body: Create, known: CallContext): Action {
   if (!isOwn && isUndecided && (network === undefined || difference !== null))
     return placeholder(body, known);
   const subnets = data.map(({ Pool: cidr, Gateway: gateway, AuxAddresses: reserved }) => ({
-    ...{ cidr, gateway, reserved },
+    cidr,
+    gateway,
+    reserved,
   }));
   const settings = { internal: body.Options[internalOption] === true, subnets };
   const declared = declarationOf(network?.name ?? reference, options, settings);

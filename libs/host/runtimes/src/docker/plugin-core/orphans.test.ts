@@ -9,8 +9,13 @@ let pluginState: PluginState;
 let watch: OrphanWatch;
 const hold = (id: string, more: Partial<Hold> = {}) =>
   pluginState.put({
-    ...{ id, network: 'n1', mac: '02:00:00:00:00:01', addresses: ['10.1.0.2/24'] },
-    ...{ isClaimed: false, isReleased: false, isPlugged: true },
+    id,
+    network: 'n1',
+    mac: '02:00:00:00:00:01',
+    addresses: ['10.1.0.2/24'],
+    isClaimed: false,
+    isReleased: false,
+    isPlugged: true,
     ...more,
   });
 const find = (nowMs: number, committed: string[], engineIds: string[] | null = []) =>

@@ -6,8 +6,13 @@ import { networkIdLabel, type EngineNetwork } from './network-objects';
 import { declarationFor, isPlaceholder, networkNameOf, replacementOf } from './placeholders';
 
 const object: EngineNetwork = {
-  ...{ id: 'o1', name: 'shop_default', driver: 'skein', addressDriver: 'default' },
-  ...{ internal: false, options: {}, labels: { 'com.docker.compose.project': 'shop' } },
+  id: 'o1',
+  name: 'shop_default',
+  driver: 'skein',
+  addressDriver: 'default',
+  internal: false,
+  options: {},
+  labels: { 'com.docker.compose.project': 'shop' },
   subnets: [{ cidr: '172.18.0.0/16', gateway: '172.18.0.1' }],
 };
 const declared = (more: Partial<EngineNetwork>) =>
@@ -19,7 +24,9 @@ const declared = (more: Partial<EngineNetwork>) =>
 describe('the network of a placeholder', () => {
   it('is named after it and has a subnet of the cluster', () => {
     expect(declared({})).toEqual({
-      ...{ name: 'shop-default', internal: false, families: ['ipv4'] },
+      name: 'shop-default',
+      internal: false,
+      families: ['ipv4'],
       labels: { 'skein.docker-network': 'shop_default' },
     });
   });
@@ -45,15 +52,28 @@ describe('the network of a placeholder', () => {
 
   it('has every option, as people type it', () => {
     const options = {
-      ...{ Subnet: ' 10.9.0.0/24, fd00:9::/64', ip_range: '10.9.0.128/25', gateway: '10.9.0.2' },
-      ...{ reserve: 'Printer = 10.9.0.9,nas=10.9.0.8', ipv6: 'Yes', allow_overlap: '1', vni: '77' },
-      ...{ 'com.docker.network.driver.mtu': '"1400"', internal: 'true', services: 'VIP' },
-      ...{ 'label.hosts': 'zone=a,ssd', label: 'team=shop' },
+      Subnet: ' 10.9.0.0/24, fd00:9::/64',
+      ip_range: '10.9.0.128/25',
+      gateway: '10.9.0.2',
+      reserve: 'Printer = 10.9.0.9,nas=10.9.0.8',
+      ipv6: 'Yes',
+      allow_overlap: '1',
+      vni: '77',
+      'com.docker.network.driver.mtu': '"1400"',
+      internal: 'true',
+      services: 'VIP',
+      'label.hosts': 'zone=a,ssd',
+      label: 'team=shop',
     };
     const reserved = { printer: '10.9.0.9', nas: '10.9.0.8' };
     expect(declared({ options })).toEqual({
-      ...{ name: 'shop-default', families: ['ipv4', 'ipv6'], allowOverlap: true, internal: true },
-      ...{ vni: 77, mtu: 1400, services: 'vip' },
+      name: 'shop-default',
+      families: ['ipv4', 'ipv6'],
+      allowOverlap: true,
+      internal: true,
+      vni: 77,
+      mtu: 1400,
+      services: 'vip',
       subnets: [
         { cidr: '10.9.0.0/24', range: '10.9.0.128/25', gateway: '10.9.0.2', reserved },
         { cidr: 'fd00:9::/64' },
@@ -87,7 +107,9 @@ it('a replacement has the name, options and labels that Compose compares', () =>
   const { Labels, ...rest } = replacementOf(given, { ...web, labels: { tier: 'front' } });
   expect(Labels).toEqual({ ...object.labels, [networkIdLabel]: 'n1' });
   expect(rest).toMatchObject({
-    ...{ Name: 'shop_default', Internal: true, Options: { net: 'web' } },
+    Name: 'shop_default',
+    Internal: true,
+    Options: { net: 'web' },
     IPAM: { Driver: 'skein', Config: [{ Subnet: '10.1.0.0/24', IPRange: '10.1.0.128/25' }] },
   });
   expect(isPlaceholder(given, 'skein')).toBe(true);

@@ -5,18 +5,34 @@ import { keptLabel, type EngineNetwork, type WantedNetwork } from './network-obj
 import { planSwarmObjects, type SwarmEngine } from './swarm-objects';
 
 const web: WantedNetwork = {
-  ...{ id: 'n1', name: 'web', internal: true, labels: {} },
+  id: 'n1',
+  name: 'web',
+  internal: true,
+  labels: {},
   subnets: [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }],
 };
 const template: EngineNetwork = {
-  ...{ id: 't1', name: 'web_config', driver: 'null', addressDriver: 'skein', internal: false },
-  ...{ subnets: [{ cidr: '10.1.0.0/24' }], options: { net: 'n1' }, labels: { [keptLabel]: 'n1' } },
+  id: 't1',
+  name: 'web_config',
+  driver: 'null',
+  addressDriver: 'skein',
+  internal: false,
+  subnets: [{ cidr: '10.1.0.0/24' }],
+  options: { net: 'n1' },
+  labels: { [keptLabel]: 'n1' },
   configOnly: true,
 };
 /** As a manager lists it: its subnets and options are those of the template. */
 const ofServices: EngineNetwork = {
-  ...{ id: 's1', name: 'web_swarm', driver: 'skein-swarm:latest', addressDriver: '' },
-  ...{ internal: true, subnets: [], options: {}, labels: {}, configFrom: 'web_config' },
+  id: 's1',
+  name: 'web_swarm',
+  driver: 'skein-swarm:latest',
+  addressDriver: '',
+  internal: true,
+  subnets: [],
+  options: {},
+  labels: {},
+  configFrom: 'web_config',
 };
 const worker: SwarmEngine = { hasSwarmPlugin: true, isManager: false };
 const manager: SwarmEngine = { hasSwarmPlugin: true, isManager: true };
@@ -27,13 +43,20 @@ describe('network objects for services', () => {
   it('are a template on each engine, and on managers the network that is created from it', () => {
     const options = { Driver: 'skein', Options: { net: 'n1' } };
     const create = {
-      ...{ Name: 'web_config', ConfigOnly: true, Internal: false, ...options },
+      Name: 'web_config',
+      ConfigOnly: true,
+      Internal: false,
+      ...options,
       IPAM: { ...options, Config: [{ Subnet: '10.1.0.0/24', Gateway: '10.1.0.1' }] },
     };
     expect(plan([web], [], worker)).toMatchObject([{ create }]);
     const network = {
-      ...{ Name: 'web_swarm', CheckDuplicate: true, Driver: 'skein-swarm:latest', Scope: 'swarm' },
-      ...{ Internal: true, ConfigFrom: { Network: 'web_config' } },
+      Name: 'web_swarm',
+      CheckDuplicate: true,
+      Driver: 'skein-swarm:latest',
+      Scope: 'swarm',
+      Internal: true,
+      ConfigFrom: { Network: 'web_config' },
     };
     const [first, second, ...more] = plan([web], [], manager);
     expect([first, more]).toMatchObject([{ create }, []]);
