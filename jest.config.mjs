@@ -10,7 +10,7 @@ const aliases = Object.entries(tsconfig.compilerOptions.paths).map(([alias, path
 
 const base = {
   rootDir: import.meta.dirname,
-  testEnvironment: 'node',
+  testEnvironment: '<rootDir>/test/support/environment.mjs',
   extensionsToTreatAsEsm: ['.ts'],
   transform: {
     '^.+\\.ts$': [
@@ -32,6 +32,8 @@ const base = {
 
 export default {
   testSequencer: './test/support/longest-first.mjs',
+  // It only ends a test that hangs, so it allows for a busy machine. System tests have a longer limit.
+  testTimeout: 20_000,
   reporters: ['default', './test/support/kept-logs.mjs'],
   projects: [
     {
@@ -46,6 +48,7 @@ export default {
     {
       ...base,
       displayName: 'system',
+      setupFilesAfterEnv: ['<rootDir>/test/support/time-limit.ts'],
       testMatch: [
         '<rootDir>/test/**/*.test.ts',
         '<rootDir>/{libs,apps,lab}/**/*.{system,trial}.test.ts',

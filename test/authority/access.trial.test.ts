@@ -1,6 +1,6 @@
 // Checks every line of docs/access.md: a real gateway with a token of each role, and a real NATS server with each credential.
 
-import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -26,9 +26,6 @@ import {
 } from '../support/access-table';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { PermissionClient } from './permission-client';
-
-// Requests without an answer end only after a timeout.
-jest.setTimeout(120_000);
 
 const keys = createAuthorityKeys();
 let nats: NatsServer;

@@ -1,7 +1,7 @@
 // Permissions on a whole cluster: what a host's credential can get from real services, how a host joins with a token, and what a removed
 // host can still do.
 
-import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createHostKey, hostInboxPrefix, inboxPrefixOf } from '@skein/authority';
@@ -11,8 +11,6 @@ import { parseCredentials } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 import { PermissionClient } from './permission-client';
-
-jest.setTimeout(240_000);
 
 /** Short, so that the tests can wait for the end. Hosts renew their credentials while the tests run. */
 const credentialTtlMs = 8_000;

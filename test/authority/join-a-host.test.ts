@@ -1,7 +1,7 @@
 // Runs docs/install.md and docs/runbooks/join-a-host.md: keys from the command line, a NATS server and services that use them, and a real
 // agent that joins with a token. All on loopback; no endpoint is attached, so the kernel is not changed.
 
-import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -20,8 +20,6 @@ import { contactCluster, demandDatagrams } from '../../apps/cli/src/setup/gatewa
 import { freePort, startNatsServer, type NatsServer } from '../support/nats-server';
 import { refusingPort } from '../support/refusing-port';
 import { home } from '../support/skein-command';
-
-jest.setTimeout(240_000);
 
 const run = promisify(execFile);
 const adminToken = 'an-admin-token-of-this-test';

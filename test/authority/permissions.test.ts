@@ -1,7 +1,7 @@
 // Checks with a real NATS server and real credentials what each credential can send and receive. Covers every request and event in the
 // contracts, so new ones are included automatically.
 
-import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import {
   createAuthorityKeys,
   createHostKey,
@@ -19,8 +19,6 @@ import { parseCredentials, type NatsCredentials } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { PermissionClient } from './permission-client';
-
-jest.setTimeout(60_000);
 
 const keys = createAuthorityKeys();
 const all = Object.values(contracts) as unknown[];

@@ -5,29 +5,24 @@ import { lacksEtcd } from '../support/etcd-cluster';
 import { skein } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
-const timeoutMs = 240_000;
 const spread = expect.objectContaining({ median: expect.any(Number) });
 
 describeWherePossible(lacksEtcd, 'skein bench with etcd', () => {
-  it(
-    "store: measures etcd, Skein, and Skein's etcd API with the client of etcd",
-    async () => {
-      const { code, stdout } = await skein(
-        ...['bench', 'store', '--vs', 'etcd', '--quick', '--only', 'watches', '--json'],
-      );
-      expect(code).toBe(0);
-      expect((JSON.parse(stdout) as { rows: object[] }).rows).toContainEqual(
-        expect.objectContaining({
-          figure: 'watches-100',
-          measure: 'events',
-          skein: spread,
-          peer: spread,
-          ratio: expect.any(Number),
-          etcdApi: spread,
-          etcdApiRatio: expect.any(Number),
-        }),
-      );
-    },
-    timeoutMs,
-  );
+  it("store: measures etcd, Skein, and Skein's etcd API with the client of etcd", async () => {
+    const { code, stdout } = await skein(
+      ...['bench', 'store', '--vs', 'etcd', '--quick', '--only', 'watches', '--json'],
+    );
+    expect(code).toBe(0);
+    expect((JSON.parse(stdout) as { rows: object[] }).rows).toContainEqual(
+      expect.objectContaining({
+        figure: 'watches-100',
+        measure: 'events',
+        skein: spread,
+        peer: spread,
+        ratio: expect.any(Number),
+        etcdApi: spread,
+        etcdApiRatio: expect.any(Number),
+      }),
+    );
+  });
 });

@@ -4,41 +4,35 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
 import { commandLines, interfaceOf } from './interface';
 import { RunningBuild, type Json } from './running-build';
 
 const root = join(import.meta.dirname, '..', '..');
-const commandTimeoutMs = 120_000;
 let build: RunningBuild;
-jest.setTimeout(60_000);
 
 beforeAll(async () => {
   build = await RunningBuild.start(process.env['COMPATIBILITY_BUILD'] ?? root);
-}, 180_000);
-afterAll(() => build?.stop(), 60_000);
+});
+afterAll(() => build?.stop());
 
 describe('a program that uses the command line', () => {
-  it(
-    'creates a network, attaches endpoints and explains the path between them',
-    async () => {
-      const network = await build.told('network', 'create', 'cli', '--subnet', '10.91.0.0/24');
-      expect(network).toMatchObject({ name: 'cli', vni: expect.any(Number) });
-      const attached = await build.told('attach', 'cli', '--host', 'h1', '--name', 'db');
-      expect(attached).toMatchObject({ name: 'db', host: 'h1', addresses: ['10.91.0.2/24'] });
-      await build.told('endpoint', 'create', 'cli', '--host', 'h2', '--name', 'app');
-      const { endpoints } = await build.told('endpoint', 'ls', 'cli');
-      expect(endpoints.map(({ name }: Json) => name).sort()).toEqual(['app', 'db']);
-      expect((await build.skein('explain', 'cli', 'app', 'db')).code).toBe(0);
-      const holder = await build.told('address', 'show', '10.91.0.2');
-      expect(JSON.stringify(holder)).toContain(attached.id);
-      expect((await build.skein('detach', 'cli', 'app', '--yes')).code).toBe(0);
-      expect((await build.skein('endpoint', 'rm', 'cli', 'db', '--yes')).code).toBe(0);
-      expect((await build.skein('network', 'rm', 'cli', '--yes')).code).toBe(0);
-    },
-    commandTimeoutMs,
-  );
+  it('creates a network, attaches endpoints and explains the path between them', async () => {
+    const network = await build.told('network', 'create', 'cli', '--subnet', '10.91.0.0/24');
+    expect(network).toMatchObject({ name: 'cli', vni: expect.any(Number) });
+    const attached = await build.told('attach', 'cli', '--host', 'h1', '--name', 'db');
+    expect(attached).toMatchObject({ name: 'db', host: 'h1', addresses: ['10.91.0.2/24'] });
+    await build.told('endpoint', 'create', 'cli', '--host', 'h2', '--name', 'app');
+    const { endpoints } = await build.told('endpoint', 'ls', 'cli');
+    expect(endpoints.map(({ name }: Json) => name).sort()).toEqual(['app', 'db']);
+    expect((await build.skein('explain', 'cli', 'app', 'db')).code).toBe(0);
+    const holder = await build.told('address', 'show', '10.91.0.2');
+    expect(JSON.stringify(holder)).toContain(attached.id);
+    expect((await build.skein('detach', 'cli', 'app', '--yes')).code).toBe(0);
+    expect((await build.skein('endpoint', 'rm', 'cli', 'db', '--yes')).code).toBe(0);
+    expect((await build.skein('network', 'rm', 'cli', '--yes')).code).toBe(0);
+  });
 
   it.each([
     [3, 'network_not_found', ['network', 'show', 'nothing']],
@@ -81,7 +75,7 @@ describe('a program that uses REST', () => {
     expect(page.body.endpoints).toHaveLength(2);
     const detached = await build.rest('DELETE', `${path}/a`);
     expect(detached).toMatchObject({ status: 200, body: { revision: expect.any(Number) } });
-  }, 60_000);
+  });
 
   it.each([
     [404, 'endpoint_not_found', 'GET', `${path}/nobody`, undefined],
@@ -129,7 +123,7 @@ describe('a program that uses plain JSON over NATS', () => {
     const subjects = expected.map((name) => `skein.v1.event.${name}`);
     await eventually(() => expect(heard).toEqual(expect.arrayContaining(subjects)));
     events.unsubscribe();
-  }, 60_000);
+  });
 
   it('gets the code of a failure in a header', async () => {
     const answer = await build.ask('skein.v1.registry.get-host', { host: 'nobody' });

@@ -16,8 +16,8 @@ let store: StoreClient;
 beforeAll(async () => {
   cluster = await ConsensusCluster.start();
   store = await cluster.client();
-}, 180_000);
-afterAll(() => cluster?.stop(), 10_000);
+});
+afterAll(() => cluster?.stop());
 
 /** Kills the leader, waits for another one, and starts the killed replica again. */
 async function replaceLeader(): Promise<string> {
@@ -142,7 +142,7 @@ describe('watch', () => {
     await eventually(() => expect(replay.length).toBeGreaterThanOrEqual(written.length - 2));
     again.close();
     expect(replay).toEqual(written.slice(2));
-  }, 30_000);
+  });
 });
 
 describe('a revision larger than a message', () => {
@@ -169,7 +169,7 @@ describe('a revision larger than a message', () => {
     expect(seen.slice(3)).toEqual([0, 1, 2].map((n) => `delete large/${n} ${size}`));
     expect(await cluster.leader()).toMatchObject({ replicaId, term });
     expect(await store.get('large/0')).toBeUndefined();
-  }, 20_000);
+  });
 });
 
 describe('activation', () => {
@@ -196,7 +196,7 @@ describe('activation', () => {
     });
     expect(late.succeeded).toBe(false);
     await second.release();
-  }, 20_000);
+  });
 });
 
 describe('durability', () => {
@@ -224,7 +224,7 @@ describe('durability', () => {
     const missing = [...acknowledged.keys()].filter((key) => found.get(key) !== key);
     expect(missing).toEqual([]);
     expect(acknowledged.size).toBeGreaterThan(200);
-  }, 30_000);
+  });
 
   it('recovers a damaged log from the other replicas, reports the lost entries, and keeps serving', async () => {
     const { replicaId } = await cluster.leader();
@@ -240,28 +240,24 @@ describe('durability', () => {
       const { commitIndex } = await cluster.leader();
       return isRecovering === false && repair?.lostFrom === 2 && appliedIndex === commitIndex;
     });
-  }, 30_000);
+  });
 
-  it.each([0.9, 0.5, 0])(
-    'refills a log whose file is cut to %d of its length',
-    async (part) => {
-      const { replicaId } = await cluster.leader();
-      const victim = replicaIds.find((id) => id !== replicaId) ?? '';
-      // More than the write-ahead log holds, so that the file itself has entries.
-      const value = 'x'.repeat(200_000);
-      for (let at = 0; at < 30; at += 1) await store.put({ key: 'large', value });
-      await cluster.kill(victim);
-      const path = join(cluster.dataDir(victim), 'raft-log.sqlite');
-      truncateSync(path, Math.floor(statSync(path).size * part));
-      await cluster.startReplica(victim);
-      await eventually(async () => {
-        const { isRecovering } = await cluster.status(victim);
-        return isRecovering === false && cluster.areEqual(replicaIds);
-      });
-      expect((await cluster.status(victim)).repair).toMatchObject({ reason: expect.any(String) });
-    },
-    30_000,
-  );
+  it.each([0.9, 0.5, 0])('refills a log whose file is cut to %d of its length', async (part) => {
+    const { replicaId } = await cluster.leader();
+    const victim = replicaIds.find((id) => id !== replicaId) ?? '';
+    // More than the write-ahead log holds, so that the file itself has entries.
+    const value = 'x'.repeat(200_000);
+    for (let at = 0; at < 30; at += 1) await store.put({ key: 'large', value });
+    await cluster.kill(victim);
+    const path = join(cluster.dataDir(victim), 'raft-log.sqlite');
+    truncateSync(path, Math.floor(statSync(path).size * part));
+    await cluster.startReplica(victim);
+    await eventually(async () => {
+      const { isRecovering } = await cluster.status(victim);
+      return isRecovering === false && cluster.areEqual(replicaIds);
+    });
+    expect((await cluster.status(victim)).repair).toMatchObject({ reason: expect.any(String) });
+  });
 
   it('refuses to start with the log of another cluster', async () => {
     const { replicaId } = await cluster.leader();
@@ -269,5 +265,5 @@ describe('durability', () => {
     await cluster.kill(victim);
     const foreign = await cluster.failingReplica(victim, { SKEIN_CLUSTER_ID: 'other' });
     expect(foreign).toContain('foreign_directory');
-  }, 30_000);
+  });
 });

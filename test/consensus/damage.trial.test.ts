@@ -46,12 +46,12 @@ beforeAll(async () => {
     repaired.push(replicaId);
   });
   await write(400);
-}, 180_000);
+});
 afterEach(async () => {
   for (const id of replicaIds) if (!cluster.isRunning(id)) await cluster.startReplica(id);
   replicaIds.forEach((id) => cluster.links.set(id, 'whole'));
-}, 20_000);
-afterAll(() => cluster?.stop(), 10_000);
+});
+afterAll(() => cluster?.stop());
 
 /** Writes one key after the other, each in its own log entry. */
 async function write(count: number): Promise<void> {
@@ -89,25 +89,21 @@ async function nobodyLeads(ms: number): Promise<void> {
 }
 
 describe('a replica', () => {
-  it.each(damages)(
-    'recovers from its peers when %s',
-    async (_, damage) => {
-      const victim = await follower();
-      await cluster.kill(victim);
-      damage(cluster.dataDir(victim));
-      await write(5);
-      const before = repaired.length;
-      await cluster.startReplica(victim);
-      await isWhole(victim);
-      const { repair } = await statusOf(victim);
-      expect(repair?.reason).toMatch(/./);
-      expect(cluster.process(victim).output).toContain('the log is damaged');
-      expect(cluster.process(victim).output).toContain('the log is complete again');
-      await eventually(() => expect(repaired.slice(before)).toContain(victim));
-      await nothingIsLost();
-    },
-    60_000,
-  );
+  it.each(damages)('recovers from its peers when %s', async (_, damage) => {
+    const victim = await follower();
+    await cluster.kill(victim);
+    damage(cluster.dataDir(victim));
+    await write(5);
+    const before = repaired.length;
+    await cluster.startReplica(victim);
+    await isWhole(victim);
+    const { repair } = await statusOf(victim);
+    expect(repair?.reason).toMatch(/./);
+    expect(cluster.process(victim).output).toContain('the log is damaged');
+    expect(cluster.process(victim).output).toContain('the log is complete again');
+    await eventually(() => expect(repaired.slice(before)).toContain(victim));
+    await nothingIsLost();
+  });
 
   it('does not vote for a candidate that lacks a confirmed entry', async () => {
     const { replicaId: leader } = await cluster.leader();
@@ -125,7 +121,7 @@ describe('a replica', () => {
     await cluster.startReplica(leader);
     await isWhole(victim);
     await nothingIsLost();
-  }, 60_000);
+  });
 });
 
 describe('two damaged replicas of three', () => {
@@ -163,5 +159,5 @@ describe('two damaged replicas of three', () => {
       await isWhole(id);
     }
     expect((await cluster.leader()).configuration?.voters).toEqual([...replicaIds]);
-  }, 60_000);
+  });
 });

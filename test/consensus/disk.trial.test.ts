@@ -19,7 +19,7 @@ afterEach(async () => {
   await writer?.stop();
   await cluster?.stop();
   [cluster, writer] = [undefined, undefined];
-}, 30_000);
+});
 
 /** Writes keys until it is stopped, and records which writes were acknowledged and when. */
 class Writer {
@@ -147,5 +147,5 @@ describeWherePossible(await whyNoDisks(), 'the disk of a replica', () => {
     // With the recovered replica, the two remaining ones are a quorum.
     await running.kill(replicaIds.find((id) => id !== 'r2') ?? '');
     expect(await writing.lost(store)).toEqual([]);
-  }, 60_000);
+  });
 });

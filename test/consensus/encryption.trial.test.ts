@@ -32,11 +32,11 @@ beforeAll(async () => {
     }),
   });
   store = await cluster.client();
-}, 180_000);
+});
 afterAll(async () => {
   await cluster?.stop();
   rmSync(keys, { recursive: true, force: true });
-}, 10_000);
+});
 
 /** The words that appear unencrypted in a file of the replica. */
 function readable(id: string, words: readonly string[]): string[] {
@@ -67,7 +67,7 @@ describe('an encrypted log', () => {
     for (const id of sealed) expect(readable(id, secrets)).toEqual([]);
     await Promise.all(replicaIds.map((id) => cluster.startReplica(id)));
     expect(await store.get(key)).toMatchObject({ value });
-  }, 60_000);
+  });
 
   it('gets new keys while clients work, and can no longer be unlocked with the old one', async () => {
     const load = new Workload({
@@ -102,7 +102,7 @@ describe('an encrypted log', () => {
     await cluster.startReplica(first, { SKEIN_ENCRYPTION: 'locked' });
     await expect(unlock(first, old.get(first) ?? '')).rejects.toMatchObject({ code: 'wrong_key' });
     await unlock(first, keyOf(first));
-  }, 60_000);
+  });
 
   it('waits for its key when it is locked, and works after it was unlocked', async () => {
     await cluster.killAll();
@@ -121,5 +121,5 @@ describe('an encrypted log', () => {
     const [value, key] = secrets;
     expect(await store.get(key)).toMatchObject({ value });
     await eventually(() => cluster.areEqual(replicaIds));
-  }, 60_000);
+  });
 });

@@ -68,7 +68,7 @@ beforeAll(
 afterAll(async () => {
   workload?.closeWatches();
   await cluster?.stop();
-}, 10_000);
+});
 
 async function written(): Promise<void> {
   const { operations, end } = workload.recorder;

@@ -33,13 +33,13 @@ beforeAll(async () => {
       SKEIN_HISTORY_REVISIONS: '100',
     },
   });
-}, 180_000);
+});
 afterEach(async () => {
   await workload?.stop();
   workload?.closeWatches();
   workload = undefined;
-}, 20_000);
-afterAll(() => cluster?.stop(), 10_000);
+});
+afterAll(() => cluster?.stop());
 
 async function startLoad(): Promise<Workload> {
   workload = new Workload({
@@ -88,7 +88,7 @@ describe('a follower that was down while the log was compacted', () => {
     await eventually(() => cluster.areEqual(replicaIds));
     expect(await lostWrites(cluster, load)).toEqual([]);
     expect(load.recorder.operations.filter(({ ending }) => ending.kind === 'unknown')).toEqual([]);
-  }, 60_000);
+  });
 });
 
 describe('log and database under steady writes', () => {

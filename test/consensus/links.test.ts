@@ -26,7 +26,7 @@ beforeAll(async () => {
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   links = await Links.start(folder, (server.address() as AddressInfo).port);
-}, 180_000);
+});
 afterAll(async () => {
   await links.stop();
   server.close();

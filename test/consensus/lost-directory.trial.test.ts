@@ -27,7 +27,7 @@ beforeAll(async () => {
   cluster.messenger.subscribeEvent(replicaRepairedEvent, ({ reason }) => {
     repaired.push(reason);
   });
-}, 180_000);
+});
 beforeEach(async () => {
   await write(50);
   leader = (await cluster.leader()).replicaId;
@@ -37,8 +37,8 @@ afterEach(async () => {
   replicaIds.forEach((id) => cluster.links.set(id, 'whole'));
   for (const id of replicaIds) if (!cluster.isRunning(id)) await cluster.startReplica(id);
   for (const id of replicaIds) await isWhole(id);
-}, 30_000);
-afterAll(() => cluster?.stop(), 10_000);
+});
+afterAll(() => cluster?.stop());
 
 async function write(count: number): Promise<void> {
   for (const end = written + count; written < end; written += 1) {
@@ -82,7 +82,7 @@ describe('a replica that has lost its data directory', () => {
     await eventually(() => expect(process.output).toContain('the log is complete again'));
     await eventually(() => repaired.slice(before).some((reason) => reason?.includes(lossReason)));
     await nothingIsLost();
-  }, 60_000);
+  });
 
   it('does not vote for a candidate that lacks a confirmed entry', async () => {
     cluster.links.set(lagging, 'cut');
@@ -98,7 +98,7 @@ describe('a replica that has lost its data directory', () => {
     await cluster.startReplica(leader);
     await isWhole(victim);
     await nothingIsLost();
-  }, 60_000);
+  });
 
   it('does not vote for it either if the leader is killed during the recovery and the replica restarts twice', async () => {
     cluster.links.set(lagging, 'cut');
@@ -117,7 +117,7 @@ describe('a replica that has lost its data directory', () => {
     await cluster.startReplica(leader);
     await isWhole(victim);
     await nothingIsLost();
-  }, 60_000);
+  });
 });
 
 describe('a new cluster', () => {
@@ -140,7 +140,7 @@ describe('a new cluster', () => {
       expect(cluster.process(id).output).toContain('"startedWithout":[]');
     }
     await write(1);
-  }, 30_000);
+  });
 
   it('starts with a majority, and the late replica catches up', async () => {
     const [late = '', ...others] = replicaIds;
@@ -150,7 +150,7 @@ describe('a new cluster', () => {
     await isWhole(late);
     expect(cluster.process(late).output).not.toContain('starting a new cluster');
     await nothingIsLost();
-  }, 30_000);
+  });
 
   it('does not start with less than a majority', async () => {
     const [alone = '', second = '', third = ''] = replicaIds;
@@ -158,5 +158,5 @@ describe('a new cluster', () => {
     await nobodyLeads([alone], noLeaderMs);
     await Promise.all([second, third].map((id) => cluster.startReplica(id)));
     await write(1);
-  }, 30_000);
+  });
 });

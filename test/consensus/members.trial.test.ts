@@ -17,7 +17,7 @@ afterEach(async () => {
   workload?.closeWatches();
   await cluster?.stop();
   [cluster, workload] = [undefined, undefined];
-}, 60_000);
+});
 
 async function startLoad(running: ConsensusCluster): Promise<Workload> {
   workload = new Workload({
@@ -67,7 +67,7 @@ describe('replacing every manager under load', () => {
     expect(load.recorder.operations.filter(isFailure).slice(0, 3)).toEqual([]);
     await eventually(() => running.areEqual(newIds));
     expect(await lostWrites(running, load)).toEqual([]);
-  }, 60_000);
+  });
 });
 
 describe('two releases in one cluster', () => {
@@ -105,5 +105,5 @@ describe('two releases in one cluster', () => {
     expect(await running.failingReplica(id, { SKEIN_PROTOCOL_MAX: '1' })).toMatch(/protocol/);
     await running.startReplica(id, newer);
     expect(await judge(running, load, new CommittedLog())).toEqual([]);
-  }, 60_000);
+  });
 });

@@ -24,12 +24,12 @@ beforeAll(async () => {
   cluster = await ConsensusCluster.start();
   store = await cluster.client();
   raw = await RawAsking.connect(cluster.natsUrl);
-}, 180_000);
+});
 afterEach(() => replicaIds.forEach((id) => cluster?.signal(id, 'SIGCONT')));
 afterAll(async () => {
   await raw?.close();
   await cluster?.stop();
-}, 10_000);
+});
 
 /** Pauses the leader and waits for another one. */
 async function freezeLeader(): Promise<string> {
@@ -104,24 +104,20 @@ async function outlivesOldLeader(kept: string, ended: string, ttlMs: number): Pr
 }
 
 describe('a leader that continues after a pause', () => {
-  it.each(levels)(
-    'answers no %s read with outdated data',
-    async (consistency) => {
-      for (let round = 0; round < rounds; round += 1) {
-        const key = `read/${consistency}`;
-        await store.put({ key, value: 'old' });
-        const old = await freezeLeader();
-        await store.put({ key, value: `new ${round}` });
-        const answers = await askWhileItWakes(old, asking(rangeContract, { key, consistency }));
-        const values = answers.map(
-          ({ body }) => (body as { kvs: { value: string }[] }).kvs[0]?.value,
-        );
-        expect(new Set(values)).toEqual(new Set([`new ${round}`]));
-        await followed(old);
-      }
-    },
-    60_000,
-  );
+  it.each(levels)('answers no %s read with outdated data', async (consistency) => {
+    for (let round = 0; round < rounds; round += 1) {
+      const key = `read/${consistency}`;
+      await store.put({ key, value: 'old' });
+      const old = await freezeLeader();
+      await store.put({ key, value: `new ${round}` });
+      const answers = await askWhileItWakes(old, asking(rangeContract, { key, consistency }));
+      const values = answers.map(
+        ({ body }) => (body as { kvs: { value: string }[] }).kvs[0]?.value,
+      );
+      expect(new Set(values)).toEqual(new Set([`new ${round}`]));
+      await followed(old);
+    }
+  });
 
   it('executes no write twice, and acknowledges only committed ones', async () => {
     for (let round = 0; round < rounds; round += 1) {
@@ -140,7 +136,7 @@ describe('a leader that continues after a pause', () => {
       expect(new Set(answered).size).toBe(answered.length);
       expect(answered.filter((revision) => !revisions.includes(revision))).toEqual([]);
     }
-  }, 60_000);
+  });
 
   it('expires no lease that its successor has renewed, and renews none that has ended', async () => {
     // A busy machine may renew too late. The lease then ends rightly, and the round is repeated with a longer one.
@@ -148,7 +144,7 @@ describe('a leader that continues after a pause', () => {
       if (await outlivesOldLeader(`kept-${attempt}`, `ended-${attempt}`, ttlMs)) round += 1;
       else ttlMs *= 2;
     }
-  }, 120_000);
+  });
 
   it('leaves one leader that all replicas follow', async () => {
     const { replicaId } = await cluster.leader();

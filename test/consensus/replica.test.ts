@@ -25,8 +25,8 @@ beforeAll(async () => {
     env: { SKEIN_SNAPSHOT_ENTRIES: '100', SKEIN_TRAILING_ENTRIES: '10' },
   });
   store = await cluster.client();
-}, 180_000);
-afterAll(() => cluster?.stop(), 20_000);
+});
+afterAll(() => cluster?.stop());
 
 async function write(count: number, prefix: string): Promise<void> {
   for (let n = 0; n < count; n += 1) await store.put({ key: `${prefix}/${n}`, value: String(n) });
@@ -59,7 +59,7 @@ describe('snapshots', () => {
     await cluster.startReplica(id);
     await agree(replicaIds);
     expect(await store.get('snap/0')).toMatchObject({ value: '0' });
-  }, 30_000);
+  });
 
   it('restore a replica that is further behind than the log reaches', async () => {
     const id = await follower();
@@ -71,7 +71,7 @@ describe('snapshots', () => {
     await cluster.startReplica(id);
     await agree(replicaIds);
     expect(cluster.process(id).output).toContain('installed a snapshot from the leader');
-  }, 30_000);
+  });
 });
 
 describe('reads', () => {
@@ -97,7 +97,7 @@ describe('reads', () => {
       expect(reply.kvs).toHaveLength(1);
     }
     expect((await cluster.leader()).replicaId).toBe(replicaId);
-  }, 20_000);
+  });
 });
 
 describe('backup', () => {
@@ -119,7 +119,7 @@ describe('backup', () => {
     const restored = loader.finish();
     expect(restored.revision).toBe(reply.header.revision);
     expect(restored.range({ key: 'snap/0' })).toMatchObject({ reply: { kvs: [{ value: '0' }] } });
-  }, 20_000);
+  });
 
   it('is not refused because of earlier completed backups', async () => {
     const instance = await follower();
@@ -132,7 +132,7 @@ describe('backup', () => {
         reply = await cluster.messenger.request(backupContract, next, { instance });
       }
     }
-  }, 20_000);
+  });
 });
 
 describe('members', () => {
@@ -162,7 +162,7 @@ describe('members', () => {
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     expect((await cluster.leader()).term).toBe(term);
     await cluster.kill('r4');
-  }, 40_000);
+  });
 });
 
 describe('a locked replica', () => {
@@ -190,7 +190,7 @@ describe('a locked replica', () => {
     ).rejects.toMatchObject({ code: 'wrong_key' });
     await cluster.messenger.request(unlockContract, { key: next }, { instance });
     await cluster.kill(instance);
-  }, 30_000);
+  });
 });
 
 describe('a lost quorum', () => {
@@ -229,5 +229,5 @@ describe('a lost quorum', () => {
     );
     expect((await cluster.leader()).replicaId).toBe(survivor);
     expect(await store.get('after')).toMatchObject({ value: '1' });
-  }, 40_000);
+  });
 });

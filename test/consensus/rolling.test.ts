@@ -28,11 +28,11 @@ beforeAll(async () => {
     restMs: 8,
   });
   await workload.start();
-}, 180_000);
+});
 afterAll(async () => {
   workload?.closeWatches();
   await cluster?.stop();
-}, 10_000);
+});
 
 describe('a rolling restart under load', () => {
   it('fails no request, and transfers leadership before each restart', async () => {
@@ -58,11 +58,11 @@ describe('a rolling restart under load', () => {
     expect(ended).toEqual(ended.map(() => ({ code: 0, signal: null })));
     expect(failed.filter(({ ending }) => !isLeaseGone(ending)).slice(0, 5)).toEqual([]);
     expect(operations.length).toBeGreaterThan(300 * turns);
-  }, 120_000);
+  });
 
   it('answers every request correctly', async () => {
     expect(await judge(cluster, workload, new CommittedLog())).toEqual([]);
-  }, 60_000);
+  });
 });
 
 /** A lease may have expired while its client paused; this error is correct. */

@@ -1,12 +1,10 @@
 // The topology of applications with the names that Compose gives to containers. tools/pictures.mjs takes its screenshot for the docs.
 
-import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
-
-jest.setTimeout(90_000);
 
 let stack: Stack;
 let browser: Browser;
@@ -50,12 +48,12 @@ describeWherePossible(
       browser = await Browser.open();
       await browser.page.goto(`${stack.cluster.url}/#token=${stack.cluster.token}`);
       await browser.page.getByText('18 of 18').waitFor();
-    }, 180_000);
+    });
 
     afterAll(async () => {
       await browser?.close();
       await stack?.stop();
-    }, 60_000);
+    });
 
     it('names each service once on each host, and a container when the pointer is on it', async () => {
       const { page } = browser;

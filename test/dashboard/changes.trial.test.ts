@@ -1,15 +1,13 @@
 // Changes made on the page, in a real browser with real services: networks, endpoints and hosts, with errors at their fields, with the
 // keyboard only, and on a phone. The test simulates the agents. SKEIN_SCREENSHOTS=folder saves screenshots.
 
-import { afterAll, beforeAll, beforeEach, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, beforeEach, expect, it } from '@jest/globals';
 import type { Locator } from 'playwright-core';
 import { eventually } from '@skein/waiting';
 import { startGateway, tokens, type GatewayProcess } from '../gateway/gateway-process';
 import { RegistryStack } from '../registry/registry-stack';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
-
-jest.setTimeout(120_000);
 
 let stack: RegistryStack;
 let gateway: GatewayProcess;
@@ -28,7 +26,7 @@ describeWherePossible(
         agent.alive = agents.filter((other) => other !== agent).map(({ id }) => id);
       browser = await Browser.open();
       await signIn('operator');
-    }, 180_000);
+    });
 
     // Closes a dialog that a failed test has left open.
     beforeEach(() => browser.page.keyboard.press('Escape'));
@@ -37,7 +35,7 @@ describeWherePossible(
       await browser?.close();
       await gateway?.stop();
       await stack?.stop();
-    }, 60_000);
+    });
 
     it('creates a network, with a preview and a confirmation', async () => {
       await button('Create network').click();

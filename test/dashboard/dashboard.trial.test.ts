@@ -1,13 +1,11 @@
 // The page in a real browser with a whole cluster: each view with live data, an election, the timeline, and a gateway that stops and starts
 // again.
 
-import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
-
-jest.setTimeout(90_000);
 
 const lacking = chromiumIsMissing ? 'Chromium is not installed' : null;
 
@@ -22,12 +20,12 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
       await stack.call('POST', `/v1/networks/${network}/endpoints`, { host, name });
     browser = await Browser.open();
     await browser.page.goto(`${stack.cluster.url}/#token=${stack.cluster.token}`);
-  }, 180_000);
+  });
 
   afterAll(async () => {
     await browser?.close();
     await stack?.stop();
-  }, 60_000);
+  });
 
   it('removes the token from the URL, keeps it for the tab, and shows live data', async () => {
     const { page } = browser;

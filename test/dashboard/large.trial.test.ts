@@ -2,14 +2,12 @@
 // responsive and accessible.
 // Runs alone: it measures how fast the page is drawn.
 
-import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
 import { tokens } from '../gateway/gateway-process';
 import { describeWherePossible } from '../support/where-possible';
 import { Browser, chromiumIsMissing } from './browser';
 import { endpointCount, hostCount, LargeCluster } from './large-cluster';
-
-jest.setTimeout(120_000);
 
 let cluster: LargeCluster;
 let browser: Browser;
@@ -55,7 +53,7 @@ describeWherePossible(
     afterAll(async () => {
       await browser?.close();
       await cluster?.stop();
-    }, 60_000);
+    });
 
     it.each([
       ['a desktop', 1_366, 860],

@@ -5,8 +5,6 @@ import { eventually } from '@skein/waiting';
 import { machineSnapshot, type MachineSnapshot, NamespaceWatch } from '../support/machine-snapshot';
 import { home, skein } from '../support/skein-command';
 
-export const timeoutMs = 180_000;
-
 interface Report {
   readonly ok: boolean;
   readonly steps: { id: string; outcome: string; observed?: string; error?: string }[];

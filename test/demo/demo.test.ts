@@ -1,6 +1,6 @@
 // Runs alone: it checks the whole machine for leftovers.
 
 import { it } from '@jest/globals';
-import { runDemos, timeoutMs } from './demo-run';
+import { runDemos } from './demo-run';
 
-it('the demo runs on the real kernel, and leaves nothing behind', () => runDemos([]), timeoutMs);
+it('the demo runs on the real kernel, and leaves nothing behind', () => runDemos([]));

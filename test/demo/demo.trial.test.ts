@@ -4,41 +4,30 @@ import { describe, expect, it } from '@jest/globals';
 import { setTimeout as delay } from 'node:timers/promises';
 import { lacksEtcd } from '../support/etcd-cluster';
 import { skein, SkeinCommand } from '../support/skein-command';
-import { nothingIsLeft, runDemos, timeoutMs } from './demo-run';
+import { nothingIsLeft, runDemos } from './demo-run';
 
 describe('the demo', () => {
-  it(
-    'runs beside another one on etcd',
-    () => runDemos([], lacksEtcd === null ? ['--store', 'etcd'] : []),
-    2 * timeoutMs,
-  );
+  it('runs beside another one on etcd', () =>
+    runDemos([], lacksEtcd === null ? ['--store', 'etcd'] : []));
 
   it.each([
     ['while it starts', () => delay(900)],
     ['halfway through', (demo: SkeinCommand) => demo.says('Attach 200 endpoints at once')],
-  ])(
-    'leaves nothing behind when it is interrupted %s',
-    async (_, moment) => {
-      const demo = new SkeinCommand('demo', '--once');
-      await moment(demo);
-      demo.child.kill('SIGINT');
-      const { code } = await demo.finished;
-      expect(code).toBe(130);
-      await nothingIsLeft();
-    },
-    timeoutMs,
-  );
+  ])('leaves nothing behind when it is interrupted %s', async (_, moment) => {
+    const demo = new SkeinCommand('demo', '--once');
+    await moment(demo);
+    demo.child.kill('SIGINT');
+    const { code } = await demo.finished;
+    expect(code).toBe(130);
+    await nothingIsLeft();
+  });
 
-  it(
-    'leaves nothing behind after kill -9 and ./skein down',
-    async () => {
-      const demo = new SkeinCommand('demo', '--once');
-      await demo.says('Attach containers a and b');
-      demo.child.kill('SIGKILL');
-      await demo.finished;
-      await skein('down');
-      await nothingIsLeft();
-    },
-    timeoutMs,
-  );
+  it('leaves nothing behind after kill -9 and ./skein down', async () => {
+    const demo = new SkeinCommand('demo', '--once');
+    await demo.says('Attach containers a and b');
+    demo.child.kill('SIGKILL');
+    await demo.finished;
+    await skein('down');
+    await nothingIsLeft();
+  });
 });

@@ -73,7 +73,7 @@ describeWherePossible(lacking, 'the agent', () => {
       if (proxy > 0) process.kill(proxy, 'SIGKILL');
       rmSync(folder, { recursive: true, force: true });
     }
-  }, 60_000);
+  });
 });
 
 /** Process id from the agent's log, or 0 if the agent has exited. */

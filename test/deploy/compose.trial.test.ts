@@ -2,15 +2,13 @@
 // killed, hosts are added, and nothing is left at the end.
 // Runs alone: it checks the whole machine for leftovers.
 
-import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { lackingForEngines } from '@skein/docker-engines';
 import { eventually, lastingProblems } from '@skein/waiting';
 import { machineSnapshot, type MachineSnapshot } from '../support/machine-snapshot';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 import { ComposeProject } from './compose-project';
-
-jest.setTimeout(300_000);
 
 const lacking = lackingForEngines(undefined, ['docker-compose']);
 const nameOfLeader = { m1: 'consensus-1', m2: 'consensus-2', m3: 'consensus-3' } as const;

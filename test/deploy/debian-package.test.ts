@@ -53,7 +53,7 @@ describeWherePossible(lacking, 'the Debian package', () => {
   beforeAll(() => {
     const make = [join(home, 'tools/debian-package.mjs'), '--quick', folder];
     archive = execFileSync(process.execPath, make, { encoding: 'utf8' }).trim();
-  }, 300_000);
+  });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
   it('contains executable programs and readable files, but no configuration or sources', () => {
@@ -109,11 +109,11 @@ describeWherePossible(lacking, 'the Debian package', () => {
       expect.arrayContaining(['./etc/skein/ipam.creds', './var/lib/skein-agent/host.nk']),
     );
     expect(left).toBe('');
-  }, 60_000);
+  });
 
   describeWherePossible(lackingToBoot, 'on two hosts with Debian 13', () => {
     let hosts: Hosts;
-    afterAll(() => hosts?.stop(), 60_000);
+    afterAll(() => hosts?.stop());
 
     // The time includes the download of Debian, which .ci/run has done before.
     it('connects containers with the commands of the README', async () => {
@@ -138,7 +138,7 @@ describeWherePossible(lacking, 'the Debian package', () => {
       expect(await manages()).toBe(true);
       await hosts.on('h1', 'skein host demote h2');
       expect(await manages()).toBe(false);
-    }, 300_000);
+    });
 
     it('lets the worker leave, and then knows only the manager', async () => {
       await hosts.on('h2', 'docker rm -f server && skein leave --yes');
@@ -147,6 +147,6 @@ describeWherePossible(lacking, 'the Debian package', () => {
       expect(await hosts.try('h2', 'systemctl is-active skein-agent')).toMatchObject({
         stdout: expect.stringMatching(/^inactive/),
       });
-    }, 120_000);
+    });
   });
 });

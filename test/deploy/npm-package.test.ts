@@ -37,12 +37,12 @@ beforeAll(() => {
   mkdirSync(state);
   const install = ['install', '--global', '--prefer-offline', '--loglevel=error'];
   execFileSync('npm', [...install, '--prefix', join(folder, 'prefix'), archive], { cwd: folder });
-}, 120_000);
+});
 
 afterAll(() => {
   type('skein down --purge');
   rmSync(folder, { recursive: true, force: true });
-}, 60_000);
+});
 
 it('contains the product, but no sources, tests or lab', () => {
   const packed = execFileSync('tar', ['-tzf', archive], { encoding: 'utf8' }).trim().split('\n');
@@ -72,4 +72,4 @@ it('runs a cluster on which the suggested commands work, and leaves nothing behi
   expect(type('skein status --json').said).toBe('[]\n');
   expect(readdirSync(state, { recursive: true }).sort()).toEqual(['skein', 'skein/run']);
   expect(files()).toEqual(before);
-}, 60_000);
+});

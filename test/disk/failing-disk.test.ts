@@ -50,7 +50,7 @@ beforeAll(async () => {
   });
   writer = join(programs, 'writer.mjs');
   worker = join(programs, 'worker.mjs');
-}, 180_000);
+});
 afterAll(() => rmSync(programs, { recursive: true, force: true }));
 
 async function shell(script: string, args: string[], before: string[] = []): Promise<unknown> {
@@ -72,7 +72,7 @@ describeWherePossible(whyNoMounts(), 'a log on a full disk', () => {
     expect(rest).toMatchObject({ isWhole: true, isRecovering: false, repair: null });
     expect(confirmed).toBeGreaterThan(10);
     expect(restored).toBeGreaterThanOrEqual(confirmed);
-  }, 60_000);
+  });
 });
 
 describe('a log on a disk that refuses to write', () => {
@@ -88,7 +88,7 @@ describe('a log on a disk that refuses to write', () => {
     expect(found).toMatchObject({ isWhole: true, isRecovering: false, repair: null });
     expect(told.confirmed).toBeGreaterThan(10);
     expect(found.restored).toBeGreaterThanOrEqual(told.confirmed);
-  }, 60_000);
+  });
 });
 
 function whyNoMounts(): string | null {

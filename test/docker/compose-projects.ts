@@ -10,7 +10,6 @@ import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 import { hostIds, type DockerStack, type HostId } from './docker-stack';
 
-const timeoutMs = 180_000;
 const machines = (process.env['PATH'] ?? '').split(':').map((dir) => join(dir, 'docker-compose'));
 const current = join(home, '.skein', 'tools', 'current-compose', 'bin', 'docker-compose');
 const service = { image: imageName, command: 'sleep 86400', init: true, stop_signal: 'SIGKILL' };
@@ -58,45 +57,36 @@ export function describeComposeProjects(stack: () => DockerStack): void {
   }
 
   const own = machines.find((path) => existsSync(path)) ?? 'docker-compose';
-  it(
-    'hosts that start a project of Compose at once share its network, which goes with the last',
-    () => shareAndRemove(own, 'store'),
-    timeoutMs,
-  );
+  it('hosts that start a project of Compose at once share its network, which goes with the last', () =>
+    shareAndRemove(own, 'store'));
 
   const lacking = 'not installed: node tools/setup/provide.mjs current-compose';
   describeWherePossible(existsSync(current) ? null : lacking, 'the current Compose', () => {
-    it('shares a network likewise', () => shareAndRemove(current, 'depot'), timeoutMs);
+    it('shares a network likewise', () => shareAndRemove(current, 'depot'));
 
-    it(
-      'gives a network its subnet and options, and other options are refused while it has users',
-      async () => {
-        const ipam = { config: [{ subnet: '172.28.0.0/16' }] };
-        const options = { mtu: 1300, outbound: 'true', 'label.team': 'shop' };
-        const first = project(current, 'yard', { ipam, driver_opts: options });
-        expect(faultsOf([await first.up('h1'), await first.up('h2')])).toEqual([]);
-        expect(await unreached('h2', 'on-h1')).toEqual([]);
-        expect((await networkOf('yard-default')).body).toMatchObject({
-          subnets: [{ cidr: '172.28.0.0/16' }],
-          mtu: 1300,
-          outbound: true,
-          labels: { team: 'shop' },
-        });
-        const other = project(current, 'yard', { driver_opts: { mtu: 1400 } });
-        expect((await other.up('h3')).stderr).toContain('has mtu 1300, not 1400');
-        const downs = [first.run('h1', 'down'), first.run('h2', 'down')];
-        expect(faultsOf(await Promise.all(downs))).toEqual([]);
-        await eventually(async () =>
-          expect((await networkOf('yard-default')).body.mtu).not.toBe(1300),
-        );
-        expect(faultsOf([await other.up('h3')])).toEqual([]);
-        await eventually(async () =>
-          expect(await stack().addresses('yard-default')).toHaveLength(1),
-        );
-        expect(faultsOf([await other.run('h3', 'down')])).toEqual([]);
-        await isDeleted('yard-default');
-      },
-      timeoutMs,
-    );
+    it('gives a network its subnet and options, and other options are refused while it has users', async () => {
+      const ipam = { config: [{ subnet: '172.28.0.0/16' }] };
+      const options = { mtu: 1300, outbound: 'true', 'label.team': 'shop' };
+      const first = project(current, 'yard', { ipam, driver_opts: options });
+      expect(faultsOf([await first.up('h1'), await first.up('h2')])).toEqual([]);
+      expect(await unreached('h2', 'on-h1')).toEqual([]);
+      expect((await networkOf('yard-default')).body).toMatchObject({
+        subnets: [{ cidr: '172.28.0.0/16' }],
+        mtu: 1300,
+        outbound: true,
+        labels: { team: 'shop' },
+      });
+      const other = project(current, 'yard', { driver_opts: { mtu: 1400 } });
+      expect((await other.up('h3')).stderr).toContain('has mtu 1300, not 1400');
+      const downs = [first.run('h1', 'down'), first.run('h2', 'down')];
+      expect(faultsOf(await Promise.all(downs))).toEqual([]);
+      await eventually(async () =>
+        expect((await networkOf('yard-default')).body.mtu).not.toBe(1300),
+      );
+      expect(faultsOf([await other.up('h3')])).toEqual([]);
+      await eventually(async () => expect(await stack().addresses('yard-default')).toHaveLength(1));
+      expect(faultsOf([await other.run('h3', 'down')])).toEqual([]);
+      await isDeleted('yard-default');
+    });
   });
 }

@@ -17,11 +17,11 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
   beforeAll(async () => {
     before = machineSnapshot(home);
     docker = await DockerStack.start();
-  }, 180_000);
+  });
 
   afterAll(async () => {
     await docker?.stop();
-  }, 60_000);
+  });
 
   it('each run separate containers', async () => {
     for (const host of hostIds) {
@@ -29,7 +29,7 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
       await engine.run('run', '-d', '--init', '--name', 'same-name', imageName, 'sleep', '1000');
       expect(await engine.run('ps', '--format', '{{.Names}}')).toBe('same-name');
     }
-  }, 60_000);
+  });
 
   it('keep their containers when they are killed and restarted', async () => {
     const { control } = docker.stack.cluster;
@@ -38,7 +38,7 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
     expect((await docker.engines.h2.try('ps')).code).toBe(0);
     await control.call('start', { process: 'engine-h1' });
     expect(await docker.engines.h1.run('ps', '-a', '--format', '{{.Names}}')).toBe('same-name');
-  }, 60_000);
+  });
 
   it('leave nothing behind, even of a paused container', async () => {
     await docker.engines.h2.run('pause', 'same-name');
@@ -50,7 +50,7 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
       10_000,
     );
     expect(machineSnapshot(home)).toEqual(before);
-  }, 60_000);
+  });
 
   it('leave nothing behind when the supervisor of the cluster is killed', async () => {
     docker = await DockerStack.start();
@@ -63,7 +63,7 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
     );
     await docker.stop();
     expect(machineSnapshot(home)).toEqual(before);
-  }, 120_000);
+  });
 
   it('are stopped with a paused container after the supervisor was killed', async () => {
     docker = await DockerStack.start();
@@ -77,5 +77,5 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
       10_000,
     );
     expect(machineSnapshot(home)).toEqual(before);
-  }, 120_000);
+  });
 });

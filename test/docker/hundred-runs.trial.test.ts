@@ -14,8 +14,8 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'a hundred runs of Doc
     docker = await DockerStack.start(path);
     await docker.network('web', '10.80.0.0/24');
     await docker.run('h1', 'one', '--network', 'web');
-  }, 180_000);
-  afterAll(() => docker?.stop(), 60_000);
+  });
+  afterAll(() => docker?.stop());
 
   it('leave no leaked or duplicate address while an engine and an agent are killed', async () => {
     const { control } = docker.stack.cluster;
@@ -31,5 +31,5 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'a hundred runs of Doc
     expect(succeeded).toBeGreaterThan(50);
     expect(await endpointDifferences(docker, 'web', failed)).toEqual([]);
     expect(await unreachable(docker, 'web', { host: 'h1', name: 'one' })).toEqual([]);
-  }, 360_000);
+  });
 });

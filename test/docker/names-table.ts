@@ -24,7 +24,6 @@ import { networkForServices, startSwarm } from './swarm-stack';
 type Answers = Readonly<Record<string, readonly string[]>>;
 type Asker = (...argv: readonly string[]) => Promise<string>;
 
-const timeoutMs = 180_000;
 const subnets = { front: '10.85.0.', rear: '10.85.1.' } as const;
 /** Swarm replaces a task instead, and `ctr` has no such commands. */
 const connecting = ['docker', 'podman', 'netavark'] as const;
@@ -253,133 +252,93 @@ export function testNamesTable(stack: () => DockerStack, path: string): void {
     docker = stack();
     await prepare(path);
     wwwOnly['www.front'] = [www];
-  }, 2 * timeoutMs);
+  });
 
   afterAll(async () => {
     await docker?.stop();
     rmSync(folder, { recursive: true, force: true });
-  }, timeoutMs);
+  });
 
-  it.each(table)(
-    '%s',
-    async (_, step) => {
-      const answers = await step();
-      await eventually(async () => expect(await wrongAnswers(allAskers(), answers)).toEqual([]));
-    },
-    timeoutMs,
-  );
+  it.each(table)('%s', async (_, step) => {
+    const answers = await step();
+    await eventually(async () => expect(await wrongAnswers(allAskers(), answers)).toEqual([]));
+  });
 
-  it(
-    'the first query of a Docker container gets all replicas',
-    async () => {
-      const { pool = [] } = await allWithPool();
-      for (const library of libraries) {
-        const run = [
-          'run',
-          '--rm',
-          '--network',
-          'front',
-          imageName,
-          join(programs, library),
-          'pool',
-        ];
-        expect((await docker.engines.h2.run(...run)).split(' ').toSorted()).toEqual(
-          pool.toSorted(),
-        );
-      }
-    },
-    timeoutMs,
-  );
+  it('the first query of a Docker container gets all replicas', async () => {
+    const { pool = [] } = await allWithPool();
+    for (const library of libraries) {
+      const run = ['run', '--rm', '--network', 'front', imageName, join(programs, library), 'pool'];
+      expect((await docker.engines.h2.run(...run)).split(' ').toSorted()).toEqual(pool.toSorted());
+    }
+  });
 
-  it(
-    'Podman with a bridge never takes the answer of the host’s name server, and keeps its search domain',
-    async () => {
-      const podman: Asker = (...argv) => runtimes.podman.exec('asker-podman', ...argv);
-      const answers = { 'www.front': [www], www: [www], wiki: [outside['wiki.corp.test']] };
-      expect(await wrongAnswers({ podman }, answers, 50)).toEqual([]);
-    },
-    timeoutMs,
-  );
+  it('Podman with a bridge never takes the answer of the host’s name server, and keeps its search domain', async () => {
+    const podman: Asker = (...argv) => runtimes.podman.exec('asker-podman', ...argv);
+    const answers = { 'www.front': [www], www: [www], wiki: [outside['wiki.corp.test']] };
+    expect(await wrongAnswers({ podman }, answers, 50)).toEqual([]);
+  });
 
-  it(
-    'Docker containers resolve their other networks, and work with the setting of earlier releases',
-    async () => {
-      const { h2 } = docker.engines;
-      await h2.run('network', 'create', 'local');
-      await Promise.all([
-        docker.run('h2', 'neighbor', '--network', 'local'),
-        docker.run('h2', 'configured', '--network', 'front', '--dns', '169.254.83.107'),
-      ]);
-      await h2.run('network', 'connect', 'local', 'configured');
-      const configured: Asker = (...argv) => h2.run('exec', 'configured', ...argv);
-      const neighbor = [await docker.addressOf('h2', 'neighbor', 'local')];
-      expect(await wrongAnswers({ configured }, { ...wwwOnly, neighbor, nobody: [] })).toEqual([]);
-    },
-    timeoutMs,
-  );
+  it('Docker containers resolve their other networks, and work with the setting of earlier releases', async () => {
+    const { h2 } = docker.engines;
+    await h2.run('network', 'create', 'local');
+    await Promise.all([
+      docker.run('h2', 'neighbor', '--network', 'local'),
+      docker.run('h2', 'configured', '--network', 'front', '--dns', '169.254.83.107'),
+    ]);
+    await h2.run('network', 'connect', 'local', 'configured');
+    const configured: Asker = (...argv) => h2.run('exec', 'configured', ...argv);
+    const neighbor = [await docker.addressOf('h2', 'neighbor', 'local')];
+    expect(await wrongAnswers({ configured }, { ...wwwOnly, neighbor, nobody: [] })).toEqual([]);
+  });
 
-  it(
-    'a container that has left its first network resolves the names of the second',
-    async () => {
-      await change(connecting, (runtime, name) => runtime.connect?.(name, 'rear'));
-      await change(connecting, (runtime, name) => runtime.disconnect?.(name, 'front'));
-      const askers = connecting.map((each): [string, Asker] => [
-        each,
-        (...argv) => runtimes[each].exec(`app-${each}`, ...argv),
-      ]);
-      const answers = { far: [await docker.addressOf('h3', 'far', 'rear')], 'www.front': [] };
-      await eventually(async () =>
-        expect(await wrongAnswers(Object.fromEntries(askers), answers)).toEqual([]),
-      );
-    },
-    timeoutMs,
-  );
+  it('a container that has left its first network resolves the names of the second', async () => {
+    await change(connecting, (runtime, name) => runtime.connect?.(name, 'rear'));
+    await change(connecting, (runtime, name) => runtime.disconnect?.(name, 'front'));
+    const askers = connecting.map((each): [string, Asker] => [
+      each,
+      (...argv) => runtimes[each].exec(`app-${each}`, ...argv),
+    ]);
+    const answers = { far: [await docker.addressOf('h3', 'far', 'rear')], 'www.front': [] };
+    await eventually(async () =>
+      expect(await wrongAnswers(Object.fromEntries(askers), answers)).toEqual([]),
+    );
+  });
 
-  it(
-    'a container has an IPv6 address in answers unless it disables IPv6',
-    async () => {
-      const withoutIpv6 = ['--sysctl', 'net.ipv6.conf.all.disable_ipv6=1'];
-      await Promise.all([
-        docker.run('h1', 'dual', '--network', 'six'),
-        docker.run('h2', 'single', '--network', 'six', ...withoutIpv6),
-        runtimes.podman.start({ name: 'dual-podman', network: 'six' }),
-        runtimes.podman.start({ name: 'other', network: 'six' }),
-      ]);
-      const askers: Record<string, Asker> = {
-        docker: (...argv) => docker.engines.h1.run('exec', 'dual', ...argv),
-        podman: (...argv) => runtimes.podman.exec('other', ...argv),
-      };
-      const single = [await docker.addressOf('h2', 'single', 'six')];
-      const { addresses = [] } =
-        (await docker.endpoints('six')).find(({ name }) => name === 'dual-podman') ?? {};
-      const both = addresses.map((text) => text.replace(/\/.*/, ''));
-      expect(both).toHaveLength(2);
-      await eventually(async () =>
-        expect(await wrongAnswers(askers, { single, 'dual-podman': both })).toEqual([]),
-      );
-    },
-    timeoutMs,
-  );
+  it('a container has an IPv6 address in answers unless it disables IPv6', async () => {
+    const withoutIpv6 = ['--sysctl', 'net.ipv6.conf.all.disable_ipv6=1'];
+    await Promise.all([
+      docker.run('h1', 'dual', '--network', 'six'),
+      docker.run('h2', 'single', '--network', 'six', ...withoutIpv6),
+      runtimes.podman.start({ name: 'dual-podman', network: 'six' }),
+      runtimes.podman.start({ name: 'other', network: 'six' }),
+    ]);
+    const askers: Record<string, Asker> = {
+      docker: (...argv) => docker.engines.h1.run('exec', 'dual', ...argv),
+      podman: (...argv) => runtimes.podman.exec('other', ...argv),
+    };
+    const single = [await docker.addressOf('h2', 'single', 'six')];
+    const { addresses = [] } =
+      (await docker.endpoints('six')).find(({ name }) => name === 'dual-podman') ?? {};
+    const both = addresses.map((text) => text.replace(/\/.*/, ''));
+    expect(both).toHaveLength(2);
+    await eventually(async () =>
+      expect(await wrongAnswers(askers, { single, 'dual-podman': both })).toEqual([]),
+    );
+  });
 
-  it(
-    'the last known names and outside names resolve while the agent is away, and while it starts',
-    async () => {
-      const { control } = docker.stack.cluster;
-      const { h2 } = docker.engines;
-      await control.call('stop', { process: 'agent-h2' });
-      expect(await wrongAnswers(askersOnH2(), wwwOnly)).toEqual([]);
-      let isBack = false;
-      const back = control
-        .call('start', { process: 'agent-h2' })
-        .then(() =>
-          eventually(() => h2.run('run', '--rm', '--network', 'front', imageName, 'true')),
-        )
-        .finally(() => (isBack = true));
-      const wrong: string[] = [];
-      while (!isBack) wrong.push(...(await wrongAnswers(askersOnH2(), wwwOnly, 20)));
-      await back;
-      expect(wrong).toEqual([]);
-    },
-    timeoutMs,
-  );
+  it('the last known names and outside names resolve while the agent is away, and while it starts', async () => {
+    const { control } = docker.stack.cluster;
+    const { h2 } = docker.engines;
+    await control.call('stop', { process: 'agent-h2' });
+    expect(await wrongAnswers(askersOnH2(), wwwOnly)).toEqual([]);
+    let isBack = false;
+    const back = control
+      .call('start', { process: 'agent-h2' })
+      .then(() => eventually(() => h2.run('run', '--rm', '--network', 'front', imageName, 'true')))
+      .finally(() => (isBack = true));
+    const wrong: string[] = [];
+    while (!isBack) wrong.push(...(await wrongAnswers(askersOnH2(), wwwOnly, 20)));
+    await back;
+    expect(wrong).toEqual([]);
+  });
 }

@@ -34,7 +34,6 @@ import { hostAddresses, networkForServices, startSwarm } from './swarm-stack';
 import { chosenEngine } from './tested-engine';
 
 const { path, lacking } = chosenEngine();
-const timeoutMs = 180_000;
 const peerAddress = '10.84.0.250';
 
 let docker: DockerStack;
@@ -114,23 +113,19 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
     );
     await docker.run('h1', 'peer', '--network', 'web', '--ip', peerAddress);
     await docker.engines.h1.run('network', 'connect', 'side', 'peer');
-  }, 2 * timeoutMs);
+  });
 
   afterAll(async () => {
     await docker?.stop();
     rmSync(folder, { recursive: true, force: true });
-  }, timeoutMs);
+  });
 
-  it(
-    'hold addresses when they or their engine die',
-    async () => {
-      await killDuringJoinAndLeave(docker, onH3);
-      await killDuringAttach(docker, onH3);
-      // Last, since Swarm may resume the start of its task at any time.
-      await killUnreported(docker, onH3);
-    },
-    2 * timeoutMs,
-  );
+  it('hold addresses when they or their engine die', async () => {
+    await killDuringJoinAndLeave(docker, onH3);
+    await killDuringAttach(docker, onH3);
+    // Last, since Swarm may resume the start of its task at any time.
+    await killUnreported(docker, onH3);
+  });
 
   describe('with all options', () => {
     const endpointOf = async (
@@ -147,7 +142,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       });
       expect(await starts('full', runtimeNames, options).start()).toEqual([]);
       await expectAttached('full');
-    }, timeoutMs);
+    });
 
     it.each(runtimeNames)(
       '%s: is found by its alias, and on its second network',
@@ -160,7 +155,6 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
           'from 10.84.1.',
         );
       },
-      timeoutMs,
     );
 
     it.each(exceptSwarm)('%s: has the requested address and MAC', async (runtime) => {
@@ -198,256 +192,182 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       expect(await runtimes.containerd.exec('full-containerd', 'cat', file)).toBe('777\n');
     });
 
-    it(
-      'release their addresses when they are removed',
-      async () => {
-        expect(await removals('full').start()).toEqual([]);
-        await expectReleased();
-      },
-      timeoutMs,
-    );
+    it('release their addresses when they are removed', async () => {
+      expect(await removals('full').start()).toEqual([]);
+      await expectReleased();
+    });
   });
 
-  it(
-    'do not start with the address of another container',
-    async () => {
-      const errors = await starts('taken', exceptSwarm, () => ({ address: peerAddress })).start();
-      expect(errors).toEqual(exceptSwarm.map(() => expect.stringContaining('address_taken')));
-      await expectReleased();
-    },
-    timeoutMs,
-  );
+  it('do not start with the address of another container', async () => {
+    const errors = await starts('taken', exceptSwarm, () => ({ address: peerAddress })).start();
+    expect(errors).toEqual(exceptSwarm.map(() => expect.stringContaining('address_taken')));
+    await expectReleased();
+  });
 
-  it(
-    'start and stop if the agent is killed before the commit',
-    async () => {
-      expect(await interrupted.killBeforeCommit('attach-own', starts('early'))).toEqual([]);
-      await expectAttached('early');
-      expect(await interrupted.killBeforeCommit('detach-own', removals('early'))).toEqual([]);
-      await expectReleased();
-    },
-    timeoutMs,
-  );
+  it('start and stop if the agent is killed before the commit', async () => {
+    expect(await interrupted.killBeforeCommit('attach-own', starts('early'))).toEqual([]);
+    await expectAttached('early');
+    expect(await interrupted.killBeforeCommit('detach-own', removals('early'))).toEqual([]);
+    await expectReleased();
+  });
 
-  it(
-    'start and stop if the agent is killed before its answer to each call of Docker',
-    async () => {
-      const life = forEach(engineRuntimes, async (runtime) => {
-        await runtimes[runtime].start({ name: `late-${runtime}`, network: 'web' });
-        await eventually(() => fromPeer(`late-${runtime}`));
-        await runtimes[runtime].remove(`late-${runtime}`);
-      });
-      const methods = [
-        'IpamDriver.RequestAddress',
-        'NetworkDriver.CreateEndpoint',
-        'NetworkDriver.Join',
-        'NetworkDriver.Leave',
-        'NetworkDriver.DeleteEndpoint',
-        'IpamDriver.ReleaseAddress',
-      ];
-      expect(await interrupted.killBeforeEngineAnswers(methods, life)).toEqual([]);
-      await expectReleased();
-    },
-    timeoutMs,
-  );
+  it('start and stop if the agent is killed before its answer to each call of Docker', async () => {
+    const life = forEach(engineRuntimes, async (runtime) => {
+      await runtimes[runtime].start({ name: `late-${runtime}`, network: 'web' });
+      await eventually(() => fromPeer(`late-${runtime}`));
+      await runtimes[runtime].remove(`late-${runtime}`);
+    });
+    const methods = [
+      'IpamDriver.RequestAddress',
+      'NetworkDriver.CreateEndpoint',
+      'NetworkDriver.Join',
+      'NetworkDriver.Leave',
+      'NetworkDriver.DeleteEndpoint',
+      'IpamDriver.ReleaseAddress',
+    ];
+    expect(await interrupted.killBeforeEngineAnswers(methods, life)).toEqual([]);
+    await expectReleased();
+  });
 
-  it(
-    'start and stop if the agent is killed before its answer to each call of the script',
-    async () => {
-      const started = await interrupted.killBeforeScriptAnswers(
-        starts('late', scriptRuntimes),
-        async () => {
-          const pings = forEach(scriptRuntimes, (runtime) => fromPeer(`late-${runtime}`));
-          return (
-            (await docker.usedAddresses('web')) > pings.count && (await pings.start()).length === 0
-          );
-        },
-      );
-      expect(started).toEqual([]);
-      await expectAttached('late', scriptRuntimes);
-      // `ctr` 1.6 makes no call for this.
-      await runtimes.containerd.remove('late-containerd');
-      const removed = await interrupted.killBeforeScriptAnswers(
-        removals('late', ['podman', 'netavark']),
-        async () =>
-          (await docker.endpoints('web')).every(({ name }) => !/podman|netavark/.test(name)),
-      );
-      expect(removed).toEqual([]);
-      await expectReleased();
-    },
-    timeoutMs,
-  );
+  it('start and stop if the agent is killed before its answer to each call of the script', async () => {
+    const started = await interrupted.killBeforeScriptAnswers(
+      starts('late', scriptRuntimes),
+      async () => {
+        const pings = forEach(scriptRuntimes, (runtime) => fromPeer(`late-${runtime}`));
+        return (
+          (await docker.usedAddresses('web')) > pings.count && (await pings.start()).length === 0
+        );
+      },
+    );
+    expect(started).toEqual([]);
+    await expectAttached('late', scriptRuntimes);
+    // `ctr` 1.6 makes no call for this.
+    await runtimes.containerd.remove('late-containerd');
+    const removed = await interrupted.killBeforeScriptAnswers(
+      removals('late', ['podman', 'netavark']),
+      async () =>
+        (await docker.endpoints('web')).every(({ name }) => !/podman|netavark/.test(name)),
+    );
+    expect(removed).toEqual([]);
+    await expectReleased();
+  });
 
-  it(
-    'use networks whose creation was interrupted by a kill of the agent',
-    () => killDuringNetworkCreation(docker),
-    timeoutMs,
-  );
+  it('use networks whose creation was interrupted by a kill of the agent', () =>
+    killDuringNetworkCreation(docker));
 
-  it(
-    'are checked and collected if the agent is killed during CHECK and GC',
-    async () => {
-      await killDuringCheckAndGc(docker);
-      await expectReleased();
-    },
-    timeoutMs,
-  );
+  it('are checked and collected if the agent is killed during CHECK and GC', async () => {
+    await killDuringCheckAndGc(docker);
+    await expectReleased();
+  });
 
-  it(
-    'podman: need no command for a new network',
-    () => getNetworks(docker, runtimes.podmanClient),
-    timeoutMs,
-  );
+  it('podman: need no command for a new network', () => getNetworks(docker, runtimes.podmanClient));
 
-  it(
-    'podman: share one endpoint in a pod',
-    async () => {
-      const podman = runtimes.podmanClient;
-      await output(podman.createPod('pod', ['--network', 'web']));
-      for (const name of ['first', 'second']) {
-        await output(podman.start(name, ['--pod', 'pod']));
-        await runtimes.podman.exec(name, ...ping('peer'));
-      }
-      await fromPeer('pod');
-      expect(await docker.usedAddresses('web')).toBe(2);
-      await output(podman.run('pod', 'rm', '--force', '--time', '0', 'pod'));
-      await expectReleased();
-    },
-    timeoutMs,
-  );
+  it('podman: share one endpoint in a pod', async () => {
+    const podman = runtimes.podmanClient;
+    await output(podman.createPod('pod', ['--network', 'web']));
+    for (const name of ['first', 'second']) {
+      await output(podman.start(name, ['--pod', 'pod']));
+      await runtimes.podman.exec(name, ...ping('peer'));
+    }
+    await fromPeer('pod');
+    expect(await docker.usedAddresses('web')).toBe(2);
+    await output(podman.run('pod', 'rm', '--force', '--time', '0', 'pod'));
+    await expectReleased();
+  });
 
-  it(
-    'keep their interfaces, addresses and names when a backup from before their start is restored',
-    async () => {
-      const options = (runtime: RuntimeName): Partial<ContainerSpec> => ({
-        address: fixed(runtime).address,
-      });
-      expect(await starts('ended', scriptRuntimes, options).start()).toEqual([]);
-      const backup = await takeBackup(docker.stack, folder);
-      expect(await removals('ended', scriptRuntimes).start()).toEqual([]);
-      await expectReleased();
-      expect(await starts('later', runtimeNames, options).start()).toEqual([]);
-      await expectAttached('later');
-      const held = async (): Promise<string[]> =>
-        (await docker.endpoints('web')).map(({ id, addresses }) => `${id} ${addresses}`).toSorted();
-      const links = (): Promise<string[]> =>
-        Promise.all(runtimeNames.map((each) => runtimes[each].exec(`later-${each}`, 'ip', 'link')));
-      const before = { held: await held(), links: await links() };
-      await restoreBackup(docker.stack, backup);
-      await untilMerged(docker.stack);
-      await eventually(async () => expect(await held()).toEqual(before.held));
-      await expectAttached('later');
-      expect(await links()).toEqual(before.links);
-      expect(await removals('later').start()).toEqual([]);
-      await expectReleased();
-    },
-    timeoutMs,
-  );
+  it('keep their interfaces, addresses and names when a backup from before their start is restored', async () => {
+    const options = (runtime: RuntimeName): Partial<ContainerSpec> => ({
+      address: fixed(runtime).address,
+    });
+    expect(await starts('ended', scriptRuntimes, options).start()).toEqual([]);
+    const backup = await takeBackup(docker.stack, folder);
+    expect(await removals('ended', scriptRuntimes).start()).toEqual([]);
+    await expectReleased();
+    expect(await starts('later', runtimeNames, options).start()).toEqual([]);
+    await expectAttached('later');
+    const held = async (): Promise<string[]> =>
+      (await docker.endpoints('web')).map(({ id, addresses }) => `${id} ${addresses}`).toSorted();
+    const links = (): Promise<string[]> =>
+      Promise.all(runtimeNames.map((each) => runtimes[each].exec(`later-${each}`, 'ip', 'link')));
+    const before = { held: await held(), links: await links() };
+    await restoreBackup(docker.stack, backup);
+    await untilMerged(docker.stack);
+    await eventually(async () => expect(await held()).toEqual(before.held));
+    await expectAttached('later');
+    expect(await links()).toEqual(before.links);
+    expect(await removals('later').start()).toEqual([]);
+    await expectReleased();
+  });
 
   // Before the reboot: after its staged crash, Podman's API can't list containers.
-  it(
-    'get the health checks that their labels ask for',
-    () => checkBackends(docker, runtimes.podmanClient),
-    timeoutMs,
-  );
+  it('get the health checks that their labels ask for', () =>
+    checkBackends(docker, runtimes.podmanClient));
 
-  it(
-    'are known to rules by their labels when they send their first packet',
-    () => connectAtStart(docker, runtimes.podmanClient),
-    timeoutMs,
-  );
+  it('are known to rules by their labels when they send their first packet', () =>
+    connectAtStart(docker, runtimes.podmanClient));
 
-  it(
-    'keep their names if other containers have their alias, which resolves to all',
-    async () => {
-      const options = (runtime: RuntimeName): Partial<ContainerSpec> => ({
-        alias: 'shared',
-        address: fixed(runtime).address,
-      });
-      expect(await starts('old', runtimeNames, options).start()).toEqual([]);
-      await expectAttached('old');
-      const sharing = (await docker.endpoints('web')).filter(({ name }) => name !== 'peer');
-      await eventually(async () => {
-        const answer = await docker.engines.h1.run('exec', 'peer', 'nslookup', '-type=a', 'shared');
-        expect(answer.match(/(?<=^Address: ).*$/gm)?.toSorted()).toEqual(
-          sharing.map(({ addresses }) => addresses[0]?.split('/')[0]).toSorted(),
-        );
-      });
-    },
-    timeoutMs,
-  );
-
-  it(
-    'lose their addresses when the host reboots, also during their start, and new containers get them',
-    async () => {
-      const { control } = docker.stack.cluster;
-      await interrupted.beforeCommit(
-        'attach-own',
-        unawaited(starts('cut', exceptSwarm)),
-        async () => {
-          await control.call('rebootHost', { host: 'h2' });
-          await interrupted.killRuntimes({ withScripts: true });
-        },
+  it('keep their names if other containers have their alias, which resolves to all', async () => {
+    const options = (runtime: RuntimeName): Partial<ContainerSpec> => ({
+      alias: 'shared',
+      address: fixed(runtime).address,
+    });
+    expect(await starts('old', runtimeNames, options).start()).toEqual([]);
+    await expectAttached('old');
+    const sharing = (await docker.endpoints('web')).filter(({ name }) => name !== 'peer');
+    await eventually(async () => {
+      const answer = await docker.engines.h1.run('exec', 'peer', 'nslookup', '-type=a', 'shared');
+      expect(answer.match(/(?<=^Address: ).*$/gm)?.toSorted()).toEqual(
+        sharing.map(({ addresses }) => addresses[0]?.split('/')[0]).toSorted(),
       );
-      const crashes = forEach(scriptRuntimes, (runtime) =>
-        runtimes[runtime].crash?.(`old-${runtime}`),
-      );
-      expect(await crashes.start()).toEqual([]);
-      for (const process of ['agent-h2', 'engine-h2']) await control.call('start', { process });
-      // An attach that is committed after the reboot is a leftover.
-      await expectReleased(90_000);
-      const again = starts('new', runtimeNames, (runtime) => ({ address: fixed(runtime).address }));
-      expect(await again.start()).toEqual([]);
-      // Docker chooses new MAC addresses, and the peer has used the previous ones.
-      const firstPackets = forEach(exceptSwarm, (runtime) =>
-        docker.engines.h1.run(
-          'exec',
-          'peer',
-          'ping',
-          '-c',
-          '1',
-          '-W',
-          '20',
-          fixed(runtime).address,
-        ),
-      );
-      expect(await firstPackets.start()).toEqual([]);
-      await expectAttached('new');
-      expect(await removals('new').start()).toEqual([]);
-      await expectReleased();
-    },
-    timeoutMs,
-  );
+    });
+  });
 
-  it(
-    'podman: keep their address through a stop',
-    async () => {
-      await runtimes.podman.start({ name: 'again', network: 'web' });
-      await keepAddressWhileStopped(docker, runtimes.podman, 'again');
-      await runtimes.podman.remove('again');
-    },
-    timeoutMs,
-  );
+  it('lose their addresses when the host reboots, also during their start, and new containers get them', async () => {
+    const { control } = docker.stack.cluster;
+    await interrupted.beforeCommit(
+      'attach-own',
+      unawaited(starts('cut', exceptSwarm)),
+      async () => {
+        await control.call('rebootHost', { host: 'h2' });
+        await interrupted.killRuntimes({ withScripts: true });
+      },
+    );
+    const crashes = forEach(scriptRuntimes, (runtime) =>
+      runtimes[runtime].crash?.(`old-${runtime}`),
+    );
+    expect(await crashes.start()).toEqual([]);
+    for (const process of ['agent-h2', 'engine-h2']) await control.call('start', { process });
+    // An attach that is committed after the reboot is a leftover.
+    await expectReleased(90_000);
+    const again = starts('new', runtimeNames, (runtime) => ({ address: fixed(runtime).address }));
+    expect(await again.start()).toEqual([]);
+    // Docker chooses new MAC addresses, and the peer has used the previous ones.
+    const firstPackets = forEach(exceptSwarm, (runtime) =>
+      docker.engines.h1.run('exec', 'peer', 'ping', '-c', '1', '-W', '20', fixed(runtime).address),
+    );
+    expect(await firstPackets.start()).toEqual([]);
+    await expectAttached('new');
+    expect(await removals('new').start()).toEqual([]);
+    await expectReleased();
+  });
 
-  it(
-    'reach the internet by name and publish ports with one outbound network',
-    async () => {
-      await openInternet(docker);
-      await reachOutsideWithOneNetwork(docker, runtimes, folder);
-    },
-    timeoutMs,
-  );
+  it('podman: keep their address through a stop', async () => {
+    await runtimes.podman.start({ name: 'again', network: 'web' });
+    await keepAddressWhileStopped(docker, runtimes.podman, 'again');
+    await runtimes.podman.remove('again');
+  });
 
-  it(
-    'leave no address behind, even if their runtime never reports their end',
-    async () => {
-      await eventually(async () => {
-        expect(await docker.endpoints('lost')).toEqual([]);
-        expect(await docker.usedAddresses('lost')).toBe(0);
-      }, 90_000);
-      const { body } = await docker.stack.call('POST', '/v1/addresses:audit', { graceMs: 0 });
-      expect(body).toMatchObject({ ok: true, findings: [], silent: [] });
-    },
-    timeoutMs,
-  );
+  it('reach the internet by name and publish ports with one outbound network', async () => {
+    await openInternet(docker);
+    await reachOutsideWithOneNetwork(docker, runtimes, folder);
+  });
+
+  it('leave no address behind, even if their runtime never reports their end', async () => {
+    await eventually(async () => {
+      expect(await docker.endpoints('lost')).toEqual([]);
+      expect(await docker.usedAddresses('lost')).toBe(0);
+    }, 90_000);
+    const { body } = await docker.stack.call('POST', '/v1/addresses:audit', { graceMs: 0 });
+    expect(body).toMatchObject({ ok: true, findings: [], silent: [] });
+  });
 });

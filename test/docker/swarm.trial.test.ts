@@ -55,12 +55,12 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
       startSwarm(docker, '--dispatcher-heartbeat', '1s'),
     ]);
     await networkForServices(docker, 'web', '10.84.0.0/24');
-  }, 180_000);
+  });
 
   afterAll(async () => {
     await docker?.stop();
     rmSync(folder, { recursive: true, force: true });
-  }, 60_000);
+  });
 
   it('reach containers of all runtimes and network namespaces by name, and are found by the name of the service', async () => {
     const service = ['--name', 'api', '--replicas', '3', '--network', 'web_swarm', '--init'];
@@ -110,10 +110,10 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
     const fetch = ['busybox', 'wget', '-q', '-O', '-', published];
     const fetched = await control.call('run', { netns: 'host-h1', argv: fetch });
     expect(fetched).toMatchObject({ code: 0 });
-  }, 60_000);
+  });
 
   describe('and other containers', () => {
-    beforeAll(() => prepareStates(docker), 60_000);
+    beforeAll(() => prepareStates(docker));
 
     it.each<[string, (stack: DockerStack, podman: Podman) => Promise<void>]>([
       ['are tasks of their service only while they can serve', leaveOutTasks],
@@ -122,7 +122,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
       ['do so with Podman too', followPodman],
       ['have no IPv6 address in answers if they disable IPv6', goWithoutIpv6],
       ['get new networks although others have large labels', enrolDespiteLabels],
-    ])('%s', (_, run) => run(docker, onH3.podmanClient), 120_000);
+    ])('%s', (_, run) => run(docker, onH3.podmanClient));
   });
 
   it('move to other engines when theirs dies or leaves the swarm, and their addresses become free', async () => {
@@ -147,7 +147,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
     expect(await runsOn(...hostIds)).toEqual([]);
     await control.call('start', { process: 'engine-h3' });
     expect(await runsOn('h1', 'h2')).toEqual([]);
-  }, 120_000);
+  });
 
   it('start again on a manager whose engine has started before the agent', async () => {
     const { control, record } = docker.stack.cluster;
@@ -174,7 +174,7 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
       const task = await h1.run('ps', '-q', '--filter', 'name=pinned');
       await h1.run('exec', task, 'ping', '-c', '1', '-W', '1', 'plain');
     }, 60_000);
-  }, 180_000);
+  });
 
   it('lose the networks when the plugin is removed', async () => {
     const refused = await swarmCommand(docker, 'disable-swarm', 'h1');
@@ -197,5 +197,5 @@ describeWherePossible(lacking ?? lackingForCni(path), 'services of Docker Swarm'
         ...(await listed('h2')).filter((name) => name.startsWith('web_')),
       ]).toEqual([]);
     }, 15_000);
-  }, 60_000);
+  });
 });

@@ -11,9 +11,9 @@ let stack: Stack;
 
 beforeAll(async () => {
   stack = await Stack.start();
-}, 180_000);
+});
 
-afterAll(() => stack?.stop(), 60_000);
+afterAll(() => stack?.stop());
 
 const promised = (comment: string): string[] =>
   comment
@@ -51,7 +51,6 @@ describe('docs/nats.md', () => {
         for (const word of promised(comment)) expect(bodies[0]).toHaveProperty(word);
       }
     },
-    60_000,
   );
 });
 
@@ -74,12 +73,8 @@ describe.each([
   const commands = runnableBlocks(document).flat();
   it('contains commands to run', () => expect(commands).not.toEqual([]));
 
-  it.each(commands.map(({ text, asks }) => [text, asks] as const))(
-    '%s',
-    async (text, agrees) => {
-      const { code, said } = await shell.type(text, { agrees });
-      expect({ text, code, said }).toEqual({ text, code: 0, said });
-    },
-    120_000,
-  );
+  it.each(commands.map(({ text, asks }) => [text, asks] as const))('%s', async (text, agrees) => {
+    const { code, said } = await shell.type(text, { agrees });
+    expect({ text, code, said }).toEqual({ text, code: 0, said });
+  });
 });

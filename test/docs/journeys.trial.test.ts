@@ -5,14 +5,13 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { blocksOf, type Command } from './code-blocks';
 import { DocumentShell, type Typed } from './document-shell';
 
-const timeoutMs = 240_000;
 let reader: DocumentShell;
 
 beforeEach(async () => {
   reader = await DocumentShell.clone();
 });
 
-afterEach(() => reader.close(), 60_000);
+afterEach(() => reader.close());
 
 async function follow(commands: readonly Command[]): Promise<void> {
   for (const { text, asks, shows } of commands) {
@@ -34,61 +33,49 @@ function blocks(document: string, atLeast: number): Command[][] {
 }
 
 describe('docs/getting-started.md', () => {
-  it(
-    'works from up to down, with the expected output and events',
-    async () => {
-      const [up = [], ...rest] = blocks('docs/getting-started.md', 20);
-      await follow(up);
-      const watching = await reader.watch('./skein events --follow');
-      await follow(rest.slice(0, -1).flat());
-      const happened = await watching.interrupt();
-      await follow(rest.slice(-1).flat());
-      expect(happened).toContain('network.created');
-      expect(happened).toMatch(/endpoint\.attached .*name=b/);
-    },
-    timeoutMs,
-  );
+  it('works from up to down, with the expected output and events', async () => {
+    const [up = [], ...rest] = blocks('docs/getting-started.md', 20);
+    await follow(up);
+    const watching = await reader.watch('./skein events --follow');
+    await follow(rest.slice(0, -1).flat());
+    const happened = await watching.interrupt();
+    await follow(rest.slice(-1).flat());
+    expect(happened).toContain('network.created');
+    expect(happened).toMatch(/endpoint\.attached .*name=b/);
+  });
 });
 
 describe('docs/runbooks/restore.md', () => {
-  it(
-    'restores a local cluster from a backup, and creates a data directory for another host',
-    async () => {
-      const [local = [], elsewhere = []] = blocks('docs/runbooks/restore.md', 6);
-      await typed('./skein up');
-      await typed('skein kv put kept yes');
-      await typed('skein cluster backup monday.skein-backup');
-      await typed('skein kv put wrong yes');
-      await follow(local);
-      expect((await typed('skein kv get kept')).said).toBe('yes\n');
-      expect((await reader.type('skein kv get wrong')).code).toBe(3);
-      await typed('skein kv put after yes');
-      await follow(
-        elsewhere.map((command) => ({
-          ...command,
-          text: command.text.replace('/var/lib/skein', 'another-host'),
-        })),
-      );
-    },
-    timeoutMs,
-  );
+  it('restores a local cluster from a backup, and creates a data directory for another host', async () => {
+    const [local = [], elsewhere = []] = blocks('docs/runbooks/restore.md', 6);
+    await typed('./skein up');
+    await typed('skein kv put kept yes');
+    await typed('skein cluster backup monday.skein-backup');
+    await typed('skein kv put wrong yes');
+    await follow(local);
+    expect((await typed('skein kv get kept')).said).toBe('yes\n');
+    expect((await reader.type('skein kv get wrong')).code).toBe(3);
+    await typed('skein kv put after yes');
+    await follow(
+      elsewhere.map((command) => ({
+        ...command,
+        text: command.text.replace('/var/lib/skein', 'another-host'),
+      })),
+    );
+  });
 });
 
 describe('docs/runbooks/lost-quorum.md', () => {
-  it(
-    'turns the only remaining manager into three again, with all committed data',
-    async () => {
-      await typed('./skein up');
-      await typed('skein kv put kept yes');
-      const { control } = await reader.cluster();
-      for (const id of ['m1', 'm3']) await control.call('kill', { process: `consensus-${id}` });
-      control.close();
-      const { code, said } = await reader.type('skein kv put refused yes');
-      expect({ code, said }).not.toMatchObject({ code: 0 });
-      await follow(blocks('docs/runbooks/lost-quorum.md', 7).flat());
-      expect((await typed('skein kv get kept')).said).toBe('yes\n');
-      await typed('skein kv put after yes');
-    },
-    timeoutMs,
-  );
+  it('turns the only remaining manager into three again, with all committed data', async () => {
+    await typed('./skein up');
+    await typed('skein kv put kept yes');
+    const { control } = await reader.cluster();
+    for (const id of ['m1', 'm3']) await control.call('kill', { process: `consensus-${id}` });
+    control.close();
+    const { code, said } = await reader.type('skein kv put refused yes');
+    expect({ code, said }).not.toMatchObject({ code: 0 });
+    await follow(blocks('docs/runbooks/lost-quorum.md', 7).flat());
+    expect((await typed('skein kv get kept')).said).toBe('yes\n');
+    await typed('skein kv put after yes');
+  });
 });

@@ -17,13 +17,13 @@ beforeAll(async () => {
   managers = await ConsensusCluster.start({ env: { SKEIN_ENCRYPTION: 'locked' } });
   gateway = await startGateway(managers.natsUrl);
   reader = DocumentShell.open({ url: gateway.url, token: tokens.admin });
-}, 180_000);
+});
 
 afterAll(async () => {
   await reader?.close();
   await gateway?.stop();
   await managers?.stop();
-}, 30_000);
+});
 
 /** The managers of this test have other names. */
 const renamed = (text: string): string => text.replace(/\bm([123])\b/g, 'r$1');
@@ -49,4 +49,4 @@ it('docs/runbooks/rotate-keys.md unlocks, then changes the data key and the unlo
     await expect(unlock(first)).rejects.toMatchObject({ code: 'wrong_key' });
     expect(await unlock(last)).toMatchObject({ wasLocked: true });
   }
-}, 120_000);
+});

@@ -25,7 +25,6 @@ import { startTraefik } from './traefik';
 
 const requests = Number(process.env['SKEIN_ETCD_REQUESTS'] ?? 300);
 const seed = Number(process.env['SKEIN_ETCD_SEED'] ?? 1);
-const startLimitMs = 60_000;
 const comparisonLimitMs = 60_000 + requests * 100;
 
 let etcd: EtcdProcess;
@@ -46,7 +45,7 @@ beforeAll(async () => {
     ConsensusCluster.start({ env }),
   ]);
   await cluster.leader();
-}, startLimitMs);
+});
 
 afterAll(async () => {
   await etcd?.stop();
@@ -221,7 +220,7 @@ describeWherePossible(traefik.lacking, 'Traefik', () => {
     } finally {
       await proxy.stop();
     }
-  }, 60_000);
+  });
 });
 
 it('continues watches and answers requests when the leader is killed', async () => {
@@ -241,7 +240,7 @@ it('continues watches and answers requests when the leader is killed', async () 
   expect(seen()).toEqual(['after/1', 'after/2']);
   watch.end();
   client.close();
-}, 30_000);
+});
 
 async function tokenFor(id: string, role: AccessRecord['role']): Promise<string> {
   const token = `skein-${id}-${'x'.repeat(43)}`;

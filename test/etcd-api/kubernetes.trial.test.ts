@@ -37,11 +37,11 @@ describeWherePossible(program.lacking, 'kube-apiserver', () => {
         throw new Error(`${path}: ${String(last)}\n${kube.log().slice(-3_000)}`);
       });
     }
-  }, 180_000);
+  });
   afterAll(async () => {
     await kube?.stop();
     await cluster?.stop();
-  }, 30_000);
+  });
 
   async function statusOf(method: string, path: string, body?: object): Promise<number> {
     return (await kube.send(method, path, body)).resume().statusCode ?? 0;
@@ -81,7 +81,7 @@ describeWherePossible(program.lacking, 'kube-apiserver', () => {
     await eventually(() => expect(seen).toContain('DELETED'));
     expect(seen.filter((type) => type !== 'BOOKMARK')).toEqual(['ADDED', 'MODIFIED', 'DELETED']);
     expect(kube.log()).not.toContain('Terminating all watchers');
-  }, 60_000);
+  });
 
   it('lists what was just written, also after the leader was killed', async () => {
     const seen = await streamed('after');
@@ -94,5 +94,5 @@ describeWherePossible(program.lacking, 'kube-apiserver', () => {
       items: [{ metadata: { name: 'after' } }],
     });
     await eventually(() => expect(seen).toContain('ADDED'));
-  }, 90_000);
+  });
 });

@@ -1,6 +1,6 @@
 // The CLI as a real process with a real gateway. The services behind the gateway are simulated.
 
-import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { spawn } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -10,9 +10,6 @@ import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { refusingPort, type RefusingPort } from '../support/refusing-port';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
 import { startStandIns, type StandIns } from './stand-in-services';
-
-// Each command starts a process.
-jest.setTimeout(60_000);
 
 let folder: string;
 let nats: NatsServer;
@@ -30,7 +27,7 @@ beforeAll(async () => {
   await mkdir(join(folder, 'work', 'below'));
   const client = { url: gateway.url, token: tokens.admin };
   await writeFile(join(folder, 'work', '.skein', 'client.json'), JSON.stringify(client));
-}, 180_000);
+});
 
 afterAll(async () => {
   nobody?.close();
@@ -38,7 +35,7 @@ afterAll(async () => {
   await services.stop();
   await nats.stop();
   await rm(folder, { recursive: true, force: true });
-}, 30_000);
+});
 
 interface Run {
   readonly code: number | null;

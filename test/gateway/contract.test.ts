@@ -11,11 +11,11 @@ beforeAll(async () => {
   stack = await Stack.shared();
   const made = await stack.call('POST', '/v1/networks', { name: 'web' });
   expect(made.status).toBe(201);
-}, 180_000);
+});
 
 afterAll(async () => {
   await stack?.stop();
-}, 30_000);
+});
 
 const ifMatch = (tag: string | null) => ({ 'if-match': tag ?? '' });
 
@@ -40,7 +40,7 @@ describe('If-Match', () => {
     const { body } = await stack.call('GET', '/v1/networks/web');
     expect(body.subnets).toHaveLength(2);
     expect(refused?.body.revision).toBe(body.revision);
-  }, 30_000);
+  });
 
   it('protects endpoints, networks and hosts', async () => {
     await stack.call('POST', '/v1/networks', { name: 'guarded' });
@@ -57,7 +57,7 @@ describe('If-Match', () => {
       const gone = await stack.call('DELETE', path, undefined, ifMatch(await tagOf(path)));
       expect([path, gone.status]).toEqual([path, 200]);
     }
-  }, 30_000);
+  });
 });
 
 describe('ETag', () => {
@@ -81,7 +81,7 @@ describe('ETag', () => {
       const { status, headers, body } = await stack.call('GET', path);
       expect([path, status, headers.get('etag')]).toEqual([path, 200, `"${body.revision}"`]);
     }
-  }, 30_000);
+  });
 });
 
 describe('an audit', () => {
@@ -92,7 +92,7 @@ describe('an audit', () => {
     expect(added.status).toBe(201);
     const { body } = await stack.call('POST', '/v1/addresses:audit', { network: 'grown' });
     expect(body).toMatchObject({ ok: true, findings: [] });
-  }, 30_000);
+  });
 });
 
 describe('services', () => {
@@ -125,7 +125,7 @@ describe('services', () => {
       'if-match': declared.headers.get('etag') ?? '',
     });
     expect(withdrawn.status).toBe(200);
-  }, 30_000);
+  });
 
   it('are deleted with their network', async () => {
     const made = await stack.call('POST', '/v1/networks', { name: 'short' });
@@ -133,7 +133,7 @@ describe('services', () => {
     expect((await stack.call('DELETE', '/v1/networks/short')).status).toBe(200);
     const prefix = encodeURIComponent(`/skein/service/${made.body.id}/`);
     expect((await stack.call('GET', `/v1/kv?prefix=${prefix}`)).body.count).toBe(0);
-  }, 30_000);
+  });
 });
 
 async function makeToken(fields: object): Promise<{ id: string; token: string }> {
@@ -190,7 +190,7 @@ describe('tokens', () => {
     const ended = await as(token, 'GET', '/v1/networks');
     expect(ended.body).toMatchObject({ status: 401, code: 'unauthenticated' });
     expect((await stack.call('DELETE', `/v1/tokens/${id}`)).body.code).toBe('token_not_found');
-  }, 30_000);
+  });
 
   it('expire', async () => {
     const { token } = await makeToken({ name: 'brief', role: 'viewer', ttlMs: 1_000 });
@@ -198,7 +198,7 @@ describe('tokens', () => {
     do answer = await as(token, 'GET', '/v1/networks');
     while (answer.status === 200);
     expect(answer.body).toMatchObject({ status: 401, detail: 'Token expired' });
-  }, 30_000);
+  });
 
   it.each(['/v1/events', '/v1/kv/watch?prefix=/skein/'])(
     'end %s when they become invalid, with the reason',
@@ -214,7 +214,6 @@ describe('tokens', () => {
       });
       expect(lastEvent(atExpiry)).toMatchObject({ data: { detail: 'Token expired' } });
     },
-    30_000,
   );
 
   it('have separate limits, which do not affect other tokens', async () => {
@@ -237,7 +236,7 @@ describe('tokens', () => {
     do tooLarge = await as(slow.token, 'POST', '/v1/networks', large);
     while (tooLarge.status === 429);
     expect(tooLarge.body).toMatchObject({ code: 'payload_too_large', maxBodyBytes: 64 });
-  }, 30_000);
+  });
 });
 
 describe("Skein's own leases", () => {
@@ -286,7 +285,7 @@ describe("Skein's own leases", () => {
       expect(batched).toMatchObject({ replies: [{ ok: false, error: { code: 'forbidden' } }] });
       expect((await stack.call('GET', path)).body).toMatchObject({ lease, owner: 'skein' });
     }
-  }, 30_000);
+  });
 
   it('reserve their names, and users keep control of their own leases', async () => {
     const next = `idempotency-${Math.floor(Date.now() / 3_600_000) + 1}`;
@@ -300,7 +299,7 @@ describe("Skein's own leases", () => {
     expect((await stack.call('GET', `/v1/leases/${lease}`)).body.owner).toBeUndefined();
     expect(await overNats('keep-alive', { lease })).toMatchObject({ lease });
     expect((await stack.call('DELETE', `/v1/leases/${lease}`)).body).toMatchObject({ deleted: 1 });
-  }, 30_000);
+  });
 });
 
 it("makes the cluster's data, keys and logs unreadable for other users of the machine", () => {
@@ -329,32 +328,28 @@ describe('lists', () => {
     ['/v1/leases', 'leases'],
     ['/v1/kv?prefix=/skein/', 'kvs'],
     ['/v1/kv?prefix=', 'kvs'],
-  ])(
-    '%s return everything in pages of two',
-    async (path, noun) => {
-      await stack.call('POST', '/v1/networks', { name: 'listed' });
-      await stack.call('POST', '/v1/networks/web/services', { name: 'another' });
-      await stack.call('POST', '/v1/exclusions', { cidr: '10.250.0.0/16' });
-      for (const name of ['one', 'two', 'three']) await makeToken({ name, role: 'viewer' });
-      const join = path.includes('?') ? '&' : '?';
-      const read = async (limit: number): Promise<string[]> => {
-        const seen: string[] = [];
-        for (let cursor: string | undefined, pages = 0; pages < 1_000; pages += 1) {
-          const next = cursor === undefined ? '' : `&cursor=${encodeURIComponent(cursor)}`;
-          const { body } = await stack.call('GET', `${path}${join}limit=${limit}${next}`);
-          expect(body[noun].length).toBeLessThanOrEqual(limit);
-          seen.push(...body[noun].filter(isStill).map(identityOf));
-          cursor = body.cursor;
-          if (cursor === undefined) break;
-        }
-        return seen;
-      };
-      const whole = await read(1_000);
-      expect(await read(2)).toEqual(whole);
-      expect(new Set(whole).size).toBe(whole.length);
-    },
-    30_000,
-  );
+  ])('%s return everything in pages of two', async (path, noun) => {
+    await stack.call('POST', '/v1/networks', { name: 'listed' });
+    await stack.call('POST', '/v1/networks/web/services', { name: 'another' });
+    await stack.call('POST', '/v1/exclusions', { cidr: '10.250.0.0/16' });
+    for (const name of ['one', 'two', 'three']) await makeToken({ name, role: 'viewer' });
+    const join = path.includes('?') ? '&' : '?';
+    const read = async (limit: number): Promise<string[]> => {
+      const seen: string[] = [];
+      for (let cursor: string | undefined, pages = 0; pages < 1_000; pages += 1) {
+        const next = cursor === undefined ? '' : `&cursor=${encodeURIComponent(cursor)}`;
+        const { body } = await stack.call('GET', `${path}${join}limit=${limit}${next}`);
+        expect(body[noun].length).toBeLessThanOrEqual(limit);
+        seen.push(...body[noun].filter(isStill).map(identityOf));
+        cursor = body.cursor;
+        if (cursor === undefined) break;
+      }
+      return seen;
+    };
+    const whole = await read(1_000);
+    expect(await read(2)).toEqual(whole);
+    expect(new Set(whole).size).toBe(whole.length);
+  });
 });
 
 /** Excludes the times when tokens were last used, which are written regularly, even while a list is read. */

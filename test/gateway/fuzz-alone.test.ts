@@ -20,13 +20,13 @@ beforeAll(async () => {
   nats = await startNatsServer();
   services = await startStandIns(nats.url);
   gateway = await startGateway(nats.url);
-}, 180_000);
+});
 
 afterAll(async () => {
   await gateway.stop();
   await services.stop();
   await nats.stop();
-}, 30_000);
+});
 
 describe('a gateway without real services under random requests', () => {
   it('gives only answers that match its OpenAPI document', async () => {
@@ -42,5 +42,5 @@ describe('a gateway without real services under random requests', () => {
     });
     expect(requests).toBeGreaterThanOrEqual(enough);
     expect(findings).toEqual([]);
-  }, 180_000);
+  });
 });

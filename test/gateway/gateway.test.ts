@@ -14,14 +14,14 @@ beforeAll(async () => {
   nats = await startNatsServer();
   services = await startStandIns(nats.url);
   gateway = await startGateway(nats.url);
-}, 180_000);
+});
 
 afterAll(async () => {
   const code = await gateway.stop();
   await services.stop();
   await nats.stop();
   expect(code).toBe(0);
-}, 30_000);
+});
 
 async function create(name: string, headers: Record<string, string> = {}) {
   return gateway.fetch('/v1/networks', { method: 'POST', body: { name }, headers });
@@ -209,7 +209,7 @@ describe('gateway', () => {
     expect((await send('second')).status).toBe(201);
     expect((await send('third')).headers.get('idempotency-replayed')).toBe('true');
     expect(attempts).toEqual(['first', 'first']);
-  }, 30_000);
+  });
 
   it('executes two concurrent requests with the same key once', async () => {
     const key = { 'idempotency-key': 'k-2' };
@@ -251,7 +251,7 @@ describe('gateway', () => {
     const slow = await gateway.fetch('/v1/networks/web', { method: 'DELETE' });
     expect(slow.body).toMatchObject({ status: 503, code: 'unavailable' });
     expect(slow.headers.get('retry-after')).toBe('1');
-  }, 15_000);
+  });
 
   it('returns member_not_found for a replica that is not a member', async () => {
     const key = { method: 'POST', body: { key: Buffer.alloc(32).toString('base64') } };

@@ -1,6 +1,6 @@
 // All operator commands of the CLI with a real gateway and a simulated cluster. test/stack/operators.trial.test.ts runs them on a real cluster.
 
-import { afterAll, afterEach, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '@skein/waiting';
@@ -9,9 +9,6 @@ import { CliProcess, type RunOptions } from './cli-process';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
 import { unlockKey } from './stand-in-cluster';
 import { startStandIns, type StandIns } from './stand-in-services';
-
-// Each command starts a process.
-jest.setTimeout(60_000);
 
 let nats: NatsServer;
 let services: StandIns;
@@ -23,14 +20,14 @@ beforeAll(async () => {
   services = await startStandIns(nats.url);
   gateway = await startGateway(nats.url);
   cli = await CliProcess.prepare(gateway.url, tokens.admin);
-}, 180_000);
+});
 
 afterAll(async () => {
   await gateway.stop();
   await services.stop();
   await nats.stop();
   await cli.remove();
-}, 30_000);
+});
 
 const skein = (args: string, options?: RunOptions) => cli.run(args.split(' '), options);
 const json = async (args: string) => JSON.parse((await skein(`${args} --json`)).stdout);

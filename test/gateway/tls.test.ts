@@ -25,13 +25,13 @@ describeWherePossible(hasOpenssl() ? null : 'no openssl', 'gateway over TLS', ()
     nats = await startNatsServer();
     const settings = { SKEIN_TLS_CERT: asWindowsSaves(cert), SKEIN_TLS_KEY: asWindowsSaves(key) };
     gateway = await startGateway(nats.url, settings);
-  }, 180_000);
+  });
 
   afterAll(async () => {
     await gateway?.stop();
     await nats?.stop();
     rmSync(folder, { recursive: true, force: true });
-  }, 30_000);
+  });
 
   function asWindowsSaves(path: string): string {
     const text = readFileSync(path, 'utf8').replaceAll('\n', '\r\n');

@@ -1,17 +1,15 @@
 // Addresses on a whole cluster: both families on real kernels, the routes that agents report, and an audit of the real store, actors and
 // kernels.
 
-import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { Stack } from '../support/stack';
-
-jest.setTimeout(60_000);
 
 let stack: Stack;
 const endpoints = '/v1/networks/both/endpoints';
 
 beforeAll(async () => {
   stack = await Stack.shared();
-}, 180_000);
+});
 afterAll(() => stack?.stop());
 
 const run = (container: string, argv: string[]) =>

@@ -1,7 +1,7 @@
 // The address audit with real services: ipam replicas on a NATS server, a simulated agent that reports its kernel's rows, and a store in
 // which the tests plant faults while addresses change.
 
-import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import {
   agentStatusContract,
   allocateContract,
@@ -27,8 +27,6 @@ import { probePrefix } from '@skein/dataplane';
 import { ipamConfigSchema } from '../../apps/ipam/src/ipam.config';
 import { IpamModule } from '../../apps/ipam/src/ipam.module';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
-
-jest.setTimeout(60_000);
 
 const store = createMemoryStore({ now: () => Date.now() });
 const closers: (() => Promise<void>)[] = [];

@@ -12,7 +12,7 @@ describeWherePossible(await lackingNamespaces(), 'agents on the real kernel', ()
       'agent-process',
       'resolver-process',
     ]);
-  }, 180_000);
+  });
 
   it('register with their properties', () => {
     expect(observed['registration']).toMatchObject({

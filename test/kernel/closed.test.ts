@@ -9,7 +9,7 @@ describeWherePossible(await lackingNamespaces(), 'networks with spoofed and fore
 
   beforeAll(async () => {
     observed = await runScenario<Observations>('closed-scenario', ['overlay-host']);
-  }, 180_000);
+  });
 
   it('are programmed without faults', () => {
     expect(observed['faults']).toEqual([]);

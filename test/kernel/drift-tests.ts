@@ -4,7 +4,7 @@
 import { expect, it } from '@jest/globals';
 import { describeWherePossible } from '../support/where-possible';
 import type { Round } from './drift-scenario';
-import { runScenario, testTimeoutMs } from './run-scenario';
+import { runScenario } from './run-scenario';
 import type { ToolRelease } from './tool-releases';
 
 const count = Number(process.env['SEEDS'] ?? 1);
@@ -30,7 +30,6 @@ export function describeDrift(
         expect(rounds.filter(isWrong)).toEqual([]);
         expect([...new Set(rounds.map(({ kind }) => kind))].sort()).toEqual(kinds);
       },
-      testTimeoutMs,
     );
   });
 }

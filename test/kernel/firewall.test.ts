@@ -19,7 +19,7 @@ describeWherePossible(lacking, "uplinks beside the host's firewall", () => {
       ['overlay-host', 'peer-program', 'firewall-program'],
       { CLEANUP },
     );
-  }, 330_000);
+  });
   const naming = (rule: string) =>
     Array(4).fill(expect.stringMatching(`^firewall_blocks: \`ip6?tables\\S* ${rule}`));
 

@@ -7,7 +7,7 @@ describeWherePossible(await lackingNamespaces(), 'a container that waits for an 
 
   beforeAll(async () => {
     observed = await runScenario<typeof observed>('first-packet-scenario', []);
-  }, 180_000);
+  });
 
   it.each(['new', 'returning'])('has the MAC of a %s endpoint when it is attached (P6)', (kind) => {
     const macs = [6, 6, 7, 7, 8, 8].map((number) => `02:42:0a:01:00:0${number}`);

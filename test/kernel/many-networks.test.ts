@@ -17,7 +17,7 @@ describeWherePossible(await lackingNamespaces(), 'two hundred networks on one ho
     observed = await runScenario<Observations>('many-networks-scenario', ['overlay-host']);
     const told = Object.entries(observed.ms).map(([what, ms]) => `${what} in ${Math.round(ms)} ms`);
     process.stdout.write(`200 networks of one subnet: ${told.join(', ')}\n`);
-  }, 180_000);
+  });
 
   it('are programmed without faults, and programming them again changes nothing', () => {
     expect(observed.faults).toEqual([]);

@@ -8,7 +8,7 @@ describeWherePossible(await lackingNamespaces(), 'the watch of a namespace', () 
 
   beforeAll(async () => {
     noticed = await runScenario('netlink-watch-scenario', []);
-  }, 180_000);
+  });
 
   it.each(cases)('counts `%s` as a change: %s', (command, isChange) => {
     expect(noticed[command]).toBe(isChange);

@@ -11,7 +11,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
     beforeAll(async () => {
       const LD_LIBRARY_PATH = ['/run', environment['LD_LIBRARY_PATH'] ?? []].flat().join(':');
       observed = await runScenario('netlink-scenario', [], { ...environment, LD_LIBRARY_PATH });
-    }, 180_000);
+    });
 
     it('reads objects of every kind as it has written them', () => {
       const { 'interface v1': end, ...others } = observed.wanted;

@@ -34,7 +34,7 @@ for (const { title, environment, lacking } of [oldest, own, ...(await newerNftab
       beforeAll(async () => {
         const settings = { ...environment, OLD_NFT: oldNft };
         observed = await runScenario<OfEveryFeature>('every-feature-scenario', [], settings);
-      }, 180_000);
+      });
 
       it('loads, reads back without drift, and is removed', () => {
         expect(observed.made.changes).toContain('put table ip skein-relay');
@@ -62,7 +62,7 @@ for (const { title, environment, lacking } of [oldest, own, ...(await newerNftab
 
     beforeAll(async () => {
       observed = await runScenario<Observations>('large-network-scenario', [], environment);
-    }, 180_000);
+    });
 
     it('program networks without faults, and find no differences afterwards', () => {
       expect(observed.made.changes.length).toBeGreaterThan(1_000);

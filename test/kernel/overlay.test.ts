@@ -31,7 +31,7 @@ describeWherePossible(await lackingNamespaces(), 'an overlay on the real kernel'
 
   beforeAll(async () => {
     observed = await runScenario<Observations>('overlay-scenario', ['overlay-host']);
-  }, 180_000);
+  });
 
   it('is programmed without faults, and programming it again changes nothing', () => {
     expect(observed.attach.faults).toEqual([]);

@@ -23,7 +23,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
     beforeAll(async () => {
       const programs = ['overlay-host', 'talker-program'];
       observed = await runScenario<Observations>('ports-scenario', programs, environment);
-    }, 330_000);
+    });
 
     it.each(['withEndpoints', 'withoutEndpoints', 'withAddresses'] as const)(
       "lead to the backends of all hosts with the client's address (%s)",

@@ -12,7 +12,7 @@ describeWherePossible(await lackingNamespaces(), 'the resolver process', () => {
 
   beforeAll(async () => {
     observed = await runScenario('resolver-scenario', ['resolver-process']);
-  }, 180_000);
+  });
 
   it('answers each client with its own names, and passes on the others', () => {
     expect(observed['serving']).toEqual(answers);

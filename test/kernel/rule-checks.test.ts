@@ -23,7 +23,7 @@ for (const { title, environment, lacking } of [...(await toolReleases()), ...new
     it('takes the rules of every feature', async () => {
       process.env['PATH'] = environment['PATH'] ?? ownPath;
       expect(await refusedRules()).toEqual([]);
-    }, 60_000);
+    });
   });
 }
 
@@ -50,12 +50,12 @@ describeWherePossible(
       await expect(checkWithKeyword('sk-vnis')).rejects.toThrow(
         /^nftables refuses rules that every network needs \(table inet skein-members: syntax error/,
       );
-    }, 60_000);
+    });
 
     it('are a warning that names the feature otherwise', async () => {
       expect(await checkWithKeyword('sk-tracked')).toContainEqual(
         expect.stringMatching(/^This host cannot have policies, .*skein-policy: syntax error/),
       );
-    }, 60_000);
+    });
   },
 );

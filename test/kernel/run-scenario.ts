@@ -9,8 +9,6 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const root = new URL('../..', import.meta.url).pathname;
 const scenarioTimeoutMs = 300_000;
-/** For a test or hook that runs a scenario. */
-export const testTimeoutMs = scenarioTimeoutMs + 30_000;
 
 /** Without root, a user namespace gives the rights that a network namespace needs. */
 const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user'];

@@ -24,7 +24,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
     beforeAll(async () => {
       const programs = ['overlay-host', 'talker-program'];
       observed = await runScenario<Observations>('services-scenario', programs, environment);
-    }, 330_000);
+    });
 
     it('pass the trials of the kernel', () => {
       expect(observed.abilities).toMatchObject({

@@ -11,7 +11,7 @@ describeWherePossible(await lackingNamespaces(), 'sockets in another network nam
 
   beforeAll(async () => {
     observed = await runScenario<Observations>('sockets-scenario', []);
-  }, 180_000);
+  });
 
   it('serve UDP and TCP there, for both versions of IP', () => {
     expect(observed.whileBound).toBe('4');

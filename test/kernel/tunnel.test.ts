@@ -2,7 +2,7 @@ import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
 import { wireguardSupport } from '@skein/netlink';
 import { describeWherePossible } from '../support/where-possible';
-import { lackingNamespaces, runScenario, testTimeoutMs } from './run-scenario';
+import { lackingNamespaces, runScenario } from './run-scenario';
 import type { Observations } from './tunnel-scenario';
 
 const support = await wireguardSupport();
@@ -25,7 +25,7 @@ describeWherePossible(lacking, 'the tunnel', () => {
       'overlay-host',
       'talker-program',
     ]);
-  }, testTimeoutMs);
+  });
 
   it('takes over from the clear device without losing a packet, and gives back', () => {
     expect(observed.turnOn).toMatchObject({

@@ -19,7 +19,7 @@ describeWherePossible(lacking, 'an agent’s underlay on a kernel with BIG TCP',
 
   beforeAll(async () => {
     observed = await runScenario('underlay-scenario', []);
-  }, 180_000);
+  });
 
   it('stays as it is without the setting', () => {
     expect(observed['untouched']).toEqual({

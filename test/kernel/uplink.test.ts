@@ -20,7 +20,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
     let seen: Record<string, unknown>;
     beforeAll(async () => {
       seen = await runScenario('uplink-scenario', ['overlay-host', 'peer-program'], environment);
-    }, 330_000);
+    });
 
     it('is programmed without faults, and then needs no change', () => {
       expect([seen['faults'], seen['settled']]).toEqual([[], []]);

@@ -4,7 +4,7 @@ import { beforeAll, expect, it } from '@jest/globals';
 import type { Peer } from '@skein/kernel';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
-import { lackingNamespaces, runScenario, testTimeoutMs } from './run-scenario';
+import { lackingNamespaces, runScenario } from './run-scenario';
 
 const lacking = (await lackingNamespaces()) ?? (await lackingWireguard());
 
@@ -15,7 +15,7 @@ describeWherePossible(lacking, 'a WireGuard device', () => {
 
   beforeAll(async () => {
     observed = await runScenario('wireguard-scenario', []);
-  }, testTimeoutMs);
+  });
 
   it('carries packets, is found as wanted, and leaves the host’s links alone', () => {
     expect(observed['start']).toMatchObject({

@@ -24,12 +24,12 @@ beforeAll(async () => {
   for (const name of ['one', 'two', 'three']) {
     netns.set(name, (await stack.cluster.control.call('addContainer', { name })).netns);
   }
-}, 180_000);
+});
 
 afterAll(async () => {
   await stack?.stop();
   if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
-}, 30_000);
+});
 
 function create(name: string, onHostLoss: string, cidr: string) {
   return stack.call('POST', '/v1/networks', { name, onHostLoss, subnets: [{ cidr }] });
@@ -123,7 +123,7 @@ describe('a lost host', () => {
     expect([...holders].sort()).toEqual(['kept 10.82.0.9', 'new 10.81.0.9']);
     const kept = await stack.call('GET', '/v1/networks/shelf/endpoints/holder');
     expect(kept.body.state).toBe('suspended');
-  }, 120_000);
+  });
 
   it('returns without the moved address, and with the kept one', async () => {
     await start('agent-h1');
@@ -136,7 +136,7 @@ describe('a lost host', () => {
     await waitForBeacons(file('heard'), 'kept', 80);
     const since = receivedIn(file('heard')).slice(before);
     expect(new Set(since.map(({ who }) => who))).toEqual(new Set(['kept', 'new']));
-  }, 60_000);
+  });
 
   it('keeps sending if its agent restarts before the lease expires', async () => {
     await kill('agent-h2');
@@ -146,7 +146,7 @@ describe('a lost host', () => {
     expect(await stateOf('h2')).toBe('up');
     const found = await stack.call('GET', '/v1/networks/vault/endpoints/successor');
     expect(found.body).toMatchObject({ state: 'live', host: 'h2' });
-  }, 60_000);
+  });
 
   it('is silenced while its agent is stopped, and can send again if the agent continues before the host is down', async () => {
     await signal('agent-h2', 'SIGSTOP');
@@ -169,7 +169,7 @@ describe('a lost host', () => {
     );
     if (isStillHeld) await waitForBeacons(file('heard'), 'new', 40);
     else expect(lastAt(receivedIn(file('heard')), 'new')).toBe(quietFrom);
-  }, 60_000);
+  });
 });
 
 describe('a host that was rebooted', () => {
@@ -187,7 +187,7 @@ describe('a host that was rebooted', () => {
     const gone = await stack.call('GET', '/v1/networks/shelf/endpoints/short');
     expect(gone.body.code).toBe('endpoint_not_found');
     expect((await attach('shelf', 'h3', 'next', 'three', '10.82.0.20')).status).toBe(201);
-  }, 60_000);
+  });
 });
 
 describe('an operator', () => {
@@ -203,7 +203,7 @@ describe('an operator', () => {
     expect(listed.body.hosts.find(({ id }: { id: string }) => id === 'h1').isDraining).toBe(true);
     const back = await stack.call('POST', '/v1/hosts/h1:undrain', {});
     expect(back.body.host.isDraining).toBeUndefined();
-  }, 30_000);
+  });
 
   it('can remove a host after a preview; it must be readmitted to join again in the same boot', async () => {
     const preview = await stack.call('DELETE', '/v1/hosts/h1?dryRun=true');
@@ -227,5 +227,5 @@ describe('an operator', () => {
     expect((await stack.call('GET', '/v1/hosts/h1')).body.code).toBe('host_not_found');
     const readmitted = await stack.call('POST', '/v1/hosts/h1:readmit', {});
     expect(readmitted.status).toBe(200);
-  }, 60_000);
+  });
 });

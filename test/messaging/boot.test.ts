@@ -27,7 +27,7 @@ beforeAll(async () => {
   });
   server = await startNatsServer();
   raw = await connect({ servers: server.url });
-}, 180_000);
+});
 afterEach(() => {
   for (const child of started.splice(0)) if (child.exitCode === null) child.kill('SIGKILL');
 });
@@ -84,13 +84,13 @@ describe('a booted service', () => {
       .split('\n')
       .map((line) => JSON.parse(line) as { msg: string });
     expect(lines.map(({ msg }) => msg)).toEqual(['ready', 'handler failed', 'stopping', 'stopped']);
-  }, 20_000);
+  });
 
   it('reports all configuration errors and exits with 2', async () => {
     const { exit, output } = start({ SKEIN_LOG_LEVEL: 'loud', SKEIN_VOLUME: 'eleven' });
     expect(await exit).toBe(2);
     expect(output()).toMatch(/2 fault\(s\)[^]*SKEIN_LOG_LEVEL[^]*SKEIN_VOLUME/);
-  }, 20_000);
+  });
 
   it('crashes on an unhandled rejection, and logs it as fatal', async () => {
     const { ready, exit, output } = start({});
@@ -98,7 +98,7 @@ describe('a booted service', () => {
     void raw.request('skein.v1.hello.greet', '{"name":"stray"}').catch(() => undefined);
     expect(await exit).toBe(1);
     expect(output()).toContain('"level":"fatal"');
-  }, 20_000);
+  });
 
   it('has a health file while it is ready', async () => {
     const path = join(folder, 'health');
@@ -108,7 +108,7 @@ describe('a booted service', () => {
     child.kill('SIGTERM');
     expect(await exit).toBe(0);
     await expect(stat(path)).rejects.toThrow('ENOENT');
-  }, 20_000);
+  });
 
   it('stops when its parent process ends, if configured', async () => {
     const { child, ready, exit } = start({ SKEIN_EXIT_WITH_PARENT: '1' });
@@ -116,5 +116,5 @@ describe('a booted service', () => {
     child.stdout?.destroy();
     child.disconnect();
     expect(await exit).toBe(0);
-  }, 20_000);
+  });
 });

@@ -54,7 +54,7 @@ it('returns to the server of its own host, also if that was away at its start', 
   expect(await isFoundOn(other, false)).toBe(true);
   await own.start();
   expect(await isFoundOn(own, true)).toBe(true);
-}, 20_000);
+});
 
 it('leaves a silent server', async () => {
   await startProvider();
@@ -64,4 +64,4 @@ it('leaves a silent server', async () => {
   } finally {
     process.kill(own.pid, 'SIGCONT');
   }
-}, 20_000);
+});

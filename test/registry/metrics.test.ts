@@ -16,8 +16,8 @@ beforeAll(async () => {
   }));
   await stack.registry('registry-1');
   await stack.agent('h1', 1);
-}, 180_000);
-afterAll(() => stack?.stop(), 30_000);
+});
+afterAll(() => stack?.stop());
 
 async function read(service: keyof typeof ports): Promise<string> {
   return (await fetch(`http://127.0.0.1:${ports[service]}/metrics`)).text();
@@ -42,4 +42,4 @@ it('counts commits, pushes and the committed objects', async () => {
   const ipam = await read('ipam');
   expect(ipam).toMatch(/^skein_answer_duration_seconds_count{.*"ipam.create-network".*} 1$/m);
   expect(ipam).toMatch(/^skein_nats_connected 1$/m);
-}, 30_000);
+});

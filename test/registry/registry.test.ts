@@ -35,9 +35,9 @@ beforeAll(async () => {
   h3 = await stack.agent('h3', 3);
   const patient = { retryUnavailable: true };
   await messenger.request(createNetworkContract, { name: 'web' }, patient);
-}, 180_000);
+});
 
-afterAll(() => stack?.stop(), 30_000);
+afterAll(() => stack?.stop());
 
 function attach(
   host: string,
@@ -95,7 +95,7 @@ describe('registry', () => {
     expect(attached.flatMap(({ behind }) => behind)).toEqual([]);
     for (const agent of [h1, h2, h3]) expect(agent.share.endpoints).toHaveLength(202);
     process.stderr.write(`resident: ${(await registry.residentMib()).toFixed(0)} MiB\n`);
-  }, 30_000);
+  });
 
   it('returns the history of an address', async () => {
     const { endpoints } = await attach('h1', { name: 'brief' });
@@ -154,7 +154,7 @@ describe('registry', () => {
       10_000,
     );
     await eventually(() => expect(h3.share.endpoints).toHaveLength(203), 10_000);
-  }, 30_000);
+  });
 
   it('continues after a crash without repeated pushes or gaps in the history', async () => {
     const pushes = h1.pushes;
@@ -166,7 +166,7 @@ describe('registry', () => {
     await attach('h1', { name: 'after-crash' });
     const request = { from: 1, prefix: 'history.' };
     expect((await messenger.request(eventsContract, request)).events).toEqual([]);
-  }, 30_000);
+  });
 
   it('is replaced by a standby', async () => {
     const standby = await stack.registry('registry-2');
@@ -182,7 +182,7 @@ describe('registry', () => {
     const history = await messenger.request(eventsContract, { from: 1, prefix: 'network.' });
     expect(history.events.map(({ type }) => type)).toEqual(['network.created']);
     expect(standby.child.exitCode).toBeNull();
-  }, 30_000);
+  });
 
   it('removes a host that is down, with its endpoints', async () => {
     await expect(messenger.request(removeHostContract, { host: 'h3' })).rejects.toMatchObject({
@@ -195,5 +195,5 @@ describe('registry', () => {
     expect(releasedEndpoints).toBe(66);
     await eventually(() => h1.share.hosts.every(({ id }) => id !== 'h3'), 10_000);
     await expect(stateOf('h3')).rejects.toMatchObject({ code: 'host_not_found' });
-  }, 40_000);
+  });
 });

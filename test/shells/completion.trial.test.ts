@@ -121,12 +121,12 @@ for (const { shell, start, load } of shells) {
   describeWherePossible(lacking(shell), `completion in ${shell}`, () => {
     it('completes commands, subcommands, options, aliases and choices', async () => {
       await complete(await opened(start, load, nobody.port), completed);
-    }, 120_000);
+    });
 
     it('completes the names of networks, endpoints and hosts from the gateway', async () => {
       const { port } = gateway.address() as AddressInfo;
       await complete(await opened(start, load, port), named);
-    }, 120_000);
+    });
 
     it('lists all possible next words', async () => {
       const shown = await opened(start, load, nobody.port);
@@ -136,7 +136,7 @@ for (const { shell, start, load } of shells) {
       const screen = await shown.shows(/revoke/);
       for (const word of ['create', 'list']) expect(screen).toContain(word);
       expect(screen).not.toContain('transfer');
-    }, 60_000);
+    });
 
     it('prints no error if the gateway can’t be reached', async () => {
       const shown = await opened(start, load, nobody.port);
@@ -147,6 +147,6 @@ for (const { shell, start, load } of shells) {
       shown.press('Tab');
       const screen = await shown.shows(/^.*skein network show web --json/m);
       expect(screen).not.toContain('reached');
-    }, 60_000);
+    });
   });
 }

@@ -13,11 +13,11 @@ beforeAll(async () => {
   expect(made.status).toBe(201);
   const endpoint = { host: 'h1', name: 'taken', addresses: ['10.77.0.5'] };
   expect((await stack.call('POST', '/v1/networks/web/endpoints', endpoint)).status).toBe(201);
-}, 180_000);
+});
 
 afterAll(async () => {
   await stack?.stop();
-}, 30_000);
+});
 
 /** The committed state without keys that change by themselves. */
 async function committed(): Promise<unknown> {
@@ -224,7 +224,7 @@ describe('bad input through the gateway', () => {
     const answer = await stack.call('POST', endpoints, { host: 'h3' });
     expect(answer.body).toMatchObject({ status: 409, code: 'host_not_up' });
     await stack.cluster.control.call('start', { process: 'agent-h3' });
-  }, 40_000);
+  });
 
   const authorization = () => ({ authorization: `Bearer ${stack.cluster.token}` });
   const json = () => ({ ...authorization(), 'content-type': 'application/json' });

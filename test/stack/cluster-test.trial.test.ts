@@ -1,6 +1,6 @@
 // `skein cluster test` on a whole cluster: it passes, it names the faults of the underlay, and it leaves nothing, whatever is killed.
 
-import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
@@ -13,8 +13,6 @@ import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
-
-jest.setTimeout(180_000);
 
 const cli = join(home, 'dist/cli.js');
 let stack: Stack;
@@ -72,7 +70,7 @@ describeWherePossible(await lackingWireguard(), 'skein cluster test', () => {
   afterAll(async () => {
     commands?.stop();
     await stack?.stop();
-  }, 30_000);
+  });
 
   it('passes every check on healthy hosts', async () => {
     const { control } = stack.cluster;

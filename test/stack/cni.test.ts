@@ -21,7 +21,7 @@ beforeAll(async () => {
   for (const name of ['cni-a', 'cni-b', 'cni-other']) {
     netns.set(name, (await stack.cluster.control.call('addContainer', { name })).netns);
   }
-}, 120_000);
+});
 afterAll(() => stack.stop());
 
 interface Call {
@@ -86,7 +86,7 @@ it('connects containers of two hosts, and frees their addresses', async () => {
     code: 0,
   });
   expect(await addresses()).toEqual([]);
-}, 60_000);
+});
 
 const cnitool = clientProgram('cnitool');
 
@@ -119,7 +119,7 @@ describeWherePossible(cnitool.lacking, 'cnitool', () => {
     expect(await run('del')).toMatchObject({ code: 0 });
     expect(await addresses()).toEqual([]);
     expect(await run('check')).toMatchObject({ code: 1 });
-  }, 60_000);
+  });
 });
 
 it('says why a container cannot be connected, and leaves nothing behind', async () => {
@@ -137,7 +137,7 @@ it('says why a container cannot be connected, and leaves nothing behind', async 
   });
   const noAgent = { SKEIN_CNI_DIR: join(stack.cluster.record.dataDir, 'none') };
   expect(await cni('STATUS', '', { env: noAgent })).toMatchObject({ code: 50 });
-}, 60_000);
+});
 
 it('changes no interface of another program, and checks what the namespace really has', async () => {
   const inOther = async (script: string): Promise<string> => {
@@ -176,7 +176,7 @@ it('changes no interface of another program, and checks what the namespace reall
   }
   expect(await check('/run/netns/none')).toBe('/run/netns/none is not a network namespace');
   expect(await cni('DEL', 'cni-a')).toEqual({ code: 0 });
-}, 60_000);
+});
 
 it('reaches a reused address at once from peers that know its previous MAC', async () => {
   const { control } = stack.cluster;
@@ -204,4 +204,4 @@ it('reaches a reused address at once from peers that know its previous MAC', asy
     expect(await cni('DEL', 'cni-a', { host, config })).toEqual({ code: 0 });
   }
   for (const [name, host] of peers) await cni('DEL', name, { host, config });
-}, 120_000);
+});

@@ -1,6 +1,6 @@
 // Encrypted networks on a whole cluster: turning encryption on and off and rotating keys under traffic, and a tunnel without control plane.
 
-import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,8 +10,6 @@ import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
-
-jest.setTimeout(120_000);
 
 let stack: Stack;
 let commands: CommandHost;
@@ -87,12 +85,12 @@ describeWherePossible(await lackingWireguard(), 'an encrypted network', () => {
     commands = new CommandHost(join(home, 'dist/cli.js'), tmpdir(), env);
     await skein('network create web --subnet 10.91.0.0/24');
     for (const host of hosts) await attach('web', host);
-  }, 180_000);
+  });
 
   afterAll(async () => {
     commands?.stop();
     await stack?.stop();
-  }, 30_000);
+  });
 
   it('is the first reason for a host to have a key', async () => {
     expect(await skein('host keys')).toContain('no host has a key');

@@ -1,6 +1,6 @@
 // From an audit to a policy on a whole cluster, with real connections: the command line, and then the page.
 
-import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,8 +13,6 @@ import { CommandHost } from '../support/command-host';
 import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
-
-jest.setTimeout(90_000);
 
 const containers = {
   db: { host: 'h1', service: 'db', addresses: ['10.84.0.10', 'fd84::10'] },
@@ -90,7 +88,7 @@ beforeAll(async () => {
     'exec 3</dev/tcp/10.84.0.10/5432 4</dev/tcp/10.84.0.10/5432; exec cat <&3',
   );
   await eventually(async () => expect(await ask('web-1')).toBe('2'));
-}, 180_000);
+});
 
 afterAll(async () => {
   for (const [name, ended] of running) {
@@ -100,7 +98,7 @@ afterAll(async () => {
   commands?.stop();
   await stack?.stop();
   rmSync(folder, { recursive: true, force: true });
-}, 30_000);
+});
 
 it('tells how to start collecting', async () => {
   expect(await skein('flows shop')).toContain('skein network update shop --flows');

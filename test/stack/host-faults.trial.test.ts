@@ -12,8 +12,8 @@ let stack: Stack;
 
 beforeAll(async () => {
   stack = await Stack.start();
-}, 180_000);
-afterAll(() => stack?.stop(), 30_000);
+});
+afterAll(() => stack?.stop());
 
 async function attach(name: string, host: string) {
   const { netns } = await stack.cluster.control.call('addContainer', { name });
@@ -63,7 +63,7 @@ it('avoids the VNIs of other products, and says what to do if a chosen one is in
   expect(await faultsIn({ name: 'chosen', vni: 4097 })).toMatchObject([
     { host: 'h3', message: expect.stringMatching(/^VNI 4097 is in use .* --vni: .*exists/) },
   ]);
-}, 60_000);
+});
 
 it('names a host whose last attach has failed, also after its rollback', async () => {
   await faultOf('h3', 'attach_failed');
@@ -75,7 +75,7 @@ it('names a host whose last attach has failed, also after its rollback', async (
   await stack.call('POST', '/v1/networks/default/endpoints?wait=20000', { host: 'h3', name: 'b' });
   await eventually(async () => expect(await problems()).toHaveLength(0));
   await stack.call('DELETE', '/v1/networks/default/endpoints/b');
-}, 60_000);
+});
 
 it('reports a registry whose disk is full', async () => {
   const onData = (script: string) =>
@@ -90,7 +90,7 @@ it('reports a registry whose disk is full', async () => {
   expect(await ofRegistry()).toEqual([expect.stringMatching(/the disk of .* is full/)]);
   await onData('umount $data');
   expect(await ofRegistry()).toEqual([]);
-}, 60_000);
+});
 
 it('uses the last backend of a host whose agent was killed, and refuses its clients once the host is silent', async () => {
   const { control } = stack.cluster;
@@ -141,7 +141,7 @@ it('uses the last backend of a host whose agent was killed, and refuses its clie
   await control.call('start', { process: 'agent-h3' });
   await control.call('interrupt', { tag: 'last' });
   await server;
-}, 120_000);
+});
 
 it('reports a container whose kernel refuses its address', async () => {
   const made = await stack.call('POST', '/v1/networks', {
@@ -164,7 +164,7 @@ it('reports a container whose kernel refuses its address', async () => {
   const { body } = await stack.call('GET', '/v1/explain?network=six&from=fine&to=refusing');
   expect(body).toMatchObject({ ok: false });
   expect(body.steps[body.firstWrong]).toMatchObject({ step: 'plugged', facts: { host: 'h2' } });
-}, 60_000);
+});
 
 it('reports a host that has lost its tunnel address', async () => {
   await on('h2', ['sh', '-c', 'ip addr flush dev eth0 && ip addr add 192.0.2.99/24 dev eth0']);
@@ -177,4 +177,4 @@ it('reports a host that has lost its tunnel address', async () => {
     const { body } = await stack.call('GET', '/v1/explain?network=six&from=fine&to=refusing');
     expect(body.steps[body.firstWrong]?.detail).toContain('192.0.2.2');
   }, 60_000);
-}, 120_000);
+});

@@ -21,11 +21,11 @@ beforeAll(async () => {
   const attached = await stack.call('POST', `${endpoints}:batch`, { endpoints: wanted });
   expect(attached.status).toBe(201);
   revision = attached.body.revision;
-}, 180_000);
+});
 
 afterAll(async () => {
   await stack?.stop();
-}, 30_000);
+});
 
 async function listed(): Promise<string[]> {
   const names: string[] = [];
@@ -80,12 +80,12 @@ describe('endpoints that are attached in one batch', () => {
     const address = (await stack.call('GET', `${endpoints}/x-${count - 1}`)).body.addresses[0];
     const held = await stack.call('GET', `/v1/addresses/${address.split('/')[0]}`);
     expect(JSON.stringify(held.body)).toContain(`x-${count - 1}`);
-  }, 30_000);
+  });
 
   it('pass the address audit', async () => {
     const { body } = await stack.call('POST', '/v1/addresses:audit', {});
     expect(body.findings).toEqual([]);
-  }, 60_000);
+  });
 
   it('can all be detached at the same time', async () => {
     const names = await listed();
@@ -94,5 +94,5 @@ describe('endpoints that are attached in one batch', () => {
     );
     expect(ended.filter(({ status }) => status !== 200).map(({ body }) => body)).toEqual([]);
     expect(await listed()).toEqual([]);
-  }, 60_000);
+  });
 });

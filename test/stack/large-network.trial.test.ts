@@ -20,11 +20,11 @@ beforeAll(async () => {
     const path = '/v1/networks/web/endpoints:batch?wait=10000';
     expect((await stack.call('POST', path, { endpoints })).status).toBe(201);
   }
-}, 180_000);
+});
 
 afterAll(async () => {
   await stack?.stop();
-}, 30_000);
+});
 
 it('explains the path between two endpoints by their own entries', async () => {
   const { body } = await stack.call('GET', '/v1/explain?network=web&from=x-0-0&to=x-23-249');
@@ -32,4 +32,4 @@ it('explains the path between two endpoints by their own entries', async () => {
     { ok: true, detail: 'Host h1 has the forwarding and neighbor entries for x-23-249' },
     { ok: true, detail: 'Host h2 has the forwarding and neighbor entries for x-0-0' },
   ]);
-}, 30_000);
+});

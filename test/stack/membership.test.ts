@@ -10,9 +10,9 @@ let stack: Stack;
 
 beforeAll(async () => {
   stack = await Stack.shared();
-}, 180_000);
+});
 
-afterAll(() => stack?.stop(), 30_000);
+afterAll(() => stack?.stop());
 
 interface Member {
   readonly host: string;
@@ -47,7 +47,7 @@ it('measures the round-trip time to every member', async () => {
     return found;
   });
   expect(members.map(({ host }) => host).sort()).toEqual(['h1', 'h2', 'h3']);
-}, 60_000);
+});
 
 it('keeps a host up that only streams reach, and reports the blocked datagrams', async () => {
   await gossipPasses(false);
@@ -57,4 +57,4 @@ it('keeps a host up that only streams reach, and reports the blocked datagrams',
   expect((await stack.call('GET', '/v1/hosts/h3')).body.state).toBe('up');
   await gossipPasses(true);
   await eventually(async () => expect(await blocked('h3')).toBeUndefined());
-}, 90_000);
+});

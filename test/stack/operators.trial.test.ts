@@ -1,7 +1,7 @@
 // All operator commands on a whole cluster of real processes: changing managers, transferring leadership, backup and restore, and recovery
 // from a lost quorum. They are the commands of the runbooks.
 
-import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,8 +14,6 @@ import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
 import { Stack, type Answer } from '../support/stack';
 import { EtcdClient } from '../etcd-api/etcd-client';
-
-jest.setTimeout(180_000);
 
 let stack: Stack;
 let folder: string;

@@ -1,14 +1,12 @@
 // Services and their published ports on a whole cluster: from the command line and from labels to the resolvers and kernels of the hosts.
 
-import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '@skein/waiting';
 import { CommandHost } from '../support/command-host';
 import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
-
-jest.setTimeout(120_000);
 
 let stack: Stack;
 let commands: CommandHost;
@@ -26,13 +24,13 @@ beforeAll(async () => {
     await control.call('setNameserver', { container: name, address: '10.81.0.1' });
     await attach('shop', { host: `h${at + 1}`, name, service: 'my_api', sandbox: { netns } });
   }
-}, 180_000);
+});
 
 afterAll(async () => {
   commands?.stop();
   for (const name of containers) await stack?.cluster.control.call('removeContainer', { name });
   await stack?.stop();
-}, 30_000);
+});
 
 /** Returns all that it prints. */
 async function skein(line: string): Promise<string> {

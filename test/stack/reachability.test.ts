@@ -22,9 +22,9 @@ beforeAll(async () => {
     const { status } = await stack.call('POST', '/v1/networks/web/endpoints', { host, name: host });
     expect(status).toBe(201);
   }
-}, 180_000);
+});
 
-afterAll(() => stack?.stop(), 30_000);
+afterAll(() => stack?.stop());
 
 async function pairs(): Promise<Pair[]> {
   return (await stack.call('GET', '/v1/reachability')).body.pairs;
@@ -62,7 +62,7 @@ it('reports that hosts with a common network reach each other with full-size fra
   const open = await becomes('ok');
   expect(open.map(({ from, to }) => `${from} ${to}`).sort()).toEqual(['h1 h2', 'h2 h1']);
   for (const { rttMs } of open) expect(rttMs).toBeGreaterThan(0);
-}, 60_000);
+});
 
 it('counts the frames that arrive between hosts, on request', async () => {
   await becomes('ok');
@@ -82,7 +82,7 @@ it('counts the frames that arrive between hosts, on request', async () => {
     const now = await frames();
     for (const [way, some] of Object.entries(before)) expect(now[way]).toBeGreaterThan(some + 3);
   });
-}, 60_000);
+});
 
 it('distinguishes an underlay that drops large frames from one that drops all', async () => {
   await becomes('ok');
@@ -107,7 +107,7 @@ it('distinguishes an underlay that drops large frames from one that drops all', 
   const { body: whole } = await stack.call('GET', explain);
   expect(whole).toMatchObject({ ok: true });
   expect(whole.firstWrong).toBeUndefined();
-}, 120_000);
+});
 
 it('reports the opinions of a host’s peers and the remaining time of its lease', async () => {
   const { body } = await stack.call('GET', '/v1/hosts/h3');
@@ -122,4 +122,4 @@ it('reports the opinions of a host’s peers and the remaining time of its lease
     expect([opinions.dead.length, lease.leftMs]).toEqual([2, 0]);
   });
   await stack.cluster.control.call('start', { process: 'agent-h3' });
-}, 60_000);
+});

@@ -28,11 +28,11 @@ beforeAll(async () => {
     const body = { host, name, sandbox: { netns } };
     expect((await attach(body)).status).toBe(201);
   }
-}, 180_000);
+});
 
 afterAll(async () => {
   await stack?.stop();
-}, 30_000);
+});
 
 function attach(body: object, wait = 3_000, network = 'web') {
   return stack.call('POST', `/v1/networks/${network}/endpoints?wait=${wait}`, body);
@@ -96,7 +96,7 @@ describe('recovery', () => {
     expect(status).toBe(201);
     expect(body.behind).toEqual(['h2']);
     await detach('waits');
-  }, 30_000);
+  });
 
   it('other requests that were interrupted by a gateway crash are answered when repeated, and not executed twice', async () => {
     const base = '/v1/networks/resumed';
@@ -139,7 +139,7 @@ describe('recovery', () => {
     expect(await sendAll()).toMatchObject(requests.map(([, , status]) => ({ status })));
     for (const path of undone) expect((await stack.call('GET', path)).status).toBe(404);
     await detach('a', 'resumed');
-  }, 60_000);
+  });
 
   it('an attach that was interrupted by a gateway crash returns its endpoint when repeated', async () => {
     const path = '/v1/networks/web/endpoints?wait=20000';
@@ -162,7 +162,7 @@ describe('recovery', () => {
     const gone = await stack.call('POST', path, body, key);
     expect(gone).toMatchObject({ status: 410, body: { code: 'endpoint_gone', id: made.body.id } });
     expect((await shown()).status).toBe(404);
-  }, 60_000);
+  });
 
   it('a missing sandbox is a fault only of its own endpoint', async () => {
     const lost = { host: 'h1', name: 'lost', sandbox: { netns: '/run/netns/none' } };
@@ -174,7 +174,7 @@ describe('recovery', () => {
     expect(next.body.faults ?? []).toEqual([]);
     await detach('lost');
     await detach('next');
-  }, 30_000);
+  });
 
   it('endpoints of different networks may have the same name', async () => {
     await stack.call('POST', '/v1/networks', { name: 'db' });
@@ -184,7 +184,7 @@ describe('recovery', () => {
     expect((await stack.call('GET', '/v1/networks/web/endpoints/same')).status).toBe(200);
     await detach('same');
     expect((await stack.call('DELETE', '/v1/networks/db')).status).toBeLessThan(300);
-  }, 30_000);
+  });
 
   it('deleting a network during attaches leaves no partly attached endpoint', async () => {
     await stack.call('POST', '/v1/networks', { name: 'brief' });
@@ -201,7 +201,7 @@ describe('recovery', () => {
       expect(deleted.body.code).toBe('network_in_use');
       expect((await stack.call('DELETE', '/v1/networks/brief')).status).toBeLessThan(300);
     }
-  }, 30_000);
+  });
 
   it('an outage of NATS loses no ping, and the control plane recovers by itself', async () => {
     const lost = await lostDuring(async () => {
@@ -212,7 +212,7 @@ describe('recovery', () => {
     });
     expect(lost).toBe(0);
     expect(await remainingProblems()).toEqual([]);
-  }, 90_000);
+  });
 
   it('killing all processes at once loses no ping, and the cluster recovers', async () => {
     const lost = await lostDuring(async () => {
@@ -224,7 +224,7 @@ describe('recovery', () => {
     });
     expect(lost).toBe(0);
     expect(await remainingProblems()).toEqual([]);
-  }, 90_000);
+  });
 
   describeWherePossible(lacksEtcd, 'a move to etcd and back', () => {
     it('keeps all endpoints and loses no ping', async () => {
@@ -273,5 +273,5 @@ describe('recovery', () => {
       const kernel = await kernelFaults(stack.cluster.control, committed);
       expect([...committed.findings.map(({ message }) => message), ...kernel]).toEqual([]);
     }, 10_000);
-  }, 30_000);
+  });
 });

@@ -13,9 +13,9 @@ beforeAll(async () => {
   await stack.call('POST', '/v1/networks', { name: 'web' });
   // From the second endpoint on, each host gets changes instead of its whole share.
   for (const host of ['h1', 'h2']) await attach(host, `first-${host}`, 'before');
-}, 180_000);
+});
 
-afterAll(() => stack?.stop(), 30_000);
+afterAll(() => stack?.stop());
 
 async function attach(host: string, name: string, requestId: string): Promise<void> {
   const headers = { 'x-request-id': requestId };
@@ -65,10 +65,10 @@ async function expectEverywhere(requestId: string): Promise<void> {
 it('logs the id of a single attach in every process', async () => {
   await attach('h1', 'alone', 'people-ask-1');
   await expectEverywhere('people-ask-1');
-}, 30_000);
+});
 
 it('logs the ids of all concurrent attaches in every process', async () => {
   const ids = Array.from({ length: 12 }, (_, at) => `together-${at + 100}`);
   await Promise.all(ids.map((id, at) => attach(at % 2 === 0 ? 'h1' : 'h2', id, id)));
   for (const id of ids) await expectEverywhere(id);
-}, 30_000);
+});

@@ -76,11 +76,11 @@ beforeAll(async () => {
   await attach('a', 'h1', 11);
   await attach('b', 'h2', 12);
   await attach('c', 'h3', 13);
-}, 180_000);
+});
 afterAll(async () => {
   if (folder !== undefined) rmSync(folder, { recursive: true });
   await stack?.stop();
-}, 30_000);
+});
 
 it('changes the MTU and the options under running containers without losing a ping', async () => {
   const mtuOf = async (name: string) =>
@@ -107,14 +107,14 @@ it('changes the MTU and the options under running containers without losing a pi
   expect(ok('network update web --on-host-loss FENCE')).toMatch(/on host loss +fence\n/);
   await reaches('a', '10.7.0.12');
   await stack.call('PATCH', '/v1/networks/web?wait=20000', { onHostLoss: 'keep' });
-}, 90_000);
+});
 
 it('gives new networks the defaults of the cluster', () => {
   ok('cluster defaults --multicast');
   expect(ok('network create loud')).toMatch(/multicast +between hosts/);
   expect(ok('network create quiet --no-multicast')).toMatch(/multicast +within a host/);
   expect(ok('cluster defaults --no-multicast')).toMatch(/multicast +within a host/);
-}, 60_000);
+});
 
 it('sends a prefix through an endpoint, which cannot take an address of the network', async () => {
   await inside('b', 'ip address add 192.168.7.1/32 dev lo');
@@ -153,7 +153,7 @@ it('sends a prefix through an endpoint, which cannot take an address of the netw
   ok('network route delete web 192.168.7.0/24');
   expect(await inside('a', 'ip route')).not.toContain('192.168.7');
   expect(await pings('b', '10.7.0.11', '192.168.7.1')).toBe(false);
-}, 120_000);
+});
 
 it('lets a DHCP server hand out addresses from outside the subnets', async () => {
   const patch = (path: string, body: object) =>
@@ -179,7 +179,7 @@ it('lets a DHCP server hand out addresses from outside the subnets', async () =>
   await inside('c', 'ip address add 192.168.8.50/24 dev eth0');
   await reaches('c', '192.168.8.1');
   await patch('', { multicast: false });
-}, 90_000);
+});
 
 describeWherePossible(
   spawnSync('keepalived', ['--version']).error ? 'no keepalived' : null,
@@ -248,6 +248,6 @@ describeWherePossible(
       await eventually(async () => expect(await holds('d')).toBe(2), limitMs);
       for (const address of [...floating, '192.168.9.1']) await reaches('c', address);
       await stopSecond();
-    }, 180_000);
+    });
   },
 );

@@ -1,14 +1,12 @@
 // The addresses and options of services on a whole cluster, from the command line.
 
-import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ServiceView } from '@skein/contracts';
 import { CommandHost } from '../support/command-host';
 import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
-
-jest.setTimeout(60_000);
 
 let stack: Stack;
 let commands: CommandHost;
@@ -18,12 +16,12 @@ beforeAll(async () => {
   const { url, token } = stack.cluster;
   const env = { PATH: process.env['PATH'], SKEIN_HOME: home, SKEIN_URL: url, SKEIN_TOKEN: token };
   commands = new CommandHost(join(home, 'dist/cli.js'), tmpdir(), env);
-}, 180_000);
+});
 
 afterAll(async () => {
   commands?.stop();
   await stack?.stop();
-}, 30_000);
+});
 
 /** Returns all that it prints. */
 async function skein(line: string): Promise<string> {

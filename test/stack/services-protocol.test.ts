@@ -6,11 +6,11 @@ let stack: Stack;
 
 beforeAll(async () => {
   stack = await Stack.shared();
-}, 180_000);
+});
 
 afterAll(async () => {
   await stack?.stop();
-}, 30_000);
+});
 
 async function collect<T>(answers: Promise<AsyncIterable<T>>): Promise<T[]> {
   const all: T[] = [];

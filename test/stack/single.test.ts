@@ -20,11 +20,11 @@ beforeAll(async () => {
   stack = await Stack.start({ hosts: 1, managers: 1, single: true, restart: true });
   log = join(stack.cluster.record.dataDir, 'logs', `${singleProcess}.log`);
   expect((await stack.call('POST', '/v1/networks', { name: 'web' })).status).toBe(201);
-}, 180_000);
+});
 
 afterAll(async () => {
   await stack?.stop();
-}, 30_000);
+});
 
 const environment = () => ({
   PATH: process.env['PATH'],
@@ -82,7 +82,7 @@ describe('a cluster in one process', () => {
     expect((await ping('a', address)).code).toBe(0);
     const audit = await stack.call('POST', '/v1/addresses:audit', {});
     expect(audit.body).toMatchObject({ ok: true, findings: [], silent: [] });
-  }, 30_000);
+  });
 
   it('is listed by `status` with pids that are valid outside of it', async () => {
     const runs = JSON.parse(await typed('status --json')) as {
@@ -94,19 +94,15 @@ describe('a cluster in one process', () => {
       expect.stringContaining('nats-server'),
       expect.stringContaining('single.js'),
     ]);
-  }, 20_000);
+  });
 
-  it.each(['a --', 'host:h1 --', 'h1 --'])(
-    'runs a command with `exec %s`',
-    async (place) => {
-      expect(await typed(`exec ${place} echo -- x`)).toBe('-- x\n');
-    },
-    20_000,
-  );
+  it.each(['a --', 'host:h1 --', 'h1 --'])('runs a command with `exec %s`', async (place) => {
+    expect(await typed(`exec ${place} echo -- x`)).toBe('-- x\n');
+  });
 
   it('refuses an argument in Latin-1', async () => {
     expect(await typed(`kv put k "$(printf 'gr\\374n')"`)).toContain('is not UTF-8');
-  }, 20_000);
+  });
 
   it('prints escape sequences in stored names as text, among its own colors', async () => {
     const name = 'x\x1b[31my\x9b';
@@ -136,7 +132,7 @@ describe('a cluster in one process', () => {
     } finally {
       commands.stop();
     }
-  }, 30_000);
+  });
 
   it('keeps the committed state and the kernel’s state after kill -9', async () => {
     await stack.cluster.control.call('kill', { process: singleProcess });
@@ -147,14 +143,14 @@ describe('a cluster in one process', () => {
     const next = await attach('c');
     expect((await ping('c', address)).code).toBe(0);
     expect(next).not.toBe(address);
-  }, 60_000);
+  });
 
   it('stops its parts one after the other', async () => {
     await stack.cluster.control.call('stop', { process: singleProcess });
     const lines = readFileSync(log, 'utf8').trim().split('\n');
     expect(JSON.parse(lines.at(-1) ?? '')).toMatchObject({ service: 'single', msg: 'stopped' });
     expect(lines.filter((line) => line.includes('"fatal"'))).toEqual([]);
-  }, 30_000);
+  });
 });
 
 describe('a temporary cluster', () => {
@@ -171,7 +167,7 @@ describe('a temporary cluster', () => {
     });
     await expect(starting).rejects.toThrow('not wanted any more');
     expect(existsSync(join(runsDir(home), name))).toBe(false);
-  }, 60_000);
+  });
 });
 
 describe('skein up --single', () => {
@@ -179,5 +175,5 @@ describe('skein up --single', () => {
     const { code, stderr } = await skein('up', '--single', '--hosts', '2', '--port', '1');
     expect(code).toBe(2);
     expect(stderr).toContain('one manager and one host');
-  }, 60_000);
+  });
 });

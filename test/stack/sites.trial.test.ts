@@ -1,12 +1,10 @@
 // Hosts behind NAT on a whole cluster. Each of h2 and h3 translates its own packets, and takes no connection from outside.
 
-import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
-
-jest.setTimeout(120_000);
 
 let stack: Stack;
 
@@ -53,9 +51,9 @@ describeWherePossible(await lackingWireguard(), 'two hosts behind NAT', () => {
     for (const host of ['h2', 'h3']) {
       await stack.call('POST', '/v1/networks/web/endpoints', { host, name: host });
     }
-  }, 180_000);
+  });
 
-  afterAll(() => stack?.stop(), 30_000);
+  afterAll(() => stack?.stop());
 
   it('open a direct path for a clear network and for gossip', async () => {
     await untilPath('encrypted');

@@ -18,12 +18,12 @@ describeWherePossible(lackingTmux, 'skein top', () => {
     folder = mkdtempSync(join(tmpdir(), 'skein-top-'));
     stack = await Stack.start({ hosts: 1, managers: 1, single: true });
     await stack.call('POST', '/v1/networks', { name: 'web' });
-  }, 180_000);
+  });
 
   afterAll(async () => {
     await stack?.stop();
     rmSync(folder, { recursive: true, force: true });
-  }, 30_000);
+  });
 
   beforeEach(() => {
     window = new TerminalWindow({ columns: 80, rows: 24 }, ['bash', '--norc', '--noprofile'], {
@@ -70,7 +70,7 @@ describeWherePossible(lackingTmux, 'skein top', () => {
     await window.shows(/HOST .*│ ▸ NETWORK/);
     window.press('q');
     await isRestored();
-  }, 60_000);
+  });
 
   it('does not flicker, since it never clears the screen after the start', async () => {
     await start();
@@ -85,13 +85,13 @@ describeWherePossible(lackingTmux, 'skein top', () => {
     expect(written).not.toMatch(/\x1b\[[0-9]?J/);
     window.press('q');
     await isRestored();
-  }, 60_000);
+  });
 
   it('restores the terminal on Ctrl-C', async () => {
     await start();
     window.press('C-c');
     await isRestored();
-  }, 60_000);
+  });
 
   it('restores the terminal when it is killed', async () => {
     await window.shows(/prompt>/);
@@ -101,7 +101,7 @@ describeWherePossible(lackingTmux, 'skein top', () => {
     window.press('Enter');
     await window.shows(/leader m1/);
     await isRestored();
-  }, 60_000);
+  });
 
   it('continues after an outage of the gateway', async () => {
     await start();
@@ -111,5 +111,5 @@ describeWherePossible(lackingTmux, 'skein top', () => {
     await window.shows(/^q quit/m);
     window.press('q');
     await isRestored();
-  }, 60_000);
+  });
 });

@@ -19,12 +19,12 @@ beforeAll(async () => {
   expect((await stack.call('POST', '/v1/networks', { name: 'web' })).status).toBe(201);
   // Adds h1 to the network, so that further attaches involve it.
   expect((await stack.call('POST', endpoints, { host: 'h1', name: 'first' })).status).toBe(201);
-}, 180_000);
+});
 
 afterAll(async () => {
   await stack?.stop();
   await collector?.stop();
-}, 30_000);
+});
 
 async function attach(name: string, headers: Record<string, string> = {}): Promise<void> {
   const given = { 'x-request-id': name, ...headers };
@@ -89,7 +89,7 @@ describe('an attach', () => {
       'http.response.status_code': 201,
       'skein.request_id': 'alone',
     });
-  }, 30_000);
+  });
 
   it('continues the trace of its caller, and is not exported if the caller’s trace is not sampled', async () => {
     const traceId = '4bf92f3577b34da6a3ce929d0e0e4736';
@@ -100,7 +100,7 @@ describe('an attach', () => {
     expect(new Set(spans.map((span) => span.traceId))).toEqual(new Set([traceId]));
     expect(spans.find(({ name }) => name === root)?.parentId).toBe(parent);
     expect(collector.traceOf('unsampled')).toEqual([]);
-  }, 30_000);
+  });
 
   it('that is refused has a span with the service and the reason', async () => {
     const asked = { host: 'nowhere', name: 'lost' };
@@ -113,7 +113,7 @@ describe('an attach', () => {
         ['skein-registry', 2, false],
       ]),
     );
-  }, 30_000);
+  });
 });
 
 it('attaches in one batch each have a trace, with links to the request that leads the batch', async () => {
@@ -135,7 +135,7 @@ it('attaches in one batch each have a trace, with links to the request that lead
     roots.add(spans.find((span) => span.name === root)?.traceId ?? 'none');
   }
   expect(roots.size).toBe(names.length);
-}, 30_000);
+});
 
 it('heartbeats and other internal requests are not traced', () => {
   const apiRequests = /^(GET|POST|DELETE|PUT|PATCH) /;

@@ -14,8 +14,8 @@ let stack: Stack;
 
 beforeAll(async () => {
   stack = await Stack.start();
-}, 180_000);
-afterAll(() => stack?.stop(), 30_000);
+});
+afterAll(() => stack?.stop());
 
 async function sh(script: string): Promise<string> {
   const run = { world: true as const, argv: ['sh', '-ec', script], timeoutMs: 60_000 };
@@ -62,7 +62,7 @@ it('gives a new network the MTU of jumbo frames, until a host with a smaller und
   expect(await findingsOf('network jumbo')).toEqual([
     'warning: has an MTU of 1450 because of the underlay of h3; other hosts support 8950',
   ]);
-}, 180_000);
+});
 
 it('reports a host that cannot carry a configured MTU', async () => {
   await stack.call('POST', '/v1/networks', { name: 'fixed', mtu: 8_950 });
@@ -71,7 +71,7 @@ it('reports a host that cannot carry a configured MTU', async () => {
   expect(await findingsOf('network fixed')).toEqual([
     expect.stringMatching(/^broken: .* the underlay of h3 supports only 1450/),
   ]);
-}, 60_000);
+});
 
 describeWherePossible(lackingBigTcp(), 'BIG TCP', () => {
   const bytes = 64 * 1_024 * 1_024;
@@ -116,5 +116,5 @@ describeWherePossible(lackingBigTcp(), 'BIG TCP', () => {
     await becomes(async () => (await eth0Of('f')).gso_max_size, 65_536);
     await becomes(async () => (await hostOf('h1')).features.includes('big-tcp'), false);
     expect((await hostOf('h1')).repairs).toBe(0);
-  }, 240_000);
+  });
 });

@@ -14,7 +14,7 @@ let stack: Stack;
 
 beforeAll(async () => {
   stack = await Stack.start({ hosts: 1, managers: 1, single: true });
-}, 180_000);
+});
 
 const running = new Set<ChildProcess>();
 
@@ -24,7 +24,7 @@ afterEach(() => {
 
 afterAll(async () => {
   await stack?.stop();
-}, 30_000);
+});
 
 const environment = () => ({ SKEIN_URL: stack.cluster.url, SKEIN_TOKEN: stack.cluster.token });
 
@@ -79,29 +79,25 @@ describe('a list that is watched', () => {
     expect(await watching.ended).toBe(0);
     // No line is repeated.
     expect(watching.lines.every((line, index) => line !== watching.lines[index - 1])).toBe(true);
-  }, 30_000);
+  });
 
   it.each([
     ['endpoint', 'ls', 'other'],
     ['network', 'addresses', 'other'],
-  ])(
-    '%s %s shows a new endpoint',
-    async (...args) => {
-      const watching = new Watching(...args);
-      await watching.says('{');
-      const name = `by-${args[0]}`;
-      await stack.call('POST', '/v1/networks/other/endpoints', { host: 'h1', name });
-      await watching.says(args[0] === 'endpoint' ? name : '"used":');
-      watching.child.kill('SIGINT');
-      expect(await watching.ended).toBe(0);
-    },
-    30_000,
-  );
+  ])('%s %s shows a new endpoint', async (...args) => {
+    const watching = new Watching(...args);
+    await watching.says('{');
+    const name = `by-${args[0]}`;
+    await stack.call('POST', '/v1/networks/other/endpoints', { host: 'h1', name });
+    await watching.says(args[0] === 'endpoint' ? name : '"used":');
+    watching.child.kill('SIGINT');
+    expect(await watching.ended).toBe(0);
+  });
 
   it('ends with an error if the list does not exist', async () => {
     const watching = new Watching('service', 'ls', 'nowhere');
     expect(await watching.ended).toBe(3);
-  }, 30_000);
+  });
 });
 
 describeWherePossible(lackingTmux, 'a list that is watched in a terminal', () => {
@@ -125,5 +121,5 @@ describeWherePossible(lackingTmux, 'a list that is watched in a terminal', () =>
     } finally {
       window.close();
     }
-  }, 60_000);
+  });
 });

@@ -62,11 +62,11 @@ describeWherePossible(lacksEtcd, 'a copy between managers and etcd', () => {
   let etcd: EtcdCluster;
   let prefixes = 0;
   const copies: EtcdCopy[] = [];
-  beforeAll(async () => (etcd = await EtcdCluster.start(1)), 30_000);
+  beforeAll(async () => (etcd = await EtcdCluster.start(1)));
   afterAll(async () => {
     for (const copy of copies) copy.close();
     await etcd?.stop();
-  }, 10_000);
+  });
 
   /** An empty place for a cluster. */
   const place = (): { copy: EtcdCopy; store: () => EtcdStore } => {
@@ -86,7 +86,7 @@ describeWherePossible(lacksEtcd, 'a copy between managers and etcd', () => {
     copy.demandSource(found);
     expect(shape(found)).toEqual(shape(source));
     expect(shape(contentOf(storeWith(found, 1)))).toEqual(shape(source));
-  }, 20_000);
+  });
 
   it('continues revisions above the old ones, in both directions', async () => {
     const managers = managersWith(cluster);
@@ -102,7 +102,7 @@ describeWherePossible(lacksEtcd, 'a copy between managers and etcd', () => {
     const back = storeWith(await copy.read(), 1);
     expect(back.revision).toBeGreaterThanOrEqual(later?.modRevision ?? Infinity);
     expect(back.range({ key: 'later' })).toMatchObject({ reply: { kvs: [later] } });
-  }, 20_000);
+  });
 
   it('serves compares, reads and watches with the new revisions', async () => {
     const managers = managersWith(cluster);
@@ -148,7 +148,7 @@ describeWherePossible(lacksEtcd, 'a copy between managers and etcd', () => {
     await services.put({ key: '/skein/new', value: '' });
     await eventually(() => expect(seen.length).toBeGreaterThan(0));
     expect(seen).toEqual(['/skein/new']);
-  }, 20_000);
+  });
 
   it('continues after an interruption, and services wait until it is complete', async () => {
     const source = contentOf(managersWith(cluster));
@@ -169,7 +169,7 @@ describeWherePossible(lacksEtcd, 'a copy between managers and etcd', () => {
     counts.length = 0;
     await copy.write(fewer, last('one'), (_, total) => counts.push(total));
     expect(counts).toEqual([]);
-  }, 20_000);
+  });
 
   describe('refuses, and changes nothing, if', () => {
     const source = contentOf(managersWith([put('/skein/network/web', '{}')]));
@@ -180,7 +180,7 @@ describeWherePossible(lacksEtcd, 'a copy between managers and etcd', () => {
       const before = await copy.read();
       await expect(copy.write(source, last('other'))).rejects.toThrow('another cluster');
       expect(await copy.read()).toEqual(before);
-    }, 10_000);
+    });
 
     it('services use the etcd', async () => {
       const { copy, store } = place();
@@ -194,7 +194,7 @@ describeWherePossible(lacksEtcd, 'a copy between managers and etcd', () => {
       expect(() => copy.demandSource(inUse)).toThrow('stop ipam, registry and gateway');
       await services.close();
       copy.demandSource(await copy.read());
-    }, 10_000);
+    });
 
     it('a value is too large for the new store', async () => {
       const { copy } = place();
@@ -205,7 +205,7 @@ describeWherePossible(lacksEtcd, 'a copy between managers and etcd', () => {
       const [kv] = source.kvs;
       const wide = { ...source, kvs: [{ ...kv!, value: 'x'.repeat(600_000) }] };
       expect(() => storeWith(wide, 1)).toThrow('Too large');
-    }, 10_000);
+    });
   });
 });
 

@@ -33,28 +33,24 @@ for (const release of etcdReleases) {
       const { connection } = etcd.store();
       const status = () => connection.call(MaintenanceService.status, {}, 1_000, learner);
       await eventually(() => status().then(Boolean, () => false));
-    }, 60_000);
-    afterAll(() => etcd?.stop(), 20_000);
+    });
+    afterAll(() => etcd?.stop());
 
     it.each([
       ['up to 3.5', grpcStatus.UNAVAILABLE],
       ['from 3.6 on', grpcStatus.FAILED_PRECONDITION],
-    ])(
-      'leaves a learner, which refuses with the code of releases %s',
-      async (_, code) => {
-        const open = altered((_method, send) =>
-          send().catch((thrown: Error) => {
-            throw thrown.message.includes('learner') ? Object.assign(thrown, { code }) : thrown;
-          }),
-        );
-        const atLearner = () => storeOf({ members: [learner, voter], random: () => 0, open });
-        await atLearner().put({ key: 'learner', value: String(code) });
-        expect(await atLearner().get('learner')).toMatchObject({ value: String(code) });
-        const status = await requestsTo(atLearner()).request(clusterStatusContract, {});
-        expect(status.configuration).toMatchObject({ voters: ['e1'], learners: ['e2'] });
-      },
-      20_000,
-    );
+    ])('leaves a learner, which refuses with the code of releases %s', async (_, code) => {
+      const open = altered((_method, send) =>
+        send().catch((thrown: Error) => {
+          throw thrown.message.includes('learner') ? Object.assign(thrown, { code }) : thrown;
+        }),
+      );
+      const atLearner = () => storeOf({ members: [learner, voter], random: () => 0, open });
+      await atLearner().put({ key: 'learner', value: String(code) });
+      expect(await atLearner().get('learner')).toMatchObject({ value: String(code) });
+      const status = await requestsTo(atLearner()).request(clusterStatusContract, {});
+      expect(status.configuration).toMatchObject({ voters: ['e1'], learners: ['e2'] });
+    });
 
     it('logs in when authentication is turned on while it runs', async () => {
       const [reader, writer, renewer] = [storeOf(), storeOf(), storeOf()];
@@ -67,7 +63,7 @@ for (const release of etcdReleases) {
       expect(await renewer.keepAlive(lease)).toMatchObject({ ttlMs: 60_000 });
       expect(await reader.get('a')).toMatchObject({ value: '2', version: 2 });
       await eventually(() => expect(seen).toHaveLength(2));
-    }, 20_000);
+    });
 
     it('reports a leader and healthy members', async () => {
       const status = await requestsTo(storeOf()).request(clusterStatusContract, {});

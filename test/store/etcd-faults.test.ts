@@ -14,8 +14,8 @@ describeWherePossible(lacksEtcd, 'one member of etcd', () => {
   let cluster: EtcdCluster;
   beforeAll(async () => {
     cluster = await EtcdCluster.start(1);
-  }, 30_000);
-  afterAll(() => cluster?.stop(), 10_000);
+  });
+  afterAll(() => cluster?.stop());
 
   it('does each write once although answers are lost', async () => {
     const proxy = await CutProxy.start(cluster.addresses[0] ?? '');
@@ -63,7 +63,7 @@ describeWherePossible(lacksEtcd, 'one member of etcd', () => {
       ]);
       expect(results).toEqual(expected);
     }
-  }, 40_000);
+  });
 
   it('logs in again when its token is no longer valid, and says when it is refused', async () => {
     const root = cluster.store();
@@ -92,15 +92,15 @@ describeWherePossible(lacksEtcd, 'one member of etcd', () => {
     const wrong = cluster.store({ user: { name: 'root', password: 'wrong' } });
     await expect(wrong.get('auth/a')).rejects.toMatchObject({ code: 'forbidden' });
     await expect(cluster.store().get('auth/a')).rejects.toMatchObject({ code: 'forbidden' });
-  }, 30_000);
+  });
 });
 
 describeWherePossible(lacksEtcd, 'three members of etcd', () => {
   let cluster: EtcdCluster;
   beforeAll(async () => {
     cluster = await EtcdCluster.start(3);
-  }, 30_000);
-  afterAll(() => cluster?.stop(), 10_000);
+  });
+  afterAll(() => cluster?.stop());
 
   it('delivers each revision once while leaders are killed', async () => {
     const store = cluster.store();
@@ -129,7 +129,7 @@ describeWherePossible(lacksEtcd, 'three members of etcd', () => {
     expect(seen.map(({ revision }) => revision)).toEqual(written);
     const values = seen.flatMap(({ events }) => events.map(({ kv }) => kv.value));
     expect(values).toEqual(written.map((_, n) => String(n)));
-  }, 60_000);
+  });
 
   it('asks for a new start when etcd was replaced by an empty one', async () => {
     const store = cluster.store();
@@ -148,7 +148,7 @@ describeWherePossible(lacksEtcd, 'three members of etcd', () => {
     expect(await restarted).toBeLessThan(20);
     await store.put({ key: 'replaced/a', value: 'new' }, { timeoutMs: 20_000 });
     expect(await store.get('replaced/a')).toMatchObject({ value: 'new', version: 1 });
-  }, 60_000);
+  });
 });
 
 async function leaderOf(cluster: EtcdCluster): Promise<string> {

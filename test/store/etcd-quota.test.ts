@@ -22,8 +22,8 @@ for (const release of etcdReleases) {
     beforeAll(async () => {
       etcd = await EtcdCluster.start(1, { ...release, quotaBytes });
       store = etcd.store();
-    }, 30_000);
-    afterAll(() => etcd?.stop(), 10_000);
+    });
+    afterAll(() => etcd?.stop());
 
     /** Its calls of this method are applied, and then fail with these errors in turn. */
     const failingAfter = (method: string, ...errors: Error[]): EtcdStore =>
@@ -75,7 +75,7 @@ for (const release of etcdReleases) {
       expect(new Set(codes)).toEqual(new Set(['no_space']));
       const { kvs } = await store.range({ key: 'filled/', prefix: true, keysOnly: true });
       expect(kvs.map(({ key }) => key)).toEqual(acknowledged.sort());
-    }, 60_000);
+    });
 
     it('still answers a transaction whose compare fails, when it is full', async () => {
       const createOrRead = (key: string) =>
@@ -110,6 +110,6 @@ for (const release of etcdReleases) {
         expect((await alarms()).bytes ?? Infinity).toBeLessThan(quotaBytes / 2),
       );
       await store.put({ key: 'new', value: '' });
-    }, 20_000);
+    });
   });
 }

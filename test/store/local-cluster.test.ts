@@ -18,11 +18,11 @@ describeWherePossible(lacksEtcd, 'a cluster on an external etcd', () => {
     etcd = await EtcdCluster.start(1);
     const store = `etcd://${etcd.addresses[0]}/cluster-a`;
     stack = await Stack.start({ store, managers: 0, hosts: 1 });
-  }, 90_000);
+  });
   afterAll(async () => {
     await stack?.stop();
     await etcd?.stop();
-  }, 30_000);
+  });
 
   const ask = async (method: string, path: string, request?: object, key?: string) => {
     const headers: Record<string, string> = key === undefined ? {} : { 'idempotency-key': key };
@@ -38,7 +38,7 @@ describeWherePossible(lacksEtcd, 'a cluster on an external etcd', () => {
     const store = etcd.store({ prefix: 'cluster-a' });
     const { count } = await store.range({ key: '/skein/endpoint/', prefix: true });
     expect(count).toBe(1);
-  }, 20_000);
+  });
 
   it('runs a transaction once for its idempotency key', async () => {
     const transaction = { success: [{ type: 'put', key: 'a', value: '1', previous: true }] };
@@ -142,5 +142,5 @@ describeWherePossible(lacksEtcd, 'a cluster on an external etcd', () => {
       commands.stop();
       rmSync(folder, { recursive: true, force: true });
     }
-  }, 60_000);
+  });
 });

@@ -38,31 +38,27 @@ describeWherePossible(lacksEtcd, 'the password file of an external etcd', () => 
       SKEIN_STORE_USER: 'root',
       SKEIN_STORE_PASSWORD_FILE: 'password',
     });
-  }, 60_000);
+  });
 
   afterAll(async () => {
     commands?.stop();
     await etcd?.stop();
     rmSync(folder, { recursive: true, force: true });
-  }, 30_000);
+  });
 
   it('may have a byte-order mark and Windows line ends', async () => {
     writeFileSync(file, '\ufeffgrün 1\r\n');
     const store = etcd.store(etcdAccess(address, { storeUser: 'root', storePasswordFile: file }));
     expect(await store.range({ key: 'none' })).toMatchObject({ count: 0 });
-  }, 20_000);
+  });
 
   it.each([
     ['wrong\n', 'etcd refused the user or password'],
     ['\n', "SKEIN_STORE_PASSWORD_FILE: File '[^']+/password' is empty"],
-  ])(
-    'with %j stops `up` before it starts anything: %s',
-    async (content, cause) => {
-      writeFileSync(file, content);
-      const { code, stderr } = await commands.run(['up', '--store', address]);
-      expect(code).not.toBe(0);
-      expect(stderr).toMatch(new RegExp(`^error: .*${cause}`));
-    },
-    30_000,
-  );
+  ])('with %j stops `up` before it starts anything: %s', async (content, cause) => {
+    writeFileSync(file, content);
+    const { code, stderr } = await commands.run(['up', '--store', address]);
+    expect(code).not.toBe(0);
+    expect(stderr).toMatch(new RegExp(`^error: .*${cause}`));
+  });
 });

@@ -30,13 +30,13 @@ describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions o
     const access = { SKEIN_URL: stack.cluster.url, SKEIN_TOKEN: stack.cluster.token };
     const env = { PATH: process.env['PATH'], SKEIN_HOME: folder, ...access };
     commands = new CommandHost(join(home, 'dist/cli.js'), folder, env);
-  }, 90_000);
+  });
   afterAll(async () => {
     commands?.stop();
     await stack?.stop();
     await etcd?.stop();
     rmSync(folder, { recursive: true, force: true });
-  }, 30_000);
+  });
 
   const skein = async (line: string): Promise<string> => {
     const { stdout, stderr } = await commands.run(line.split(' '));
@@ -50,7 +50,7 @@ describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions o
     const metrics = await (await fetch(`${stack.cluster.url}/metrics`)).text();
     expect(metrics).toMatch(/^skein_raft_has_leader 1$/m);
     expect(metrics).not.toMatch(/^skein_store_bytes 0$/m);
-  }, 30_000);
+  });
 
   it('answers reads after a restart on a full etcd, and works again when there is space', async () => {
     await skein('network create web');
@@ -70,5 +70,5 @@ describeWherePossible(newerEtcd.lacking, 'a cluster with the least permissions o
       await skein('endpoint create web --name later --host h1');
       return (await skein('endpoint list web')).includes('later');
     });
-  }, 120_000);
+  });
 });

@@ -16,8 +16,8 @@ describeWherePossible(lacksEtcd, 'an etcd that several clusters share', () => {
     etcd = await EtcdCluster.start(1);
     one = etcd.store({ prefix: 'one' });
     other = etcd.store({ prefix: 'other' });
-  }, 30_000);
-  afterAll(() => etcd?.stop(), 10_000);
+  });
+  afterAll(() => etcd?.stop());
 
   it('keeps their leases apart, also those with the same name', async () => {
     for (const store of [one, other]) {
@@ -28,7 +28,7 @@ describeWherePossible(lacksEtcd, 'an etcd that several clusters share', () => {
     expect(leases.filter(({ owner }) => owner === undefined)).toHaveLength(1);
     await other.revokeLease('mine');
     expect(await one.get('leased')).toBeDefined();
-  }, 20_000);
+  });
 
   it('reports progress to a watch although only another cluster writes', async () => {
     const { revision } = await one.put({ key: '/skein/a', value: '' });
@@ -47,7 +47,7 @@ describeWherePossible(lacksEtcd, 'an etcd that several clusters share', () => {
       await eventually(() => expect(reached).toBeGreaterThanOrEqual(current.revision));
     }
     watch.close();
-  }, 40_000);
+  });
 
   it('does a write once although its results can be read only later', async () => {
     const store = etcd.store({ prefix: 'one', timeoutMs: 1_000 });
@@ -59,7 +59,7 @@ describeWherePossible(lacksEtcd, 'an etcd that several clusters share', () => {
     expect(await store.put(put, { timeoutMs: 30_000 })).toMatchObject({ previous: { value: '0' } });
     expect(range).toHaveBeenCalledTimes(2);
     expect(await one.get('once')).toMatchObject({ version: 2 });
-  }, 60_000);
+  });
 
   it('ends a request for the history when etcd does not answer', async () => {
     const others = { connected: true, request: (contract: Contract) => Promise.reject(contract) };
@@ -67,7 +67,7 @@ describeWherePossible(lacksEtcd, 'an etcd that several clusters share', () => {
     await etcd.kill('e1');
     const history = requests.request(historyContract, { key: 'a' });
     await expect(history).rejects.toMatchObject({ code: 'unavailable' });
-  }, 10_000);
+  });
 });
 
 const noAnswer = new SkeinError('unavailable', 'no answer', { facts: { outcome: 'unknown' } });

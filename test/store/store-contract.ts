@@ -18,8 +18,8 @@ export function describeStore(name: string, start: () => Promise<StoreUnderTest>
     beforeAll(async () => {
       subject = await start();
       ({ store } = subject);
-    }, 60_000);
-    afterAll(() => subject?.stop(), 20_000);
+    });
+    afterAll(() => subject?.stop());
 
     /** Collects what a watch delivers, as `revision` and its events as `put key value`. */
     async function watched(request: Partial<Parameters<Store['watch']>[0]>) {
@@ -212,7 +212,7 @@ export function describeStore(name: string, start: () => Promise<StoreUnderTest>
       expect(values).toHaveLength(count + 1);
       expect(new Set(values).size).toBe(count + 1);
       expect(values.at(-1)).toBe('last');
-    }, 30_000);
+    });
 
     it('tells a reader and a watch that their revision is compacted', async () => {
       const { revision } = await store.put({ key: 'compact/a', value: '1' });

@@ -14,7 +14,7 @@ describeWherePossible(support.kind === 'none' ? support.lack : null, 'an encrypt
 
   beforeAll(async () => {
     report = await runEncryption({ ...labRun, seconds: 0, seed: 1 });
-  }, 300_000);
+  });
 
   it.each([
     'without encryption, the marker is seen and forged frames are delivered',

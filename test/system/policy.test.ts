@@ -14,5 +14,5 @@ describeWherePossible(noModule, 'a cluster with random rules', () => {
     expect(proofs.filter(({ held }) => !held)).toEqual([]);
     const tried = Object.values(calls).filter(({ answered, refused }) => answered * refused > 0);
     expect(tried).toHaveLength(5);
-  }, 300_000);
+  });
 });

@@ -54,11 +54,11 @@ describe.each(recordedFiles(data))('the data of %s', (file) => {
       return probes.length > 0 && probes.every(({ facts }: Json) => facts.state === 'ok');
     }, 60_000);
     now = await askAll(build, recorded.answers.revision);
-  }, 180_000);
+  });
   afterAll(async () => {
     await build?.stop();
     rmSync(folder, { recursive: true, force: true });
-  }, 60_000);
+  });
 
   it('is the same for each key at its last revision', () => {
     expect(now.keys).toEqual(recorded.answers.keys);

@@ -40,12 +40,12 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     traffic = new Traffic(cluster, control);
     runbook = new Runbook(cluster, control);
     await traffic.prepare();
-  }, 180_000);
+  });
   afterAll(async () => {
     control?.close();
     await cluster?.stop();
     rmSync(folder, { recursive: true, force: true });
-  }, 60_000);
+  });
 
   /** Prints the figures, which are useful for operators. */
   async function during(what: string, steps: () => Promise<void>): Promise<Report> {
@@ -90,7 +90,7 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
       await forward(old);
     });
     expectUnharmed(report);
-  }, 300_000);
+  });
 
   it('upgrades', async () => {
     const report = await during('upgrade', async () => {
@@ -101,7 +101,7 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
       await runbook.doctor();
     });
     expectUnharmed(report);
-  }, 300_000);
+  });
 
   it('goes back, and keeps data that only the later release accepts', async () => {
     await traffic.attach('h2', 'my_db', 'late');
@@ -110,7 +110,7 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     expectUnharmed(report);
     const { body } = await cluster.rest('GET', '/v1/networks/steady/endpoints/my-db');
     expect(body).toMatchObject({ host: 'h2', state: 'live' });
-  }, 300_000);
+  });
 
   it('corrects the features of hosts, also if agents change under an older registry', async () => {
     const become = (state: 'assumed' | 'reported'): Promise<void> =>
@@ -129,7 +129,7 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     await runbook.agents(old);
     await runbook.service('registry', root);
     await become('assumed');
-  }, 300_000);
+  });
 
   it('attaches nothing to an encrypted network by an older registry that knows it as clear', async () => {
     await runbook.agents(root);
@@ -153,7 +153,7 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     await control.call('start', { process: 'registry' });
     await runbook.restart('registry-2');
     await eventually(async () => expect(await attach('h2')).toBe(201));
-  }, 300_000);
+  });
 
   it('never gives an encrypted network a clear device, under an older registry or agent', async () => {
     const spec = { name: 'secret', encrypted: true, subnets: [{ cidr: '10.73.0.0/24' }] };
@@ -181,5 +181,5 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     expect(await state()).toBe('true vxlan1');
     await runbook.service('registry', old);
     expect(await state()).toBe('false null');
-  }, 300_000);
+  });
 });

@@ -119,11 +119,7 @@ it.each([
   ['plain HTTP', () => login('a', { urls: ['http://h1.invalid'] }), 'without encryption'],
   ['a wrong token', () => login('a', { token: 'wrong' }), 'no'],
   ['a certificate that is not trusted', () => login('a', { ca: undefined }), 'Cannot connect'],
-])(
-  'adds nothing for %s',
-  async (_fault, text, message) => {
-    await expect(addText('prod', text())).rejects.toThrow(message);
-    expect(found().source).toBe('default');
-  },
-  15_000,
-);
+])('adds nothing for %s', async (_fault, text, message) => {
+  await expect(addText('prod', text())).rejects.toThrow(message);
+  expect(found().source).toBe('default');
+});

@@ -25,7 +25,7 @@ async function certified(): Promise<typeof ours> {
 
 beforeAll(async () => {
   [ours, theirs] = [await certified(), await certified()];
-}, 60_000);
+});
 afterEach(() => {
   server.close();
   server.closeAllConnections();
@@ -62,7 +62,7 @@ describe('a joining machine', () => {
     const certificate = theirs.certificate.replace(theirs.ca, ours.ca);
     await expect(enrol(await serve({ ...theirs, certificate }))).rejects.toThrow();
     expect(paths).not.toContain('/v1/enrolments');
-  }, 20_000);
+  });
 
   it.each([
     [3 * 3_600_000, '3 hours behind'],
@@ -98,5 +98,5 @@ describe('a joining machine', () => {
     } finally {
       sender.close();
     }
-  }, 20_000);
+  });
 });

@@ -76,7 +76,7 @@ it('sends the reason to a client that does not read, which misses nothing when i
   const resumed = idsIn(await read(ask(seen.at(-1) ?? 0)));
   // Each answer begins with the id that it resumes after.
   expect([...seen.slice(1), ...resumed.slice(1)]).toEqual(events.map(({ revision }) => revision));
-}, 20_000);
+});
 
 it.each([
   ['new events', undefined, total],

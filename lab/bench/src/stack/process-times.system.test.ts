@@ -12,4 +12,4 @@ it('counts a command that has ended in a shell that still runs', async () => {
   shell.stdin.end();
   await once(shell, 'exit');
   expect(usedMs).toBeGreaterThanOrEqual(180);
-}, 60_000);
+});

@@ -1,11 +1,8 @@
 // The whole system with a focus on addresses: many short-lived containers on networks that fill up and grow, while replicas of the address
 // service crash, pause, and continue after another replica has taken over their network. `skein simulate ipam` runs more seeds.
 
-import { describe, expect, it, jest } from '@jest/globals';
+import { describe, expect, it } from '@jest/globals';
 import { simulateSystem } from './simulate-system';
-
-/** Long enough for a busy machine. */
-jest.setTimeout(120_000);
 
 const options = { focus: 'addresses', faultMs: 12_000 } as const;
 

@@ -5,8 +5,6 @@ import type { PlantedSystemFault } from './planted-faults';
 import { simulateSystem } from './simulate-system';
 
 const maxSeeds = 30;
-/** Long enough for a busy machine. */
-const timeoutMs = 300_000;
 
 /** Tries the seeds from 1 to `maxSeeds`, `firstSeed` first. */
 async function findsWithin(
@@ -26,15 +24,10 @@ describe('planted faults of the whole system', () => {
   it.each([
     ['ipam-not-fenced', 15],
     ['registry-not-fenced', 16],
-  ] as const)(
-    'finds %s',
-    async (planted, firstSeed) => expect(await findsWithin(planted, firstSeed)).toBe('P2'),
-    timeoutMs,
+  ] as const)('finds %s', async (planted, firstSeed) =>
+    expect(await findsWithin(planted, firstSeed)).toBe('P2'),
   );
 
-  it(
-    'finds rules-not-awaited',
-    async () => expect(await findsWithin('rules-not-awaited', 1)).toBe('P10'),
-    timeoutMs,
-  );
+  it('finds rules-not-awaited', async () =>
+    expect(await findsWithin('rules-not-awaited', 1)).toBe('P10'));
 });

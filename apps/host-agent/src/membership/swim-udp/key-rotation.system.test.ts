@@ -78,7 +78,7 @@ describe('gossip keys', () => {
     await allHearAll(members, 'after');
     expect(first.members().map(({ name }) => name)).not.toContain(late.self.name);
     expect(late.members()).toHaveLength(1);
-  }, 30_000);
+  });
 
   it('of another length are refused, and the keyring is not changed', async () => {
     const members = await startFour({ keys: [oldKey] });

@@ -81,7 +81,7 @@ describe('swim over UDP', () => {
       const seen = member.members().find((other) => other.name === 'e');
       expect(seen).toMatchObject({ ...again.self, state: 'alive' });
     }
-  }, 20_000);
+  });
 
   it('reports a leaving member as left, not as suspect', async () => {
     const [a, b, c] = (await startCluster(['a', 'b', 'c'])) as [SwimUdp, SwimUdp, SwimUdp];

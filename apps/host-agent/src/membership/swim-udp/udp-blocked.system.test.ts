@@ -101,7 +101,7 @@ describe('a member that receives no datagrams', () => {
     await unblocked;
     expect(seenBy(a)?.reach.isUdpBlocked).toBe(false);
     expect(dead).toEqual([]);
-  }, 20_000);
+  });
 
   it('differs from one whose round-trip times are measured', async () => {
     const rtts: number[] = [];

@@ -90,7 +90,7 @@ it('answers a hundred calls at once, each with its own result', async () => {
   const configs = Array.from({ length: 100 }, (_, index) => `{"name":"n${index}"}`);
   const results = await Promise.all(configs.map((config) => run('ADD', config)));
   expect(results.map(({ output }) => JSON.parse(output).config)).toEqual(configs);
-}, 60_000);
+});
 
 it('ends with the code of a refusal, and prints nothing where the runtime expects nothing', async () => {
   open();
@@ -107,7 +107,7 @@ it('passes on configurations and answers that are larger than a pipe', async () 
   const { status, output } = await run('ADD', config);
   expect(status).toBe(0);
   expect(JSON.parse(output).config === config).toBe(true);
-}, 20_000);
+});
 
 it('takes calls that waited for the agent in their order', async () => {
   mkdirSync(path);
