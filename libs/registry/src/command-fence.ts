@@ -5,7 +5,7 @@
 import { leavesOpen, SkeinError, type KeyValue } from '@skein/contracts';
 import type { Logger, RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/basics';
+import { unchanged, type Time } from '@skein/basics';
 import { replaced, unknownOutcome, type SendCommand } from './network-commands';
 import type { Fence } from './ports';
 
@@ -69,7 +69,7 @@ export class CommandFence {
     const { key, value, lease, modRevision } = held;
     const { succeeded, revision } = await this.#options.store.txn(
       {
-        compare: [{ key, target: 'modRevision', operator: '=', value: modRevision }],
+        compare: [unchanged(key, modRevision)],
         success: [{ type: 'put', key, value, lease }],
       },
       context && { context },

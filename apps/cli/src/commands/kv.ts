@@ -1,5 +1,6 @@
 // skein kv get, put, del, txn, compact: current keys. See kv-history.ts for earlier revisions and changes.
 
+import { unchanged } from '@skein/basics';
 import type { KeyValue, OperationResult, ReplyOf, transactionContract } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { readBytes } from '@skein/machine';
@@ -83,10 +84,7 @@ export async function put(
     ...(previous === true ? { previous } : {}),
     ...(keepLease === true ? { ignoreLease: true } : {}),
   };
-  const compare =
-    ifRevision === undefined
-      ? []
-      : [{ key, target: 'modRevision', operator: '=', value: ifRevision }];
+  const compare = ifRevision === undefined ? [] : [unchanged(key, ifRevision)];
   const failure = compare.length === 0 ? [] : [{ type: 'range', key }];
   const reply = await api.post('/v1/kv/txn', { compare, success: [operation], failure });
   out.show(reply, () => {

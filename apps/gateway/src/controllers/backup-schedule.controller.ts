@@ -1,5 +1,6 @@
 // Routes for the schedule on which each manager writes backups. `skein upkeep` follows it.
 
+import { unchanged } from '@skein/basics';
 import { Controller, Inject } from '@nestjs/common';
 import { backupScheduleSchema, defaultBackupSchedule, keys } from '@skein/contracts';
 import { STORE } from '@skein/service-boot';
@@ -43,7 +44,7 @@ export class BackupScheduleController {
       const { schedule: before, revision } = await this.#read();
       const schedule = backupScheduleSchema.parse({ ...before, ...body });
       const { succeeded } = await this.store.txn({
-        compare: [{ key, target: 'modRevision', operator: '=', value: revision }],
+        compare: [unchanged(key, revision)],
         success: [{ type: 'put', key, value: JSON.stringify(schedule) }],
       });
       if (succeeded) return schedule;

@@ -4,7 +4,6 @@ import { Controller } from '@nestjs/common';
 import {
   addressRecordSchema,
   addSubnetContract,
-  cidrSchema,
   createNetworkContract,
   creationOf,
   fromStoredNetwork,
@@ -79,15 +78,7 @@ const usageSchema = z.object({
   used: z.int(),
   resting: z.int(),
   reserved: z.int(),
-  subnets: z.array(
-    z.object({
-      cidr: cidrSchema,
-      total: z.union([z.number(), z.string()]),
-      used: z.int(),
-      resting: z.int(),
-      reserved: z.int(),
-    }),
-  ),
+  subnets: usageContract.reply.shape.subnets,
   holders: z.array(addressRecordSchema),
   cursor: z.string().optional(),
 });

@@ -1,7 +1,7 @@
 // The packet that tells neighbors the MAC of an address: a gratuitous ARP request (RFC 5227 §2.3), or an unsolicited neighbor
 // advertisement (RFC 4861 §7.2.6). Both update existing entries of a neighbor cache, and add none.
 
-import { address, addressBytes } from '@skein/ip';
+import { address, addressBytes, checksum } from '@skein/ip';
 
 export interface Packet {
   readonly etherType: number;
@@ -36,12 +36,4 @@ export function announcementPacket(addressText: string, macText: string): Packet
   message.writeUInt16BE(checksum(Buffer.concat([ip, allNodes, pseudoHeader, message])), 2);
   const payload = Buffer.concat([ipv6Header, ip, allNodes, message]);
   return { etherType: 0x86dd, destination: allNodesMac, payload };
-}
-
-/** RFC 1071, for an even number of bytes. */
-function checksum(bytes: Buffer): number {
-  let sum = 0;
-  for (let at = 0; at < bytes.length; at += 2) sum += bytes.readUInt16BE(at);
-  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
-  return ~sum & 0xffff;
 }

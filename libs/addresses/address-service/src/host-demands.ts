@@ -1,5 +1,6 @@
 // Checks, before a network is changed, that the hosts of its endpoints can follow the change.
 
+import { unwrittenSince } from '@skein/basics';
 import {
   featureMissing,
   featureNeeds,
@@ -13,7 +14,7 @@ import {
   type HostRecord,
   type NetworkRecord,
 } from '@skein/contracts';
-import { unwrittenSince, type Plan } from '@skein/ipam';
+import type { Plan } from '@skein/ipam';
 import { mtuIn, usesTunnel } from '@skein/share';
 import { parseValue, readAll, type CallOptions, type Store } from '@skein/store-client';
 

@@ -1,5 +1,6 @@
 // Decides which options a network gets: when it is created, from the cluster's defaults, and when it is changed.
 
+import { unchanged } from '@skein/basics';
 import {
   demandRevision,
   demandWithin,
@@ -12,7 +13,7 @@ import {
   type NetworkSpec,
   type ParsedRequestOf,
 } from '@skein/contracts';
-import { checkMtu, put, unchanged, type Plan, type Versioned } from '@skein/ipam';
+import { checkMtu, put, type Plan, type Versioned } from '@skein/ipam';
 import {
   canonicalJson,
   demandOutsideReserved,

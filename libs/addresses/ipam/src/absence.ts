@@ -1,7 +1,8 @@
 // Comparisons that succeed only if none of the given addresses is in use. Addresses allocated together are mostly consecutive, so a few key
 // ranges cover them.
 
-import { unchanged, type Compare } from './records';
+import { unchanged } from '@skein/basics';
+import type { Compare } from './records';
 
 /** Succeeds only if none of the keys exists. The keys must belong to addresses, whose keys sort like the addresses. */
 export function allAbsent(keys: readonly string[]): Compare[] {

@@ -1,13 +1,13 @@
 // Prefixes that no network may use: from the configuration, from the store, and routes of hosts. Adding one is a transaction that compares
 // the table of all subnets, so that no network gets the prefix at the same time.
 
+import { unchanged } from '@skein/basics';
 import { cidr, cidrText, overlaps, parseCidr } from '@skein/ip';
 import { type HostRoute, type NetworkDirectory } from './directory';
 import {
   accept,
   put,
   refuse,
-  unchanged,
   type Cause,
   type Exclusion,
   type Keyspace,

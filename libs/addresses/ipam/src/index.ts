@@ -16,7 +16,6 @@ export {
   planNetworkDeletion,
   planSubnetAddition,
   checkMtu,
-  unwrittenSince,
   type SharedContainers,
 } from './network-plan';
 export { type NetworkContent } from './network-view';
@@ -32,4 +31,4 @@ export { countUsage } from './usage';
 export { planExclusion, planInclusion } from './exclusions';
 export { type HostRoute, type NetworkDirectory } from './directory';
 export { beliefDigests, entriesOfBucket, type BeliefEntry } from './belief';
-export { put, unchanged } from './records';
+export { put } from './records';

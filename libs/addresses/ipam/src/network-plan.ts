@@ -1,6 +1,7 @@
 // Creates and deletes networks and adds subnets, each as one transaction based on data read before. The transaction compares the table of
 // all subnets, the name and the VNI, so only one of two concurrent conflicting changes succeeds.
 
+import { unchanged, unwrittenSince } from '@skein/basics';
 import { address, cidr, cidrText, sortableAddress, type Family } from '@skein/ip';
 import { familyNames, type FamilyName } from './allocate';
 import { type NetworkDirectory } from './directory';
@@ -11,7 +12,6 @@ import {
   put,
   refuse,
   transactionLimit,
-  unchanged,
   type AddressRecord,
   type Cause,
   type Keyspace,
@@ -189,11 +189,6 @@ export function planNetworkDeletion(
       put(keys.subnetTable, { ...table.record, subnets: remaining }),
     ],
   };
-}
-
-/** Succeeds if no key with this prefix was written after `revision`. Deletions since then do not matter. */
-export function unwrittenSince(key: string, revision: number): Transaction['compare'][number] {
-  return { key, prefix: true, target: 'modRevision', operator: '<', value: revision + 1 };
 }
 
 function wantedSubnets(

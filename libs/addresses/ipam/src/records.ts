@@ -218,11 +218,6 @@ export interface Versioned<Record> {
   readonly modRevision: number;
 }
 
-/** Succeeds if the key still has this revision. 0 means that it does not exist. */
-export function unchanged(key: string, modRevision: number): Compare {
-  return { key, target: 'modRevision', operator: '=', value: modRevision };
-}
-
 export function put(key: string, record: unknown): Operation {
   return { type: 'put', key, value: JSON.stringify(record) };
 }

@@ -1,6 +1,7 @@
 // One turn of a network's actor: runs waiting commands on the view in order, and builds one transaction that commits all of them or none.
 // Each key is written at most once in a turn. A command that conflicts with this waits for the next turn.
 
+import { unchanged } from '@skein/basics';
 import { isProtected, withLabels } from '@skein/share';
 import { allAbsent } from './absence';
 import {
@@ -19,7 +20,6 @@ import {
   putNamed,
   refuse,
   transactionLimit,
-  unchanged,
   type Command,
   type Compare,
   type EndpointDraft,

@@ -4,7 +4,7 @@
 // SYN-ACK (RFC 5961 §4.2), and whoever gets that acknowledgement answers with a valid reset. A SYN-ACK also passes the connection tracking of
 // other hops, and starts no new entry.
 
-import { address, addressBytes } from '@skein/ip';
+import { address, addressBytes, checksum } from '@skein/ip';
 import { AF, familyOf, struct } from './codec';
 import type { Connection } from './connection-messages';
 import { openSocket, type Libc } from './libc';
@@ -66,12 +66,4 @@ function packetFor({ client, destination }: Waking): Buffer {
       ? Buffer.of(0x45, 0, 0, 0, 0, 0, 0, 0, hopLimit, IPPROTO.TCP, 0, 0)
       : Buffer.of(0x60, 0, 0, 0, 0, tcpBytes, IPPROTO.TCP, hopLimit);
   return Buffer.concat([header, addresses, tcp]);
-}
-
-/** RFC 1071. */
-function checksum(bytes: Buffer): number {
-  let sum = 0;
-  for (let at = 0; at < bytes.length; at += 2) sum += bytes.readUInt16BE(at);
-  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
-  return ~sum & 0xffff;
 }

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { defineContract, type Contract } from './contract';
 
-const errorSchema = z.object({
+export const errorBodySchema = z.object({
   code: z.string(),
   message: z.string(),
   field: z.string().optional(),
@@ -28,7 +28,7 @@ export function eachOf<C extends Contract>(one: C, verb = `${one.verb}-each`): E
       replies: z.array(
         z.discriminatedUnion('ok', [
           z.object({ ok: z.literal(true), reply: one.reply }),
-          z.object({ ok: z.literal(false), error: errorSchema }),
+          z.object({ ok: z.literal(false), error: errorBodySchema }),
         ]),
       ),
     }),

@@ -1,5 +1,6 @@
 // Requests that only services of release 0.1 send. While a cluster is upgraded, services of today answer them.
 
+import { errorBodySchema } from './each-contract';
 import * as z from 'zod';
 import { defineContract } from './contract';
 import { requestKeySchema } from './idempotency';
@@ -15,13 +16,6 @@ export const allocateWithContract = defineContract({
   request: allocateContract.request.extend({ rider: z.looseObject({}) }),
   reply: allocateContract.reply.extend({ isRiderWritten: z.boolean() }),
   idempotent: false,
-});
-
-const errorSchema = z.object({
-  code: z.string(),
-  message: z.string(),
-  field: z.string().optional(),
-  facts: z.record(z.string(), z.unknown()).optional(),
 });
 
 /** Of the gateway, to the registry. */
@@ -54,7 +48,7 @@ export const gatheredAttachesContract = defineContract({
             z.object({ endpointId: idSchema, code: z.string(), message: z.string() }),
           ),
         }),
-        z.object({ ok: z.literal(false), error: errorSchema }),
+        z.object({ ok: z.literal(false), error: errorBodySchema }),
       ]),
     ),
     behind: z.array(idSchema),

@@ -1,6 +1,7 @@
 // Several requests to the store in one message, executed in order. Each has its own sequence number, revision and
 // result. Clients send all requests of one turn this way.
 
+import { errorBodySchema } from './each-contract';
 import * as z from 'zod';
 import { defineContract } from './contract';
 import { deleteContract, putContract, rangeContract, transactionContract } from './store';
@@ -28,12 +29,7 @@ export const batchedReplySchema = z.discriminatedUnion('ok', [
   z.object({ ok: z.literal(true), reply: z.unknown() }),
   z.object({
     ok: z.literal(false),
-    error: z.object({
-      code: z.string(),
-      message: z.string(),
-      field: z.string().optional(),
-      facts: z.record(z.string(), z.unknown()).optional(),
-    }),
+    error: errorBodySchema,
   }),
   /**
    * The reply did not fit into the message: send the request again alone. A write with a sequence number is still

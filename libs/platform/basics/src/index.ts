@@ -1,5 +1,6 @@
 // Small pure helpers that every layer needs: text as users write it, checksums, searching, the clock as a port, and tasks that take turns.
 
+export * from './compares';
 export * from './crc32';
 export * from './mutex';
 export * from './rounds';

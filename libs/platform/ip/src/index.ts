@@ -43,4 +43,5 @@ export {
   type Cidr,
   type PrefixedAddress,
 } from './cidr';
+export { checksum } from './checksum';
 export { mac, macFromAddress, macFromBytes, macFromIpv4, parseMac, type Mac } from './mac';

@@ -17,7 +17,7 @@ import {
 } from '@skein/contracts';
 import { within, type RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import type { Time } from '@skein/basics';
+import { unchanged, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
 import { unknownOutcome, type CommandContext, type SendCommand } from '../network-commands';
@@ -316,7 +316,7 @@ export class Attachments {
     const record = keys.idempotency(key);
     const refusal = { request, error: SkeinError.from(reason).toBody() };
     const marking = this.#options.store.txn({
-      compare: [{ key: record, target: 'modRevision', operator: '=', value: refusedAt }],
+      compare: [unchanged(record, refusedAt)],
       success: [
         { type: 'put', key: record, value: JSON.stringify({ ...refusedRecord, refusal }), lease },
       ],

@@ -23,7 +23,7 @@ import {
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import { readAll, type Store } from '@skein/store-client';
-import type { Time } from '@skein/basics';
+import { unchanged, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import type { IdGenerator, Fence } from '../ports';
 import { joinTokenText, joinTokenView, judgeJoin, parseJoinToken } from './join-rule';
@@ -110,7 +110,7 @@ export class JoinService {
     };
     const lease = await this.#remember(id, ttlMs + rememberMs, context);
     const { succeeded, revision } = await store.txn(
-      { compare: [fence(), equals(keys.joinToken(id), 0)], success: [putToken(record, lease)] },
+      { compare: [fence(), unchanged(keys.joinToken(id), 0)], success: [putToken(record, lease)] },
       { context },
     );
     if (!succeeded)
@@ -140,7 +140,7 @@ export class JoinService {
       const record: JoinTokenRecord = { ...found.record, isRevoked: true };
       const { succeeded, revision } = await this.#options.store.txn(
         {
-          compare: [this.#options.fence(), equals(keys.joinToken(id), found.revision)],
+          compare: [this.#options.fence(), unchanged(keys.joinToken(id), found.revision)],
           success: [putToken(record, found.lease)],
         },
         { context },
@@ -210,7 +210,7 @@ export class JoinService {
     if (this.#options.signer === undefined) return [];
     const identity = await this.#identity(host, context);
     if (identity === undefined) throw notJoined(host);
-    return [equals(keys.hostIdentity(host), identity.revision)];
+    return [unchanged(keys.hostIdentity(host), identity.revision)];
   }
 
   /** Throws `forbidden` if the host's token did not permit its engine to create networks. */
@@ -236,8 +236,8 @@ export class JoinService {
       {
         compare: [
           fence(),
-          equals(keys.joinToken(id), token.revision),
-          equals(identityKey, identity.revision),
+          unchanged(keys.joinToken(id), token.revision),
+          unchanged(identityKey, identity.revision),
         ],
         success: [
           putToken({ ...token.record, usesLeft: usesLeft - 1 }, lease),
@@ -304,11 +304,6 @@ function putToken(record: JoinTokenRecord, lease: string | undefined) {
   const key = keys.joinToken(record.id);
   const value = JSON.stringify(record);
   return { type: 'put' as const, key, value, ...(lease === undefined ? {} : { lease }) };
-}
-
-/** Succeeds if the key still has this revision. 0 means that it does not exist. */
-function equals(key: string, revision: number): Compare {
-  return { key, target: 'modRevision', operator: '=', value: revision };
 }
 
 function notJoined(host: string): SkeinError {

@@ -1,7 +1,7 @@
 // Keeps the list of managers, tells it to the agents, and changes the members of consensus to match. Only the active registry writes the
 // list, so it reads it once. The states are in the store, and another registry continues from them.
 
-import { Mutex, Rounds, type Time } from '@skein/basics';
+import { Mutex, Rounds, unchanged, type Time } from '@skein/basics';
 import {
   changeMembersContract,
   clusterStatusContract,
@@ -322,7 +322,7 @@ export class Managers {
     this.#list = undefined;
     this.#isSettled = false;
     const { succeeded, revision } = await store.txn({
-      compare: [fence(), { key, target: 'modRevision', operator: '=', value }],
+      compare: [fence(), unchanged(key, value)],
       success: [{ type: 'put', key, value: JSON.stringify({ managers }) }, ...further],
     });
     if (!succeeded) throw new SkeinError('unavailable', 'The list of managers has just changed');

@@ -14,7 +14,7 @@ import type { RequestContext } from '@skein/messaging';
 import { hasPolicy, ruleDifference, ruleText, unmatchedSelectors } from '@skein/share';
 import type { PolicyFact, PolicyRule } from '@skein/share';
 import type { Store } from '@skein/store-client';
-import { Mutex, type Time } from '@skein/basics';
+import { Mutex, unchanged, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import { waitOf } from '../endpoints/attachments';
 import type { Feeds } from '../feeds/feeds';
@@ -101,13 +101,8 @@ export class PolicyService {
         {
           compare: [
             fence(),
-            { key, target: 'modRevision', operator: '=', value: before.revision },
-            {
-              key: keys.network(network.id),
-              target: 'modRevision',
-              operator: '=',
-              value: network.revision,
-            },
+            unchanged(key, before.revision),
+            unchanged(keys.network(network.id), network.revision),
           ],
           success: isSame ? [] : [{ type: 'put', key, value: JSON.stringify(record) }],
         },

@@ -1,10 +1,10 @@
 // Writes the records of published ports, one change at a time. Each is planned from the view. The store commits it only if no record of
 // ports has been written since, so a view that is behind cannot give one port to two services.
 
-import { keys, type Compare, type Operation, type PortsRecord } from '@skein/contracts';
+import { keys, type Operation, type PortsRecord } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
-import { Mutex, type Time } from '@skein/basics';
+import { Mutex, unwrittenSince, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import type { Fence } from '../ports';
 import type { FreshView } from '../state/fresh-view';
@@ -37,13 +37,7 @@ export class PortRecords {
     return withAttempts(maxAttempts, async () => {
       const success = plan().flatMap((change) => this.#operationFor(change, context) ?? []);
       if (success.length === 0) return view.revision;
-      const unwritten: Compare = {
-        key: keys.allPorts,
-        prefix: true,
-        target: 'modRevision',
-        operator: '<',
-        value: view.revision + 1,
-      };
+      const unwritten = unwrittenSince(keys.allPorts, view.revision);
       const { succeeded, revision } = await store.txn(
         { compare: [fence(), unwritten], success },
         { context },

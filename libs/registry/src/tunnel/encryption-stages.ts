@@ -2,7 +2,7 @@
 // before, so two hosts are never more than one stage apart, and no frame is lost. The stage is in the network's record, so the next active
 // replica continues.
 
-import { atMost, Rounds, type Time } from '@skein/basics';
+import { atMost, Rounds, unchanged, type Time } from '@skein/basics';
 import { keys, storedNetwork, type NetworkRecord, type TunnelStatus } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
@@ -128,11 +128,11 @@ export class EncryptionStages {
     await this.#commit(network, { encryptionStage, encryptedSince });
   }
 
-  async #commit({ revision: value, ...record }: NetworkEntry, change: Partial<NetworkRecord>) {
+  async #commit({ revision: readAt, ...record }: NetworkEntry, change: Partial<NetworkRecord>) {
     const { store, view, fence } = this.#options;
     const key = keys.network(record.id);
     const { succeeded, revision } = await store.txn({
-      compare: [fence(), { key, target: 'modRevision', operator: '=', value }],
+      compare: [fence(), unchanged(key, readAt)],
       success: [
         { type: 'put', key, value: JSON.stringify(storedNetwork({ ...record, ...change })) },
       ],
