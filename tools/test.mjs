@@ -23,7 +23,7 @@ const hasTrials = given.some((word) => !word.startsWith('-'));
 const isSelectedByName = given.some((word) => /^(-t|--testNamePattern)(=|$)/.test(word));
 const slowestShown = 10;
 /**
- * The parallel tests and their services run on the newest supported Node, if `tools/setup/provide.mjs node-26` has unpacked it. The others
+ * The fast tests and most system tests run on the newest supported Node, if `tools/setup/provide.mjs node-26` has unpacked it. The others
  * run on the Node that runs this script, which in CI is the oldest supported one.
  */
 const newestNode = found('node-26') ?? process.execPath;
@@ -96,7 +96,7 @@ function runSystemTests(paths, workers, options) {
 try {
   const { small, sharing, paired, alone } = systemPhases();
   const files = [
-    ...runJest('fast', ['--maxWorkers=2']),
+    ...runJest('fast', ['--maxWorkers=2'], { node: newestNode }),
     ...runSystemTests(small, 2),
     ...runSystemTests(sharing, 2, { env: { SKEIN_SHARED_CLUSTER: '1' } }),
     ...runSystemTests(paired, 2, { node: newestNode }),

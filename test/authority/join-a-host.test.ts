@@ -17,6 +17,7 @@ import { usualPlaces } from '../../apps/cli/src/commands/agent-checks';
 import { waitUntilUp } from '../../apps/cli/src/commands/agent-start';
 import { examineAll } from '../../apps/cli/src/commands/doctor';
 import { contactCluster, demandDatagrams } from '../../apps/cli/src/setup/gateway-contact';
+import { inherited } from '../support/built-program';
 import { freePort, startNatsServer, type NatsServer } from '../support/nats-server';
 import { refusingPort } from '../support/refusing-port';
 import { home } from '../support/skein-command';
@@ -35,7 +36,7 @@ const authority = (file: string): string => join(folder, 'authority', file);
 /** Runs the command line and returns its output. */
 async function skein(...args: readonly string[]): Promise<string> {
   const env = {
-    PATH: process.env['PATH'],
+    ...inherited,
     SKEIN_URL: `http://127.0.0.1:${gatewayPort}`,
     SKEIN_TOKEN: adminToken,
   };
@@ -59,7 +60,7 @@ function startProgram(
   said = lines;
   const child = spawn(command, args, {
     stdio: ['ignore', 'pipe', 'inherit'],
-    env: { PATH: process.env['PATH'], ...env },
+    env: { ...inherited, ...env },
   });
   running.push(child);
   return new Promise((resolve, reject) => {

@@ -17,7 +17,7 @@ import {
 import { Messenger } from '@skein/messaging';
 import { StoreClient } from '@skein/store-client';
 import { eventually } from '@skein/waiting';
-import { builtProgram } from '../support/built-program';
+import { builtProgram, inherited } from '../support/built-program';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { newLogFolder } from '../support/save-logs';
 import { Links } from './links';
@@ -106,7 +106,7 @@ export class ConsensusCluster {
       wrapper: this.disks.get(id)?.wrapper ?? [],
       program: builtProgram('consensus'),
       env: {
-        PATH: process.env['PATH'] ?? '',
+        ...inherited,
         SKEIN_NATS_URL: await this.links.url(id),
         SKEIN_CLUSTER_ID: clusterId,
         SKEIN_REPLICA_ID: id,

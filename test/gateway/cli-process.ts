@@ -5,7 +5,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { builtProgram } from '../support/built-program';
+import { builtProgram, inherited } from '../support/built-program';
 import { CommandHost, type Run } from '../support/command-host';
 
 export interface RunOptions {
@@ -26,7 +26,7 @@ export class CliProcess {
   readonly #host: CommandHost;
 
   private constructor(readonly folder: string) {
-    const env = { PATH: process.env['PATH'] };
+    const env = inherited;
     this.#host = new CommandHost(builtProgram('cli'), this.work, env);
   }
 
@@ -79,7 +79,7 @@ export class CliProcess {
     const argv = ['--no-warnings', builtProgram('cli'), ...args];
     const child = spawn(process.execPath, argv, {
       cwd: this.work,
-      env: { PATH: process.env['PATH'], ...env },
+      env: { ...inherited, ...env },
     });
     let stdout = '';
     let stderr = '';

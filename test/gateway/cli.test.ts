@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { builtProgram } from '../support/built-program';
+import { builtProgram, inherited } from '../support/built-program';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { refusingPort, type RefusingPort } from '../support/refusing-port';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
@@ -48,7 +48,7 @@ function skein(args: string, extra: { env?: Record<string, string>; stdin?: stri
     const argv = ['--no-warnings', builtProgram('cli'), ...args.split(' ')];
     const child = spawn(process.execPath, argv, {
       cwd: join(folder, 'work', 'below'),
-      env: { PATH: process.env['PATH'], ...extra.env },
+      env: { ...inherited, ...extra.env },
     });
     let stdout = '';
     let stderr = '';

@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
-import { builtProgram } from '../support/built-program';
+import { builtProgram, inherited } from '../support/built-program';
 
 export const tokens = { admin: 'a-secret', operator: 'o-secret', viewer: 'v-secret' } as const;
 type TokenName = keyof typeof tokens;
@@ -41,7 +41,7 @@ export async function startGateway(
   const child = spawn(process.execPath, [builtProgram('gateway')], {
     stdio: ['ignore', 'pipe', 'inherit', 'pipe', socket.fd],
     env: {
-      PATH: process.env['PATH'],
+      ...inherited,
       SKEIN_NATS_URL: natsUrl,
       SKEIN_HTTP_FD: '4',
       SKEIN_READY_FD: '3',

@@ -15,7 +15,7 @@ import {
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
 import { KeptShare } from '@skein/share';
-import { builtProgram } from '../support/built-program';
+import { builtProgram, inherited } from '../support/built-program';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 
 export class Service {
@@ -70,7 +70,7 @@ export class RegistryStack {
     const child = spawn(process.execPath, [builtProgram(app)], {
       stdio: ['ignore', 'pipe', 'inherit', 'pipe'],
       env: {
-        PATH: process.env['PATH'],
+        ...inherited,
         SKEIN_NATS_URL: this.nats.url,
         SKEIN_REPLICA_ID: id,
         SKEIN_READY_FD: '3',

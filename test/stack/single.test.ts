@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { demoPrefix, memoryOf, runsDir, singleProcess } from '@skein/local-cluster';
+import { inherited } from '../support/built-program';
 import { CommandHost } from '../support/command-host';
 import { home, skein } from '../support/skein-command';
 import { Stack } from '../support/stack';
@@ -27,7 +28,7 @@ afterAll(async () => {
 });
 
 const environment = () => ({
-  PATH: process.env['PATH'],
+  ...inherited,
   SKEIN_HOME: home,
   FORCE_COLOR: '1',
   SKEIN_URL: stack.cluster.url,
