@@ -98,7 +98,7 @@ try {
   const files = [
     ...runJest('fast', ['--maxWorkers=2'], { node: newestNode }),
     ...runSystemTests(small, 2),
-    ...runSystemTests(sharing, 2, { env: { SKEIN_SHARED_CLUSTER: '1' } }),
+    ...runSystemTests(sharing, 2, { node: newestNode, env: { SKEIN_SHARED_CLUSTER: '1' } }),
     ...runSystemTests(paired, 2, { node: newestNode }),
     ...runSystemTests(alone, 1),
   ];

@@ -1,4 +1,4 @@
-// Runs two agents on the real kernel in private namespaces, with a simulated registry. Prints the observations as JSON; agent.test.ts
+// Runs two agents on the real kernel in private namespaces, with a simulated registry. Prints the observations as JSON; agent.trial.test.ts
 // checks them.
 
 import { createSocket } from 'node:dgram';

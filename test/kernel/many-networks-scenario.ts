@@ -1,5 +1,5 @@
 // Two hundred networks with the same subnet on one host, in private namespaces. Prints the observations and durations;
-// many-networks.test.ts checks them.
+// many-networks.trial.test.ts checks them.
 
 import type { OverlayShare } from '@skein/dataplane';
 import { HostProcess } from './host-process';

@@ -57,10 +57,10 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'docker service create': 'test/docker/swarm.trial.test.ts',
   },
   'docs/encryption.md': {
-    'skein network': 'test/stack/encryption.test.ts',
-    'skein cluster defaults': 'test/stack/encryption.test.ts',
-    'skein host keys': 'test/stack/encryption.test.ts',
-    'skein host rotate-key': 'test/stack/encryption.test.ts',
+    'skein network': 'test/stack/encryption.trial.test.ts',
+    'skein cluster defaults': 'test/stack/encryption.trial.test.ts',
+    'skein host keys': 'test/stack/encryption.trial.test.ts',
+    'skein host rotate-key': 'test/stack/encryption.trial.test.ts',
     'skein init': 'lab/application/src/install.ts',
     'skein host relay': 'lab/application/src/install.ts',
     'skein host matrix': 'lab/application/src/site-steps.ts',
@@ -73,13 +73,13 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'docs/etcd-store.md': {
     'skein up --store etcd': 'not tried: tests start such a cluster without the command line',
     'skein demo --store etcd': 'test/demo/demo.trial.test.ts',
-    'SKEIN_STORE=': 'test/store/local-cluster.test.ts',
+    'SKEIN_STORE=': 'test/store/local-cluster.trial.test.ts',
     'skein store copy --from managers --to etcd://': 'test/stack/operators.trial.test.ts',
     'skein store copy': 'test/stack/recovery.test.ts',
     etcdctl: 'test/support/etcd-administration.ts',
   },
   'docs/getting-started.md': {
-    'npm install --global': 'test/deploy/npm-package.test.ts',
+    'npm install --global': 'test/deploy/npm-package.trial.test.ts',
     'url=': "not tried: it reads the reader's own client.json",
     'token=': "not tried: it reads the reader's own client.json",
     curl: 'not tried: it needs the two lines before it',
@@ -93,7 +93,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'docs/nats.md': { 'nats context': 'not tried: the NATS CLI keeps it for its user' },
   'docs/networks.md': { skein: 'test/stack/routing.trial.test.ts' },
-  'docs/policies.md': { skein: 'test/stack/flows.test.ts' },
+  'docs/policies.md': { skein: 'test/stack/flows.trial.test.ts' },
   'docs/run-an-application.md': {
     'docker build': 'not tried: it needs a registry',
     docker: 'lab/application/src/service-steps.ts',
@@ -122,7 +122,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein cluster restore': 'lab/application/src/restore-step.ts',
   },
   'docs/runbooks/rotate-secrets.md': { 'docker-compose': 'test/deploy/compose.trial.test.ts' },
-  'docs/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.test.ts' },
+  'docs/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.trial.test.ts' },
   'docs/runbooks/replace-a-manager.md': {
     'skein host demote': 'test/deploy/debian-package.test.ts',
     'skein host': 'lab/application/src/member-steps.ts',

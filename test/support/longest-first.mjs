@@ -15,7 +15,6 @@ const longest = [
   'stack/recovery',
   'leases/leases',
   'kernel/drift',
-  'kernel/agent',
   'kernel/closed',
 ].map((name) => `/test/${name}.test.ts`);
 

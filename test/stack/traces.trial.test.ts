@@ -105,7 +105,11 @@ describe('an attach', () => {
   it('that is refused has a span with the service and the reason', async () => {
     const asked = { host: 'nowhere', name: 'lost' };
     await stack.call('POST', endpoints, asked, { 'x-request-id': 'refused' });
-    const spans = await traceOf('refused', has('skein-gateway', root));
+    const spans = await traceOf(
+      'refused',
+      (all) =>
+        has('skein-gateway', root)(all) && all.some(({ service }) => service === 'skein-registry'),
+    );
     const refused = spans.filter(({ attributes }) => attributes['error.type'] === 'host_not_found');
     expect(refused.map(({ service, kind, isError }) => [service, kind, isError])).toEqual(
       expect.arrayContaining([
