@@ -185,6 +185,12 @@ export class ConsensusCluster {
     );
   }
 
+  /** Waits until the replica has recovered and has exactly the leader's state. */
+  async recovered(id: string): Promise<void> {
+    await eventually(async () => (await this.status(id)).isRecovering === false);
+    await eventually(async () => this.areEqual([id, (await this.leader()).replicaId]));
+  }
+
   /** Whether these replicas have exactly the same state. */
   async areEqual(ids: readonly string[]): Promise<boolean> {
     const ask = (instance: string) =>

@@ -70,12 +70,6 @@ async function follower(): Promise<string> {
   return replicaIds.find((id) => id !== replicaId) ?? '';
 }
 
-/** Waits until the replica has recovered and has exactly the leader's state. */
-async function isWhole(id: string): Promise<void> {
-  await eventually(async () => !(await statusOf(id)).isRecovering);
-  await eventually(async () => cluster.areEqual([id, (await cluster.leader()).replicaId]));
-}
-
 const statusOf = (id: string): Promise<ClusterStatus> => cluster.status(id);
 
 async function nobodyLeads(ms: number): Promise<void> {
@@ -96,7 +90,7 @@ describe('a replica', () => {
     await write(5);
     const before = repaired.length;
     await cluster.startReplica(victim);
-    await isWhole(victim);
+    await cluster.recovered(victim);
     const { repair } = await statusOf(victim);
     expect(repair?.reason).toMatch(/./);
     expect(cluster.process(victim).output).toContain('the log is damaged');
@@ -119,7 +113,7 @@ describe('a replica', () => {
     expect(await statusOf(victim)).toMatchObject({ isRecovering: true });
     await nobodyLeads(noLeaderMs);
     await cluster.startReplica(leader);
-    await isWhole(victim);
+    await cluster.recovered(victim);
     await nothingIsLost();
   });
 });
@@ -156,7 +150,7 @@ describe('two damaged replicas of three', () => {
       rmSync(cluster.dataDir(id), { recursive: true });
       await cluster.startReplica(id, { SKEIN_JOIN: 'true', SKEIN_VOTERS: '' });
       await cluster.changeMembers({ id, action: 'add', learner: false });
-      await isWhole(id);
+      await cluster.recovered(id);
     }
     expect((await cluster.leader()).configuration?.voters).toEqual([...replicaIds]);
   });

@@ -36,7 +36,7 @@ beforeEach(async () => {
 afterEach(async () => {
   replicaIds.forEach((id) => cluster.links.set(id, 'whole'));
   for (const id of replicaIds) if (!cluster.isRunning(id)) await cluster.startReplica(id);
-  for (const id of replicaIds) await isWhole(id);
+  for (const id of replicaIds) await cluster.recovered(id);
 });
 afterAll(() => cluster?.stop());
 
@@ -49,12 +49,6 @@ async function write(count: number): Promise<void> {
 async function nothingIsLost(): Promise<void> {
   const { count } = await store.range({ key: 'written/', prefix: true, countOnly: true });
   expect(count).toBe(written);
-}
-
-async function isWhole(id: string): Promise<void> {
-  const holds = async () => (await cluster.status(id)).isRecovering === false;
-  await eventually(holds);
-  await eventually(async () => cluster.areEqual([id, (await cluster.leader()).replicaId]));
 }
 
 async function nobodyLeads(ids: readonly string[], ms: number): Promise<void> {
@@ -76,7 +70,7 @@ describe('a replica that has lost its data directory', () => {
     await cluster.startReplica(victim);
     await eventually(async () => expect((await cluster.status(victim)).repair).toBeDefined());
     expect((await cluster.status(victim)).repair?.reason).toContain(lossReason);
-    await isWhole(victim);
+    await cluster.recovered(victim);
     const process = cluster.process(victim);
     expect(process.output).toContain(lossReason);
     await eventually(() => expect(process.output).toContain('the log is complete again'));
@@ -96,7 +90,7 @@ describe('a replica that has lost its data directory', () => {
     await nobodyLeads([victim, lagging], noLeaderMs);
     expect(await cluster.status(victim)).toMatchObject({ isRecovering: true });
     await cluster.startReplica(leader);
-    await isWhole(victim);
+    await cluster.recovered(victim);
     await nothingIsLost();
   });
 
@@ -115,7 +109,7 @@ describe('a replica that has lost its data directory', () => {
     expect(await cluster.status(victim)).toMatchObject({ isRecovering: true });
     await nobodyLeads([victim, lagging], noLeaderMs);
     await cluster.startReplica(leader);
-    await isWhole(victim);
+    await cluster.recovered(victim);
     await nothingIsLost();
   });
 });
@@ -147,7 +141,7 @@ describe('a new cluster', () => {
     await startEmpty(others);
     await write(5);
     await cluster.startReplica(late);
-    await isWhole(late);
+    await cluster.recovered(late);
     expect(cluster.process(late).output).not.toContain('starting a new cluster');
     await nothingIsLost();
   });

@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { createInterface } from 'node:readline';
 import { expect, it } from '@jest/globals';
 import { refusingPort } from '../support/refusing-port';
@@ -88,11 +89,9 @@ async function startedProxy(log: AsyncIterator<string>): Promise<number> {
 
 function call(socketPath: string, method: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    const asked = request({ socketPath, path: `/${method}`, method: 'POST' }, (answer) => {
-      let text = '';
-      answer.on('data', (chunk: Buffer) => (text += chunk.toString()));
-      answer.on('end', () => resolve(text));
-    });
+    const asked = request({ socketPath, path: `/${method}`, method: 'POST' }, (answer) =>
+      resolve(text(answer)),
+    );
     asked.on('error', reject);
     asked.end();
   });

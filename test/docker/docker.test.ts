@@ -34,9 +34,7 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
     ({ vni } = await docker.network('web', web));
   });
 
-  afterAll(async () => {
-    await docker?.stop();
-  });
+  afterAll(() => docker?.stop());
 
   const on = (...more: string[]) => ['--network', 'web', ...more];
   const gone = (address: string) =>

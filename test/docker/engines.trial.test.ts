@@ -19,9 +19,7 @@ describeWherePossible(lackingForEngines(), 'engines of a local cluster', () => {
     docker = await DockerStack.start();
   });
 
-  afterAll(async () => {
-    await docker?.stop();
-  });
+  afterAll(() => docker?.stop());
 
   it('each run separate containers', async () => {
     for (const host of hostIds) {

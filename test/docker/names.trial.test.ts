@@ -29,9 +29,7 @@ describeWherePossible(lacking, 'names of containers', () => {
     await docker.run('h1', 'asker', '--network', 'first');
   });
 
-  afterAll(async () => {
-    await docker?.stop();
-  });
+  afterAll(() => docker?.stop());
 
   /** Answers of the resolver for each name that does not lead to the address. */
   const notFound = (host: HostId, container: string, names: readonly string[], address: string) =>

@@ -20,9 +20,7 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'containers stay conne
     await docker.network('web', '10.84.0.0/24');
   });
 
-  afterAll(async () => {
-    await docker?.stop();
-  });
+  afterAll(() => docker?.stop());
 
   const control = () => docker.stack.cluster.control;
   const addressOf = (host: HostId, name: string) => docker.addressOf(host, name, 'web');

@@ -1,12 +1,12 @@
 // Runs the CLI in a folder whose `.skein/client.json` contains a gateway. Commands that read standard input, or that run until they are
 // stopped, get their own process.
 
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { builtProgram, inherited } from '../support/built-program';
-import { CommandHost, type Run } from '../support/command-host';
+import { CommandHost, startCommand, type Run } from '../support/command-host';
 
 export interface RunOptions {
   readonly env?: Record<string, string>;
@@ -26,8 +26,7 @@ export class CliProcess {
   readonly #host: CommandHost;
 
   private constructor(readonly folder: string) {
-    const env = inherited;
-    this.#host = new CommandHost(builtProgram('cli'), this.work, env);
+    this.#host = new CommandHost(builtProgram('cli'), this.work, inherited);
   }
 
   static async prepare(url: string, token: string): Promise<CliProcess> {
@@ -50,18 +49,18 @@ export class CliProcess {
   run(args: readonly string[], options: RunOptions = {}): Promise<Run> {
     if (options.stdin === undefined) return this.#host.run(args, options.env);
     const started = this.start(args, options);
-    started.child.stdin.on('error', () => undefined).end(options.stdin);
+    started.child.stdin.end(options.stdin);
     return started.ended;
   }
 
   follow(args: readonly string[], options: RunOptions = {}): Following {
-    const { child, ended, output, onOutput } = this.start(args, options);
+    const { child, ended, output } = this.start(args, options);
     const seen = (pattern: RegExp): Promise<string> =>
       new Promise((resolve, reject) => {
         const look = (): void => {
           if (pattern.test(output())) resolve(output());
         };
-        onOutput(look);
+        child.stdout.on('data', look);
         void ended.then((run) => reject(new Error(`ended: ${JSON.stringify(run)}`)));
         look();
       });
@@ -76,28 +75,6 @@ export class CliProcess {
   }
 
   private start(args: readonly string[], { env }: RunOptions) {
-    const argv = ['--no-warnings', builtProgram('cli'), ...args];
-    const child = spawn(process.execPath, argv, {
-      cwd: this.work,
-      env: { ...inherited, ...env },
-    });
-    let stdout = '';
-    let stderr = '';
-    const listeners: (() => void)[] = [];
-    child.stdout.on('data', (part: Buffer) => {
-      stdout += part.toString();
-      for (const listener of listeners) listener();
-    });
-    child.stderr.on('data', (part: Buffer) => (stderr += part.toString()));
-    const ended = new Promise<Run>((resolve, reject) => {
-      child.once('error', reject);
-      child.once('close', (code) => resolve({ code, stdout, stderr }));
-    });
-    return {
-      child,
-      ended,
-      output: () => stdout,
-      onOutput: (listener: () => void) => void listeners.push(listener),
-    };
+    return startCommand(args, this.work, { ...inherited, ...env });
   }
 }

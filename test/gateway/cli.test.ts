@@ -1,11 +1,11 @@
 // The CLI as a real process with a real gateway. The services behind the gateway are simulated.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { spawn } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { builtProgram, inherited } from '../support/built-program';
+import { inherited } from '../support/built-program';
+import { startCommand } from '../support/command-host';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { refusingPort, type RefusingPort } from '../support/refusing-port';
 import { startGateway, tokens, type GatewayProcess } from './gateway-process';
@@ -37,27 +37,11 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-interface Run {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
 function skein(args: string, extra: { env?: Record<string, string>; stdin?: string } = {}) {
-  return new Promise<Run>((resolve, reject) => {
-    const argv = ['--no-warnings', builtProgram('cli'), ...args.split(' ')];
-    const child = spawn(process.execPath, argv, {
-      cwd: join(folder, 'work', 'below'),
-      env: { ...inherited, ...extra.env },
-    });
-    let stdout = '';
-    let stderr = '';
-    child.stdout.on('data', (part: Buffer) => (stdout += part.toString()));
-    child.stderr.on('data', (part: Buffer) => (stderr += part.toString()));
-    child.once('error', reject);
-    child.once('close', (code) => resolve({ code, stdout, stderr }));
-    child.stdin.on('error', () => undefined).end(extra.stdin ?? '');
-  });
+  const env = { ...inherited, ...extra.env };
+  const { child, ended } = startCommand(args.split(' '), join(folder, 'work', 'below'), env);
+  child.stdin.end(extra.stdin ?? '');
+  return ended;
 }
 
 describe('skein', () => {

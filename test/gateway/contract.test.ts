@@ -13,9 +13,7 @@ beforeAll(async () => {
   expect(made.status).toBe(201);
 });
 
-afterAll(async () => {
-  await stack?.stop();
-});
+afterAll(() => stack?.stop());
 
 const ifMatch = (tag: string | null) => ({ 'if-match': tag ?? '' });
 

@@ -15,9 +15,7 @@ beforeAll(async () => {
   expect((await stack.call('POST', '/v1/networks/web/endpoints', endpoint)).status).toBe(201);
 });
 
-afterAll(async () => {
-  await stack?.stop();
-});
+afterAll(() => stack?.stop());
 
 /** The committed state without keys that change by themselves. */
 async function committed(): Promise<unknown> {

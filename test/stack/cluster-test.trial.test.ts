@@ -3,12 +3,10 @@
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestReport } from '@skein/contracts';
 import { underlayAddress } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
-import { CommandHost } from '../support/command-host';
 import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
@@ -16,8 +14,6 @@ import { lackingWireguard } from '../support/wireguard';
 
 const cli = join(home, 'dist/cli.js');
 let stack: Stack;
-let commands: CommandHost;
-let env: NodeJS.ProcessEnv;
 let before: unknown;
 
 const get = async (path: string) => (await stack.call('GET', path)).body;
@@ -48,7 +44,10 @@ async function drop(host: string, rule: string | null): Promise<void> {
 
 /** Kills the command when the hosts have endpoints of the test. */
 async function startAndKill(): Promise<void> {
-  const child = spawn(process.execPath, [cli, 'cluster', 'test'], { env, stdio: 'ignore' });
+  const child = spawn(process.execPath, [cli, 'cluster', 'test'], {
+    env: stack.environment,
+    stdio: 'ignore',
+  });
   const ended = once(child, 'exit');
   const hasEndpoints = async () => (await get('/v1/kv?prefix=/skein/endpoint/')).count > 0;
   await eventually(hasEndpoints, 60_000).finally(() => child.kill('SIGKILL'));
@@ -58,26 +57,20 @@ async function startAndKill(): Promise<void> {
 describeWherePossible(await lackingWireguard(), 'skein cluster test', () => {
   beforeAll(async () => {
     stack = await Stack.start({ managers: 1 });
-    const { url, token } = stack.cluster;
-    env = { PATH: process.env['PATH'], SKEIN_HOME: home, SKEIN_URL: url, SKEIN_TOKEN: token };
-    commands = new CommandHost(cli, tmpdir(), env);
     // A user's network that looks like one of a test.
     const name = 'skein-test-12345678-clear';
     expect((await stack.call('POST', '/v1/networks', { name })).status).toBe(201);
     before = await objects();
   });
 
-  afterAll(async () => {
-    commands?.stop();
-    await stack?.stop();
-  });
+  afterAll(() => stack?.stop());
 
   it('passes every check on healthy hosts', async () => {
     const { control } = stack.cluster;
     const outside = `${underlayAddress}:18099`;
     const argv = [process.execPath, '-e', 'net.createServer((s) => s.end()).listen(18099)'];
     const server = control.call('run', { world: true, argv, tag: 'outside', timeoutMs: 120_000 });
-    const run = await commands.run(['cluster', 'test', '--outside', outside]);
+    const run = await stack.commands.run(['cluster', 'test', '--outside', outside]);
     await control.call('interrupt', { tag: 'outside' });
     await server;
     expect(run.stdout).toMatch(/\n\n✔ 21 passed; 3 of 3 pairs of hosts; [\d.]+ s\n$/);
@@ -86,7 +79,7 @@ describeWherePossible(await lackingWireguard(), 'skein cluster test', () => {
   });
 
   it('tests a single host, and does not count encryption as passed there', async () => {
-    const { code, stdout } = await commands.run(['cluster', 'test', '--hosts', 'H2']);
+    const { code, stdout } = await stack.commands.run(['cluster', 'test', '--hosts', 'H2']);
     expect(stdout).toMatch(/\nh2 +passed +passed +skipped +passed +passed +passed\n\n/);
     expect(code).toBe(0);
   });
@@ -95,7 +88,7 @@ describeWherePossible(await lackingWireguard(), 'skein cluster test', () => {
     await drop('h1', 'meta l4proto udp meta length > 1300');
     await drop('h2', 'udp dport 4789');
     await drop('h3', 'udp dport { 51830, 51831 }');
-    const { code, stdout } = await commands.run(['cluster', 'test', '--json']);
+    const { code, stdout } = await stack.commands.run(['cluster', 'test', '--json']);
     for (const host of ['h1', 'h2', 'h3']) await drop(host, null);
     const failures = (JSON.parse(stdout) as TestReport).findings
       .filter(({ result }) => result === 'failed')

@@ -2,26 +2,16 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { readFileSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '@skein/waiting';
-import { CommandHost } from '../support/command-host';
-import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 import { lackingWireguard } from '../support/wireguard';
 
 let stack: Stack;
-let commands: CommandHost;
 const hosts = ['h1', 'h2', 'h3'];
 /** By container. */
 const addresses = new Map<string, string>();
-
-/** Returns all that it prints. */
-async function skein(line: string): Promise<string> {
-  const { stdout, stderr } = await commands.run(line.split(' '));
-  return stdout + stderr;
-}
 
 async function run(where: object, ...argv: string[]): Promise<string> {
   return (await stack.cluster.control.call('run', { ...where, argv })).stdout;
@@ -80,28 +70,24 @@ async function publicKeys(): Promise<string[]> {
 describeWherePossible(await lackingWireguard(), 'an encrypted network', () => {
   beforeAll(async () => {
     stack = await Stack.start({ managers: 1 });
-    const { url, token } = stack.cluster;
-    const env = { PATH: process.env['PATH'], SKEIN_HOME: home, SKEIN_URL: url, SKEIN_TOKEN: token };
-    commands = new CommandHost(join(home, 'dist/cli.js'), tmpdir(), env);
-    await skein('network create web --subnet 10.91.0.0/24');
+    await stack.skein('network create web --subnet 10.91.0.0/24');
     for (const host of hosts) await attach('web', host);
   });
 
-  afterAll(async () => {
-    commands?.stop();
-    await stack?.stop();
-  });
+  afterAll(() => stack?.stop());
 
   it('is the first reason for a host to have a key', async () => {
-    expect(await skein('host keys')).toContain('no host has a key');
-    expect(await skein('host rotate-key')).toContain('nothing to rotate');
-    expect(await skein('host rotate-key h9')).toContain('host_not_found');
+    expect(await stack.skein('host keys')).toContain('no host has a key');
+    expect(await stack.skein('host rotate-key')).toContain('nothing to rotate');
+    expect(await stack.skein('host rotate-key h9')).toContain('host_not_found');
   });
 
   it('carries the first packet when the attach returns, with a smaller MTU', async () => {
-    expect(await skein('network create spare --encrypted')).toContain('since its creation');
-    expect(await skein('cluster defaults --encrypted')).toMatch(/encrypted +yes/);
-    expect(await skein('network create db --subnet 10.92.0.0/24')).toContain('since its creation');
+    expect(await stack.skein('network create spare --encrypted')).toContain('since its creation');
+    expect(await stack.skein('cluster defaults --encrypted')).toMatch(/encrypted +yes/);
+    expect(await stack.skein('network create db --subnet 10.92.0.0/24')).toContain(
+      'since its creation',
+    );
     await Promise.all(['h1', 'h2'].map((host) => attach('db', host)));
     expect([await reaches('db-h1', 'db-h2'), await reaches('db-h2', 'db-h1')]).toEqual([
       true,
@@ -114,15 +100,15 @@ describeWherePossible(await lackingWireguard(), 'an encrypted network', () => {
 
   it('is turned on, rotates its keys and is turned off without losing a packet', async () => {
     const lost = await lostDuring(async () => {
-      expect(await skein('network update web --encrypted')).toMatch(
+      expect(await stack.skein('network update web --encrypted')).toMatch(
         /yes, since .*\(revision \d+\)/,
       );
       expect(await vxlanDevices('web')).toEqual(['vxlan1']);
       const before = await publicKeys();
-      expect(await skein('host rotate-key')).toContain('rotated 3 keys: h1, h2, h3');
-      expect(await skein('host rotate-key H2')).toContain('rotated 1 key: h2');
+      expect(await stack.skein('host rotate-key')).toContain('rotated 3 keys: h1, h2, h3');
+      expect(await stack.skein('host rotate-key H2')).toContain('rotated 1 key: h2');
       expect(new Set([...before, ...(await publicKeys())]).size).toBe(6);
-      expect(await skein('network update web --no-encrypted')).toMatch(/encrypted +no/);
+      expect(await stack.skein('network update web --no-encrypted')).toMatch(/encrypted +no/);
       expect(await vxlanDevices('web')).toEqual(['vxlan0']);
     });
     expect(lost).toEqual([]);

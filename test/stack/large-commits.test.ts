@@ -23,9 +23,7 @@ beforeAll(async () => {
   revision = attached.body.revision;
 });
 
-afterAll(async () => {
-  await stack?.stop();
-});
+afterAll(() => stack?.stop());
 
 async function listed(): Promise<string[]> {
   const names: string[] = [];

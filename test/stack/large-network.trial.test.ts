@@ -22,9 +22,7 @@ beforeAll(async () => {
   }
 });
 
-afterAll(async () => {
-  await stack?.stop();
-});
+afterAll(() => stack?.stop());
 
 it('explains the path between two endpoints by their own entries', async () => {
   const { body } = await stack.call('GET', '/v1/explain?network=web&from=x-0-0&to=x-23-249');

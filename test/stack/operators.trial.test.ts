@@ -2,14 +2,13 @@
 // from a lost quorum. They are the commands of the runbooks.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RangeRequest } from '@skein/etcd-protocol';
 import { createLayout, runsDir } from '@skein/local-cluster';
 import { eventually } from '@skein/waiting';
-import { CommandHost, type Run } from '../support/command-host';
+import { CommandHost, startCommand } from '../support/command-host';
 import { EtcdCluster, lacksEtcd } from '../support/etcd-cluster';
 import { home } from '../support/skein-command';
 import { Stack, type Answer } from '../support/stack';
@@ -22,7 +21,7 @@ let commands: CommandHost;
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-operators-'));
   stack = await Stack.start({ etcdPort: 0 });
-  commands = new CommandHost(program, folder, environment());
+  commands = new CommandHost(program, folder, stack.environment);
   for (let at = 0; at < 20; at += 1) await stack.call('POST', '/v1/kv/txn', put(`fill/${at}`, at));
 });
 
@@ -33,29 +32,9 @@ afterAll(async () => {
 });
 
 const program = join(home, 'dist/cli.js');
-const environment = () => ({
-  PATH: process.env['PATH'],
-  SKEIN_HOME: home,
-  SKEIN_URL: stack.cluster.url,
-  SKEIN_TOKEN: stack.cluster.token,
-});
 
 /** Starts a command that runs until it is stopped. */
-function start(args: readonly string[]) {
-  const child = spawn(process.execPath, ['--no-warnings', program, ...args], {
-    cwd: folder,
-    stdio: ['ignore', 'pipe', 'pipe'],
-    env: environment(),
-  });
-  let stdout = '';
-  let stderr = '';
-  child.stdout.on('data', (part: Buffer) => (stdout += part.toString()));
-  child.stderr.on('data', (part: Buffer) => (stderr += part.toString()));
-  const ended = new Promise<Run>((resolve) => {
-    child.once('close', (code) => resolve({ code, stdout, stderr }));
-  });
-  return { child, ended, output: () => stdout };
-}
+const start = (args: readonly string[]) => startCommand(args, folder, stack.environment);
 
 /** Runs a command line; arguments must not contain spaces. */
 const skein = (line: string, env?: Record<string, string>) => commands.run(line.split(' '), env);

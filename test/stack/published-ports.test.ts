@@ -1,24 +1,17 @@
 // Services and their published ports on a whole cluster: from the command line and from labels to the resolvers and kernels of the hosts.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { eventually } from '@skein/waiting';
-import { CommandHost } from '../support/command-host';
-import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 
 let stack: Stack;
-let commands: CommandHost;
 const containers = ['ports-a', 'ports-b'];
 
 beforeAll(async () => {
   stack = await Stack.shared();
-  const { url, token, control } = stack.cluster;
-  const env = { PATH: process.env['PATH'], SKEIN_HOME: home, SKEIN_URL: url, SKEIN_TOKEN: token };
-  commands = new CommandHost(join(home, 'dist/cli.js'), tmpdir(), env);
-  await skein('network create shop --subnet 10.81.0.0/24 --services vip');
-  await skein('network create plain');
+  const { control } = stack.cluster;
+  await stack.skein('network create shop --subnet 10.81.0.0/24 --services vip');
+  await stack.skein('network create plain');
   for (const [at, name] of containers.entries()) {
     const { netns } = await control.call('addContainer', { name });
     await control.call('setNameserver', { container: name, address: '10.81.0.1' });
@@ -27,16 +20,9 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  commands?.stop();
   for (const name of containers) await stack?.cluster.control.call('removeContainer', { name });
   await stack?.stop();
 });
-
-/** Returns all that it prints. */
-async function skein(line: string): Promise<string> {
-  const { stdout, stderr } = await commands.run(line.split(' '));
-  return stdout + stderr;
-}
 
 async function attach(network: string, endpoint: object): Promise<void> {
   const { body } = await stack.call('POST', `/v1/networks/${network}/endpoints`, endpoint);
@@ -61,9 +47,9 @@ it('resolves a service to its address, with or without backends, and tasks to th
   expect(await resolve('my_api')).toBe('10.81.0.254');
   expect(await resolve('tasks.my_api')).toBe('10.81.0.2 10.81.0.3');
   expect(await getent('hosts', '10.81.0.254')).toContain('my_api.shop');
-  await skein('service create shop empty');
+  await stack.skein('service create shop empty');
   await eventually(async () => expect(await resolve('empty')).toBe('10.81.0.253'));
-  await skein('service delete shop empty --yes');
+  await stack.skein('service delete shop empty --yes');
   await eventually(async () => expect(await resolve('empty.shop.skein.internal')).toBe(''));
 });
 
@@ -72,38 +58,42 @@ it('traces a path through the address of a service, by name and by address', asy
     ['ports-a', 'my_api'],
     ['10.81.0.2', '10.81.0.254'],
   ]) {
-    const traced = await skein(`explain shop ${from} ${to}`);
+    const traced = await stack.skein(`explain shop ${from} ${to}`);
     expect(traced).toContain('Service my_api has 10.81.0.254 and leads to 2 of 2 backends');
     expect(traced).toMatch(
       /Host h1 sends connections for 10.81.0.254 to 10.81.0.[23], 10.81.0.[23]\n/,
     );
     expect(traced).toContain('the path is complete');
   }
-  expect(await skein('explain shop ports-a tasks.my_api')).not.toContain('balancer');
-  expect(await skein('explain shop 203.0.113.9 my_api')).toContain(
+  expect(await stack.skein('explain shop ports-a tasks.my_api')).not.toContain('balancer');
+  expect(await stack.skein('explain shop 203.0.113.9 my_api')).toContain(
     'Service my_api has no published port',
   );
-  expect(await skein('explain shop 203.0.113.9 ports-a')).toContain('ports-a is no service');
+  expect(await stack.skein('explain shop 203.0.113.9 ports-a')).toContain('ports-a is no service');
 });
 
 it('publishes a port on every host, also on one without endpoints, and removes it again', async () => {
   const before = await namespaces();
-  expect(await skein('service publish shop My_API 18080:80 127.0.0.1:17000-17009/udp')).toMatch(
+  expect(
+    await stack.skein('service publish shop My_API 18080:80 127.0.0.1:17000-17009/udp'),
+  ).toMatch(
     /^service My_API publishes 127.0.0.1:17000-17009:17000-17009\/udp, 18080:80\/tcp on 3 hosts at revision \d+\n$/i,
   );
   expect(await namespaces()).toBe(before + 1);
-  expect(await skein('service list shop')).toContain('18080:80/tcp');
-  expect(await skein('service show shop my_api')).toContain(
+  expect(await stack.skein('service list shop')).toContain('18080:80/tcp');
+  expect(await stack.skein('service show shop my_api')).toContain(
     'address is hidden from ports-a, ports-b',
   );
-  const traced = await skein('explain shop 203.0.113.9 my_api');
+  const traced = await stack.skein('explain shop 203.0.113.9 my_api');
   expect(traced).toContain('Host h3 sends connections for port 18080:80/tcp to 10.81.0.');
   expect(traced).toContain('the path is complete');
-  expect(await skein('service publish shop my_api 80:http')).toContain("Invalid port '80:http'");
-  expect(await skein('service unpublish shop my_api 18081')).toContain('port_not_found');
-  expect(await skein('service unpublish shop my_api all')).toContain('publishes no ports');
+  expect(await stack.skein('service publish shop my_api 80:http')).toContain(
+    "Invalid port '80:http'",
+  );
+  expect(await stack.skein('service unpublish shop my_api 18081')).toContain('port_not_found');
+  expect(await stack.skein('service unpublish shop my_api all')).toContain('publishes no ports');
   expect(await namespaces()).toBe(before);
-  expect(await skein('service publish shop my_api 18080:80 --hosts zone=none')).toContain(
+  expect(await stack.skein('service publish shop my_api 18080:80 --hosts zone=none')).toContain(
     'No host accepts',
   );
 });
@@ -131,14 +121,16 @@ it('leads a client through a host without a backend, and names a host where a pr
   try {
     await eventually(async () => expect(await ask('h2', 18081)).not.toBe(''));
     const client = await ask('h2', 18081);
-    expect(await skein('service publish shop my_api 18081:80')).toMatch(
+    expect(await stack.skein('service publish shop my_api 18081:80')).toMatch(
       /not yet on h2\nwarning: Host h2: .*18081/,
     );
     await eventually(async () => expect(await ask('h3', 18081)).toBe('10.81.0.1'));
-    await skein('network update shop --outbound');
-    await eventually(async () => !(await skein('service show shop my_api')).includes('hidden'));
+    await stack.skein('network update shop --outbound');
+    await eventually(
+      async () => !(await stack.skein('service show shop my_api')).includes('hidden'),
+    );
     await eventually(async () => expect(await ask('h3', 18081)).toBe(client));
-    await skein('service unpublish shop my_api 18081');
+    await stack.skein('service unpublish shop my_api 18081');
     expect(await ask('h3', 18081)).toBe('');
   } finally {
     for (const at of places.keys()) await control.call('interrupt', { tag: `ports-${at}` });
@@ -150,9 +142,9 @@ it('publishes the port of a label as soon as it is free, and removes it with its
   const labels = { 'skein.publish': '18080:8000' };
   await attach('plain', { host: 'h3', name: 'solo', labels });
   const shows = (text: string) =>
-    eventually(async () => expect(await skein('service show plain solo')).toContain(text));
+    eventually(async () => expect(await stack.skein('service show plain solo')).toContain(text));
   await shows('service my_api of network shop has 18080:80/tcp');
-  await skein('service unpublish shop my_api 18080');
+  await stack.skein('service unpublish shop my_api 18080');
   await shows('18080:8000/tcp (by label)');
   await stack.call('DELETE', '/v1/networks/plain/endpoints/solo');
   expect((await stack.call('DELETE', '/v1/networks/plain')).status).toBe(200);

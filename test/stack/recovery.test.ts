@@ -1,13 +1,10 @@
 // Single faults, their effect on users, and recovery. Each test leaves the cluster in order.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { kernelFaults, readCommitted, Rest, clusterProblems } from '@skein/chaos';
 import { eventually, lastingProblems } from '@skein/waiting';
-import { CommandHost } from '../support/command-host';
 import { lacksEtcd } from '../support/etcd-cluster';
-import { home } from '../support/skein-command';
 import { Stack } from '../support/stack';
 import { describeWherePossible } from '../support/where-possible';
 
@@ -30,9 +27,7 @@ beforeAll(async () => {
   }
 });
 
-afterAll(async () => {
-  await stack?.stop();
-});
+afterAll(() => stack?.stop());
 
 function attach(body: object, wait = 3_000, network = 'web') {
   return stack.call('POST', `/v1/networks/${network}/endpoints?wait=${wait}`, body);
@@ -228,12 +223,9 @@ describe('recovery', () => {
 
   describeWherePossible(lacksEtcd, 'a move to etcd and back', () => {
     it('keeps all endpoints and loses no ping', async () => {
-      const { url, token } = stack.cluster;
-      const env = { ...process.env, SKEIN_HOME: home, SKEIN_URL: url, SKEIN_TOKEN: token };
-      const commands = new CommandHost(join(home, 'dist/cli.js'), home, env);
       const move = async (from: string, to: string) => {
         const options = ['--from', from, '--to', to, '--yes', '--json'];
-        const { code, stdout, stderr } = await commands.run(['store', 'copy', ...options]);
+        const { code, stdout, stderr } = await stack.commands.run(['store', 'copy', ...options]);
         expect({ code, stderr }).toMatchObject({ code: 0 });
         if (process.env['SKEIN_MOVED_ENDPOINTS'] !== undefined) process.stderr.write(stdout);
         return JSON.parse(stdout) as { revision: number; keys: number };
@@ -259,7 +251,6 @@ describe('recovery', () => {
         expect(back.revision).toBeGreaterThan(there.revision);
         await attachSoon('on-managers');
       });
-      commands.stop();
       expect(lost).toBe(0);
       const { body } = await stack.call('GET', '/v1/networks/moved');
       expect(body.endpoints).toBe(movedEndpoints);

@@ -8,9 +8,7 @@ beforeAll(async () => {
   stack = await Stack.shared();
 });
 
-afterAll(async () => {
-  await stack?.stop();
-});
+afterAll(() => stack?.stop());
 
 async function collect<T>(answers: Promise<AsyncIterable<T>>): Promise<T[]> {
   const all: T[] = [];

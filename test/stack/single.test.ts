@@ -6,7 +6,6 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { demoPrefix, memoryOf, runsDir, singleProcess } from '@skein/local-cluster';
-import { inherited } from '../support/built-program';
 import { CommandHost } from '../support/command-host';
 import { home, skein } from '../support/skein-command';
 import { Stack } from '../support/stack';
@@ -23,17 +22,9 @@ beforeAll(async () => {
   expect((await stack.call('POST', '/v1/networks', { name: 'web' })).status).toBe(201);
 });
 
-afterAll(async () => {
-  await stack?.stop();
-});
+afterAll(() => stack?.stop());
 
-const environment = () => ({
-  ...inherited,
-  SKEIN_HOME: home,
-  FORCE_COLOR: '1',
-  SKEIN_URL: stack.cluster.url,
-  SKEIN_TOKEN: stack.cluster.token,
-});
+const environment = () => ({ ...stack.environment, FORCE_COLOR: '1' });
 
 /** Runs `skein` in a shell, and returns its output. */
 async function typed(line: string): Promise<string> {

@@ -22,9 +22,7 @@ afterEach(() => {
   for (const child of running) child.kill('SIGKILL');
 });
 
-afterAll(async () => {
-  await stack?.stop();
-});
+afterAll(() => stack?.stop());
 
 const environment = () => ({ SKEIN_URL: stack.cluster.url, SKEIN_TOKEN: stack.cluster.token });
 

@@ -3,11 +3,29 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
+import { builtProgram } from './built-program';
 
 export interface Run {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
+}
+
+/** Starts a command in its own process. */
+export function startCommand(args: readonly string[], cwd: string, env: NodeJS.ProcessEnv) {
+  const argv = ['--no-warnings', builtProgram('cli'), ...args];
+  const child = spawn(process.execPath, argv, { cwd, env });
+  let stdout = '';
+  let stderr = '';
+  child.stdout.on('data', (part: Buffer) => (stdout += part.toString()));
+  child.stderr.on('data', (part: Buffer) => (stderr += part.toString()));
+  // A command may end without reading its input.
+  child.stdin.on('error', () => undefined);
+  const ended = new Promise<Run>((resolve, reject) => {
+    child.once('error', reject);
+    child.once('close', (code) => resolve({ code, stdout, stderr }));
+  });
+  return { child, ended, output: () => stdout };
 }
 
 export class CommandHost {

@@ -2,9 +2,12 @@
 // whose tests leave it in order.
 
 import { readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { demoPrefix, LocalCluster, type StartOptions } from '@skein/local-cluster';
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node';
+import { builtProgram, inherited } from './built-program';
+import { CommandHost } from './command-host';
 import { saveLogs } from './save-logs';
 import { home } from './skein-command';
 
@@ -24,6 +27,8 @@ const isSharing = process.env['SKEIN_SHARED_CLUSTER'] === '1';
 const sharedName = `${demoPrefix}shared-${process.pid}`;
 
 export class Stack {
+  #commands: CommandHost | undefined;
+
   private constructor(
     readonly cluster: LocalCluster,
     readonly nats: NatsConnection,
@@ -68,7 +73,24 @@ export class Stack {
     }
   }
 
+  /** With these settings, the command line uses this cluster. */
+  get environment() {
+    const { url, token } = this.cluster;
+    return { ...inherited, SKEIN_HOME: home, SKEIN_URL: url, SKEIN_TOKEN: token };
+  }
+
+  get commands(): CommandHost {
+    return (this.#commands ??= new CommandHost(builtProgram('cli'), tmpdir(), this.environment));
+  }
+
+  /** Runs a command, and returns all that it prints. */
+  async skein(line: string): Promise<string> {
+    const { stdout, stderr } = await this.commands.run(line.split(' '));
+    return stdout + stderr;
+  }
+
   async stop(): Promise<void> {
+    this.#commands?.stop();
     saveLogs(this.cluster.record.dataDir);
     await this.nats.close();
     if (this.isShared) this.cluster.control.close();

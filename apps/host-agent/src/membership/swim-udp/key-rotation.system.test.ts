@@ -2,6 +2,7 @@
 // excluded.
 
 import { afterEach, describe, expect, it } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import { swimConfig, type SwimEvent } from '@skein/swim';
 import { SwimUdp, type SwimUdpOptions } from './swim-udp';
 
@@ -33,20 +34,8 @@ async function startFour(options: Partial<SwimUdpOptions>): Promise<SwimUdp[]> {
     ['b', 'c', 'd'].map((name) => start(name, { ...options, join })),
   );
   const members = [seed, ...others];
-  await Promise.all(members.map((each) => heard(each, () => each.members().length === 4)));
+  await Promise.all(members.map((each) => eventually(() => each.members().length === 4)));
   return members;
-}
-
-/** Resolves when the condition holds. Checks it after each event. */
-async function heard(member: SwimUdp, holds: () => boolean): Promise<void> {
-  if (holds()) return;
-  await new Promise<void>((resolve) => {
-    const unlisten = member.onEvent(() => {
-      if (!holds()) return;
-      unlisten();
-      resolve();
-    });
-  });
 }
 
 /** Changes of each member reach all others. */
@@ -54,7 +43,7 @@ async function allHearAll(members: readonly SwimUdp[], word: string): Promise<vo
   for (const member of members) member.updateTags({ word });
   const hasHeard = (member: SwimUdp): boolean =>
     member.members().filter(({ meta }) => meta.tags['word'] === word).length === members.length;
-  await Promise.all(members.map((member) => heard(member, () => hasHeard(member))));
+  await eventually(() => members.every(hasHeard));
 }
 
 describe('gossip keys', () => {

@@ -3,6 +3,7 @@
 import { createSocket } from 'node:dgram';
 import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
+import { eventually } from '@skein/waiting';
 import { isLive, swimConfig, type MemberState, type SwimEvent } from '@skein/swim';
 import { parseAddress } from './socket-address';
 import { SwimUdp, type SwimUdpOptions } from './swim-udp';
@@ -30,26 +31,12 @@ async function startCluster(names: readonly string[]): Promise<SwimUdp[]> {
   const seed = await start(first as string);
   const join = [seed.self.address];
   const members = [seed, ...(await Promise.all(others.map((name) => start(name, { join }))))];
-  await Promise.all(
-    members.map((member) => until(member, () => liveNames(member) === names.length)),
-  );
+  await Promise.all(members.map((member) => eventually(() => liveNames(member) === names.length)));
   return members;
 }
 
 function liveNames(member: SwimUdp): number {
   return member.members().filter(isLive).length;
-}
-
-/** Resolves when the condition holds. Checks it after each event. */
-async function until(member: SwimUdp, holds: () => boolean): Promise<void> {
-  if (holds()) return;
-  await new Promise<void>((resolve) => {
-    const unlisten = member.onEvent(() => {
-      if (!holds()) return;
-      unlisten();
-      resolve();
-    });
-  });
 }
 
 function stateOf(member: SwimUdp, name: string): MemberState | undefined {
@@ -68,14 +55,12 @@ describe('swim over UDP', () => {
     const address = e.self.address;
     await e.stop();
     const others = [a, b, c, d];
-    await Promise.all(others.map((member) => until(member, () => stateOf(member, 'e') === 'dead')));
+    await Promise.all(others.map((member) => eventually(() => stateOf(member, 'e') === 'dead')));
 
     const bind = parseAddress(address);
     if (bind === null) throw new Error('unreachable');
     const again = await start('e', { bind, bootId: 'next boot', join: [a.self.address] });
-    await Promise.all(
-      others.map((member) => until(member, () => stateOf(member, 'e') === 'alive')),
-    );
+    await Promise.all(others.map((member) => eventually(() => stateOf(member, 'e') === 'alive')));
     expect(again.self.incarnation).toBeGreaterThan(1);
     for (const member of others) {
       const seen = member.members().find((other) => other.name === 'e');
@@ -89,7 +74,7 @@ describe('swim over UDP', () => {
     a.onEvent((event) => events.push(event.kind));
     await c.leave();
     await c.stop();
-    await Promise.all([a, b].map((member) => until(member, () => stateOf(member, 'c') === 'left')));
+    await Promise.all([a, b].map((member) => eventually(() => stateOf(member, 'c') === 'left')));
     expect(events).toContain('memberLeft');
     expect(events).not.toContain('memberSuspect');
   });
@@ -98,7 +83,7 @@ describe('swim over UDP', () => {
     const [a, b] = (await startCluster(['a', 'b'])) as [SwimUdp, SwimUdp];
     a.updateTags({ zone: 'north' });
     const zone = () => b.members().find((member) => member.name === 'a')?.meta.tags['zone'];
-    await until(b, () => zone() === 'north');
+    await eventually(() => zone() === 'north');
     expect(zone()).toBe('north');
   });
 
@@ -119,7 +104,7 @@ describe('swim over UDP', () => {
     });
     // This message from b arrives after the invalid frames.
     b.updateTags({ after: 'garbage' });
-    await until(a, () => a.members().some((member) => member.meta.tags['after'] !== undefined));
+    await eventually(() => a.members().some((member) => member.meta.tags['after'] !== undefined));
     expect(a.stats().refused).toMatchObject({ truncated: 1, unknownFrameKind: 1 });
     expect(stateOf(a, 'b')).toBe('alive');
   });
@@ -133,13 +118,13 @@ describe('swim over UDP', () => {
     await start('other', { join, keys: [newKey] });
     const b = await start('b', { join, keys: [newKey, oldKey] });
     const c = await start('c', { join, keys: [oldKey, newKey] });
-    await until(c, () => liveNames(c) >= 2);
-    await until(a, () => stateOf(a, 'c') === 'alive');
+    await eventually(() => liveNames(c) >= 2);
+    await eventually(() => stateOf(a, 'c') === 'alive');
     expect(stateOf(a, 'stranger')).toBeUndefined();
     expect(stateOf(a, 'other')).toBeUndefined();
     // b encrypts with a key that a lacks: c can decrypt it, a can't.
     b.join([c.self.address]);
-    await until(c, () => stateOf(c, 'b') === 'alive');
+    await eventually(() => stateOf(c, 'b') === 'alive');
     expect(a.stats().refused).toMatchObject({ plaintext: expect.any(Number) });
     expect(a.stats().refused).toMatchObject({ unknownKey: expect.any(Number) });
   });

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { attachOwnContract, detachOwnContract, SkeinError, type Share } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
@@ -73,11 +74,7 @@ function askForAddress(): Promise<string> {
 function ask(path: string, body: object): Promise<string> {
   return new Promise((resolve, reject) => {
     const socketPath = join(folder, 'skein.sock');
-    const asked = request({ socketPath, path, method: 'POST' }, (answer) => {
-      let text = '';
-      answer.on('data', (chunk: Buffer) => (text += chunk.toString()));
-      answer.on('end', () => resolve(text));
-    });
+    const asked = request({ socketPath, path, method: 'POST' }, (answer) => resolve(text(answer)));
     asked.on('error', reject);
     asked.end(JSON.stringify(body));
   });

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { Agent, createServer, request, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { once } from 'node:events';
 import type { Server as SocketServer } from 'node:net';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
@@ -31,11 +32,7 @@ afterEach(() => {
 function call(body: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const options = { socketPath: at('skein.sock'), method: 'POST', agent: connections };
-    const asked = request(options, (answer) => {
-      let text = '';
-      answer.on('data', (chunk: Buffer) => (text += chunk.toString()));
-      answer.on('end', () => resolve(text));
-    });
+    const asked = request(options, (answer) => resolve(text(answer)));
     asked.on('error', reject);
     asked.end(body);
   });
