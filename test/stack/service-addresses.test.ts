@@ -47,6 +47,7 @@ it('gives services addresses when the option is turned on, and keeps them withou
     /10\.82\.0\.254 +resting +service web/,
   );
   expect(await stack.skein('address show 10.82.0.254')).toContain('service web');
+  const { url, token } = stack.cluster;
   const headers = { accept: 'application/json', authorization: `Bearer ${token}` };
   const history = await fetch(`${url}/v1/events?prefix=service.&limit=1000`, { headers });
   const { events } = (await history.json()) as {

@@ -7,8 +7,8 @@ const root = join(import.meta.dirname, '../..');
 
 /** All that a started program inherits from the tests. With the cache of `./skein test`, Node 22 and newer start faster. */
 export const inherited = {
-  PATH: process.env['PATH'],
-  NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+  PATH: process.env['PATH'] ?? '',
+  NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] ?? '',
 };
 
 /** `name`: the name of an app, such as `gateway`. */
