@@ -13,8 +13,13 @@ beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'skein-backups-'))));
 afterEach(() => rmSync(folder, { recursive: true }));
 
 const write = async (path: string) => writeFileSync(path, '');
-const runAt = (hours: number, keep = 2, how = write) =>
-  keepBackups(folder, { everyMs: 24 * hourMs, keep }, startMs + hours * hourMs, how);
+const runAt = (hours: number, keep = 2, how = write, joinedMs = startMs) =>
+  keepBackups(
+    folder,
+    { everyMs: 24 * hourMs, keep },
+    { nowMs: startMs + hours * hourMs, joinedMs },
+    how,
+  );
 const days = () => readdirSync(folder).map((name) => name.replace('T0300Z.skein-backup', ''));
 
 it('a hundred days of hourly runs leave the newest backups', async () => {
@@ -33,6 +38,17 @@ it('files of an operator stay, and incomplete ones go', async () => {
     await write(join(folder, name));
   await runAt(0, 1);
   expect(days()).toEqual(['2027-01-01', 'mine.skein-backup']);
+});
+
+it('backups from before the host joined stay, and do not count', async () => {
+  await runAt(0, 1);
+  for (const hours of [24, 48]) await runAt(hours, 1, write, startMs + hourMs);
+  expect(days()).toEqual(['2027-01-01', '2027-01-03']);
+});
+
+it('a clock that was ahead at the join does not fill the disk', async () => {
+  for (const hours of [0, 1, 24]) await runAt(hours, 1, write, startMs + 365 * 24 * hourMs);
+  expect(days()).toEqual(['2027-01-02']);
 });
 
 it('a backup from a clock that was ahead does not stop the schedule', async () => {

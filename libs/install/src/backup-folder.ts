@@ -14,11 +14,14 @@ const nameAt = (ms: number): string =>
   `${new Date(ms).toISOString().slice(0, 16).replace(':', '')}Z.skein-backup`;
 const timeOf = (name: string): number => Date.parse(name.replace(namePattern, '$1:$2Z'));
 
-/** Writes a backup if one is due. Older ones are deleted only after it is complete. */
+/**
+ * Writes a backup if one is due. Older ones are deleted only after it is complete. Those from before the host joined are never deleted:
+ * they are of an earlier cluster, or an operator has brought them.
+ */
 export async function keepBackups(
   folder: string,
   { everyMs, keep }: BackupSchedule,
-  nowMs: number,
+  { nowMs, joinedMs }: { readonly nowMs: number; readonly joinedMs: number },
   write: (path: string) => Promise<void>,
 ): Promise<void> {
   if (keep === 0) return;
@@ -31,7 +34,11 @@ export async function keepBackups(
     .forEach(remove);
   // By distance, so that a backup from a clock that was ahead neither delays nor outlives the others.
   const ageOf = (name: string): number => Math.abs(nowMs - timeOf(name));
-  const kept = names.filter((name) => namePattern.test(name)).sort((a, b) => ageOf(a) - ageOf(b));
+  // If the clock was ahead at the join, no backup would count, and hourly ones would fill the disk.
+  const first = nameAt(joinedMs > nowMs ? 0 : joinedMs);
+  const kept = names
+    .filter((name) => namePattern.test(name) && name >= first)
+    .sort((a, b) => ageOf(a) - ageOf(b));
   if (kept[0] === undefined || ageOf(kept[0]) >= everyMs - earlyMs) {
     await write(join(folder, nameAt(nowMs)));
     kept.unshift(nameAt(nowMs));

@@ -192,6 +192,14 @@ describe('the role of a host', () => {
     expect(allText()).not.toContain('PRIVATE KEY');
   });
 
+  it('changes without a loss of backups', async () => {
+    const backup = '/var/lib/skein-backups/2027-01-01T0300Z.skein-backup';
+    writeHost(worker, machine);
+    machine.put({ path: backup, mode: 0o600, text: '' });
+    for (const state of ['joining', 'left'] as const) await matchRole(entry(state), needs, machine);
+    expect(machine.has(backup)).toBe(true);
+  });
+
   it('stays worker if no manager gives its secrets', async () => {
     writeHost(worker, machine);
     const refusing = { ...needs, fetchSecrets: () => Promise.reject(new Error('refused')) };

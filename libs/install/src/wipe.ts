@@ -6,9 +6,11 @@ import type { HostSetup } from './host-files';
 import { thisMachine, type Machine } from './machine';
 import { removeUnits } from './units';
 
-const managerFolders = ['nats', 'consensus', 'ipam', 'registry', 'gateway', 'backups'].flatMap(
-  (name) => [`/var/lib/skein-${name}`, `/var/lib/private/skein-${name}`],
-);
+/** Without the backups: they may be all that is left of a cluster, and only a purge of the package deletes them. */
+const managerFolders = ['nats', 'consensus', 'ipam', 'registry', 'gateway'].flatMap((name) => [
+  `/var/lib/skein-${name}`,
+  `/var/lib/private/skein-${name}`,
+]);
 
 export function deleteManagerData(machine: Machine): void {
   for (const folder of managerFolders) machine.remove(folder);

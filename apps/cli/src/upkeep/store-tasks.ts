@@ -1,9 +1,16 @@
 // What `skein upkeep` does for a manager's copy of the store.
 
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Output } from '@skein/cli-output';
-import { backupFolder, keepBackups, systemctl, writeHost, type HostSetup } from '@skein/install';
+import {
+  backupFolder,
+  keepBackups,
+  stateDir,
+  systemctl,
+  writeHost,
+  type HostSetup,
+} from '@skein/install';
 import { stderr } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
@@ -40,7 +47,9 @@ export async function backUpOnSchedule(setup: HostSetup): Promise<void> {
   if (!(await isRunning(setup))) return;
   const session = { api: new Api(managerGateway(), 1), out: new Output(false) };
   const schedule = await untilAnswered(() => session.api.get('/v1/cluster/backup-schedule'));
-  await keepBackups(backupFolder, schedule, Date.now(), (path) =>
+  // The agent writes its key once, when it joins.
+  const joinedMs = statSync(join(stateDir, 'host.nk'), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  await keepBackups(backupFolder, schedule, { nowMs: Date.now(), joinedMs }, (path) =>
     untilAnswered(() => backup(session, path, {})),
   );
 }
