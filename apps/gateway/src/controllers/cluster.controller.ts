@@ -1,7 +1,7 @@
 // Routes for the Raft group, answered by its leader: status, members, alarms, settings. Routes that ask a single replica and
 // work without a leader are in replicas.controller.ts.
 
-import { Controller } from '@nestjs/common';
+import { Controller, Inject } from '@nestjs/common';
 import {
   alarmSchema,
   alarmsContract,
@@ -10,11 +10,18 @@ import {
   clusterStatusContract,
   clusterStatusSchema,
   idSchema,
+  keys,
+  managersRecordSchema,
   setSettingsContract,
   settingsContract,
+  SkeinError,
   transferLeadershipContract,
+  type RequestOf,
 } from '@skein/contracts';
+import { CONFIG, STORE } from '@skein/service-boot';
+import type { Store } from '@skein/store-client';
 import * as z from 'zod';
+import type { GatewayConfig } from '../gateway.config';
 import { unknownIf, unknownOutcome } from '../http/resume';
 import type { Body, Input, Params, Query, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
@@ -62,6 +69,7 @@ const changeErrors = [
   'change_in_progress',
   'configuration_changed',
   'term_not_opened',
+  'invalid_configuration',
 ] as const;
 
 /** A learner becomes a voter, or the other way round. */
@@ -95,6 +103,11 @@ const alarmQuery = z.strictObject({
 @Controller()
 @Tag('cluster')
 export class ClusterController {
+  constructor(
+    @Inject(CONFIG) private readonly config: GatewayConfig,
+    @Inject(STORE) private readonly store: Store,
+  ) {}
+
   @Route('GET', '/v1/cluster', {
     summary: 'Returns the status of the managers, as reported by their leader.',
     role: 'viewer',
@@ -143,11 +156,11 @@ export class ClusterController {
     status: 201,
     ...changed,
     location: (_, { body }) => `/v1/cluster/replicas/${body.id}`,
-    errors: ['learner_behind', ...changeErrors, 'invalid_configuration'],
+    errors: ['learner_behind', ...changeErrors],
     resume: (earlier) => earlier.run().catch(unknownIf('configuration_changed')),
   })
   addMember({ body }: Body<typeof memberBody>, { ask }: RouteContext) {
-    return ask(changeMembersContract, { action: 'add', ...body });
+    return this.#change(ask, { action: 'add', ...body });
   }
 
   @Route('DELETE', '/v1/cluster/members/{member}', {
@@ -156,10 +169,10 @@ export class ClusterController {
     params: memberParams,
     query: indexQuery,
     ...changed,
-    errors: [...changeErrors, 'member_not_found', 'invalid_configuration'],
+    errors: [...changeErrors, 'member_not_found'],
   })
   removeMember({ params, query }: Member & Query<typeof indexQuery>, { ask }: RouteContext) {
-    return ask(changeMembersContract, { action: 'remove', id: params.member, ...query });
+    return this.#change(ask, { action: 'remove', id: params.member, ...query });
   }
 
   @Route('POST', '/v1/cluster/members/{member}:promote', {
@@ -168,16 +181,16 @@ export class ClusterController {
     errors: [...changeErrors, 'member_not_found', 'learner_behind'],
   })
   promoteMember({ params, body }: Member & Body<typeof shift.body>, { ask }: RouteContext) {
-    return ask(changeMembersContract, { action: 'promote', id: params.member, ...body });
+    return this.#change(ask, { action: 'promote', id: params.member, ...body });
   }
 
   @Route('POST', '/v1/cluster/members/{member}:demote', {
     ...shift,
     summary: 'Demotes a voter to learner.',
-    errors: [...changeErrors, 'member_not_found', 'invalid_configuration'],
+    errors: [...changeErrors, 'member_not_found'],
   })
   demoteMember({ params, body }: Member & Body<typeof shift.body>, { ask }: RouteContext) {
-    return ask(changeMembersContract, { action: 'demote', id: params.member, ...body });
+    return this.#change(ask, { action: 'demote', id: params.member, ...body });
   }
 
   @Route('POST', '/v1/cluster/leader', {
@@ -255,5 +268,23 @@ export class ClusterController {
   })
   setSettings({ body }: Body<typeof setSettingsContract.request>, { ask }: RouteContext) {
     return ask(setSettingsContract, body);
+  }
+
+  /** In a cluster of `skein init`, the registry makes the members match its list of managers, and would undo any other change. */
+  async #change(ask: RouteContext['ask'], change: RequestOf<typeof changeMembersContract>) {
+    const { action, id } = change;
+    const kv = this.config.managerSecretsFile && (await this.store.get(keys.managers));
+    const managers = kv ? managersRecordSchema.parse(JSON.parse(kv.value)).managers : [];
+    const isStray = action === 'remove' && !managers.some((each) => each.id === id);
+    if (managers.length === 0 || isStray) return ask(changeMembersContract, change);
+    // The list can't be changed until the damaged member has been replaced.
+    const { alarms } = await ask(alarmsContract, {});
+    if (alarms.some(({ alarm }) => alarm === 'corrupt')) return ask(changeMembersContract, change);
+    const hint =
+      action === 'add' || action === 'promote'
+        ? `Run: skein host promote ${id}`
+        : `Run: skein host demote ${id}. If it is lost for good: skein host remove ${id}`;
+    const message = 'In this cluster, the members of consensus follow the roles of the hosts';
+    throw new SkeinError('invalid_configuration', message, { facts: { hint } });
   }
 }
