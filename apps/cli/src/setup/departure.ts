@@ -5,12 +5,14 @@ import { join } from 'node:path';
 import { hostInboxPrefix, inboxPrefixOf, publicKeyOf } from '@skein/authority';
 import { leaveHostContract, renewCredentialContract, SkeinError } from '@skein/contracts';
 import { authorityPath, natsUrlsOf, stateDir, type HostSetup } from '@skein/install';
-import { readValue } from '@skein/machine';
+import { readOwnFile, readValue } from '@skein/machine';
 import { Messenger, parseCredentials } from '@skein/messaging';
 
 const timeoutMs = 5_000;
 
-/** Does nothing if the cluster does not know this host. Throws `host_in_use` while it has endpoints. */
+export const bootId = (): string => readOwnFile('/proc/sys/kernel/random/boot_id').trim();
+
+/** Does nothing if the cluster does not know this host. Throws `host_in_use` while it has endpoints, and `host_conflict` on a clone. */
 export async function tellCluster({ host, access }: HostSetup, dryRun: boolean): Promise<void> {
   const keyPath = join(stateDir, 'host.nk');
   if (!existsSync(keyPath)) return;
@@ -28,14 +30,18 @@ export async function tellCluster({ host, access }: HostSetup, dryRun: boolean):
       renewCredentialContract,
       { host: host.hostId, publicKey: publicKeyOf(seed) },
     );
-    await Messenger.requestOnce(
-      {
-        ...server,
-        credentials: { jwt: () => jwt, seed },
-        inboxPrefix: hostInboxPrefix(host.hostId),
+    const own = {
+      ...server,
+      credentials: { jwt: () => jwt, seed },
+      inboxPrefix: hostInboxPrefix(host.hostId),
+    };
+    const request = { host: host.hostId, dryRun };
+    await Messenger.requestOnce(own, leaveHostContract, { ...request, bootId: bootId() }).catch(
+      (thrown: unknown) => {
+        // An older registry does not know the boot id.
+        if (SkeinError.from(thrown).code !== 'invalid_request') throw thrown;
+        return Messenger.requestOnce(own, leaveHostContract, request);
       },
-      leaveHostContract,
-      { host: host.hostId, dryRun },
     );
   } catch (thrown) {
     if (SkeinError.from(thrown).code !== 'host_not_joined') throw thrown;

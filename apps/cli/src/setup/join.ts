@@ -11,11 +11,12 @@ import {
   systemctl,
   type HostSetup,
 } from '@skein/install';
-import { readOwnFile, readText } from '@skein/machine';
+import { readText } from '@skein/machine';
 import { agentUnit, askAgent } from '../client/local-agent';
 import { invalidField } from '../invalid-field';
 import { bringUp, orUndo } from './bring-up';
 import { demandSameChoices, dryRunText, givenAddress, hostIdOf, type HostOptions } from './choices';
+import { bootId } from './departure';
 import { contactCluster, demandDatagrams, demandReachable, listenerAt } from './gateway-contact';
 import {
   checkFailed,
@@ -98,8 +99,6 @@ function demandSameCluster({ host }: HostSetup, token: ClusterToken, options: Jo
   const message = `This machine is already a ${host.role} of another cluster, ${host.clusterId}`;
   throw new SkeinError('already_set_up', message);
 }
-
-const bootId = (): string => readOwnFile('/proc/sys/kernel/random/boot_id').trim();
 
 /** For a host that is not up: it may have been removed, or have missed that other hosts became the managers. */
 async function refreshed(setup: HostSetup, token: ClusterToken): Promise<HostSetup> {

@@ -63,7 +63,7 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
       return `\nThe cluster has no manager now. Its state stays in ${setup.host.store}.`;
     if (isLast) return "\nThe cluster is deleted. On its other hosts, run 'skein leave --force'.";
     if (isRemoved) return `\nHost ${hostId} has left the cluster.`;
-    return `\nThe cluster still lists this host. When its containers have ended, run on a manager: skein host remove ${hostId}`;
+    return `\nThe cluster still lists ${hostId}. Unless another machine has that id, wait until its containers have ended, and run on a manager: skein host remove ${hostId}`;
   });
 }
 
@@ -95,6 +95,10 @@ async function depart(steps: Steps, setup: HostSetup, force: boolean): Promise<b
       return false;
     }
     const first = code === 'host_in_use' ? 'Stop its containers' : 'Try again later';
-    throw new SkeinError(code, message, { facts: { hint: `${first}, or add --force.` } });
+    const hint =
+      code === 'host_conflict'
+        ? 'Add --force to clean only this machine. The host stays in the cluster.'
+        : `${first}, or add --force.`;
+    throw new SkeinError(code, message, { facts: { hint } });
   }
 }

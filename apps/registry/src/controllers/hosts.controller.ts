@@ -52,11 +52,8 @@ export class RegistryHostsController {
   }
 
   @Serve(leaveHostContract, { role: 'active' })
-  async leave(
-    { host, dryRun }: ParsedRequestOf<typeof leaveHostContract>,
-    context: RequestContext,
-  ) {
-    await this.current.domain.removal.leave(host, dryRun, context);
+  async leave(request: ParsedRequestOf<typeof leaveHostContract>, context: RequestContext) {
+    await this.current.domain.removal.leave(request, context);
     return {};
   }
 

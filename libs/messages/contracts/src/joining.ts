@@ -127,7 +127,12 @@ export const leaveHostContract = defineContract({
   verb: 'leave-host',
   description:
     'Removes the host that asks, if it has no endpoints. It can join again with a token.',
-  request: z.strictObject({ host: idSchema, dryRun: z.boolean().default(false) }),
+  request: z.strictObject({
+    host: idSchema,
+    dryRun: z.boolean().default(false),
+    /** Of the machine that asks. A clone has the host's key, but not its boot id. */
+    bootId: z.string().max(64).optional(),
+  }),
   speaker: 'host',
   reply: z.object({}),
   idempotent: true,

@@ -6,6 +6,8 @@ import {
   keys,
   SkeinError,
   type HostHoldings,
+  type leaveHostContract,
+  type ParsedRequestOf,
   type RemovedHostRecord,
   type ReplyOf,
   type removeHostContract,
@@ -88,8 +90,16 @@ export class HostRemoval {
   }
 
   /** For a host that asks itself. Invariant (P1): it has no endpoints, so no container keeps an address that becomes free. */
-  async leave(hostId: string, dryRun: boolean, context: RequestContext): Promise<void> {
+  async leave(
+    { host: hostId, dryRun, bootId }: ParsedRequestOf<typeof leaveHostContract>,
+    context: RequestContext,
+  ): Promise<void> {
     const { view, store, registry, release, fence } = this.#options;
+    const running = view.state.host(hostId);
+    if (running?.state === 'up' && bootId !== undefined && bootId !== running.bootId) {
+      const message = `Host ${hostId} is up on another machine, of which this one may be a clone`;
+      throw new SkeinError('host_conflict', message, { facts: { host: hostId } });
+    }
     await this.#options.managers?.demandWorker(hostId);
     const count = release.endpointsOf(hostId).length;
     if (count > 0) {

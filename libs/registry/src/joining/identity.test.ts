@@ -67,7 +67,8 @@ describe('a host', () => {
 });
 
 describe('a host that leaves', () => {
-  const leave = (dryRun = false) => world.domain.removal.leave('h1', dryRun, context());
+  const leave = (dryRun = false, bootId = 'boot-1') =>
+    world.domain.removal.leave({ host: 'h1', dryRun, bootId }, context());
 
   it('loses its identity, and can join again without a reboot', async () => {
     await join('h1');
@@ -85,6 +86,13 @@ describe('a host that leaves', () => {
     await join('h1');
     await leave();
     expect(await world.store.get(keys.hostIdentity('h1'))).toBeUndefined();
+  });
+
+  it('is refused on a clone while the original is up', async () => {
+    await join('h1');
+    await world.host('h1');
+    await expect(leave(false, 'boot-2')).rejects.toMatchObject({ code: 'host_conflict' });
+    expect(world.view.state.host('h1')?.state).toBe('up');
   });
 
   it('is refused while it has an endpoint', async () => {
