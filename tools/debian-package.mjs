@@ -140,7 +140,7 @@ function putControl() {
   const lines = Object.entries(control).map(([name, value]) => `${name}: ${value}\n`);
   put('DEBIAN/control', lines.join(''));
   put('DEBIAN/md5sums', digests.join(''));
-  for (const name of ['postinst', 'prerm', 'postrm']) {
+  for (const name of ['preinst', 'postinst', 'prerm', 'postrm']) {
     put(`DEBIAN/${name}`, readFileSync(join(root, 'deploy/debian', name)), 0o755);
   }
 }

@@ -61,7 +61,11 @@ export function loggedError(sinceMs: number, unit = agentUnit): LoggedError | un
 export function lastError(log: string): LoggedError | undefined {
   const lines = log.split('\n').filter((line) => line.trim() !== '');
   const errors = lines.filter((line) => line.startsWith('{')).flatMap(errorIn);
-  const plain = [...new Set(lines.filter((line) => !line.startsWith('{')))].join(' ');
+  const others = lines.filter((line) => !line.startsWith('{'));
+  // Of a crash, only the line with the error helps an operator.
+  const hasStack = others.some((line) => /^\s*at .+:\d+:\d+/.test(line));
+  const shown = hasStack ? others.filter((line) => /^\w*Error\b/.test(line)) : others;
+  const plain = [...new Set(shown)].join(' ');
   const other = plain === '' ? errors.at(-1) : { text: plain, isFinal: false };
   return errors.findLast(({ isFinal }) => isFinal) ?? other;
 }

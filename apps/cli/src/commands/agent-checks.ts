@@ -6,6 +6,7 @@ import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent, loggedError } from '../client/local-agent';
 import { readDescription, settingsPath, stateDir } from '@skein/install';
 import { connectionFault } from '../setup/gateway-contact';
+import { outputOf } from '../setup/programs';
 import { stateOfFault, type Finding } from './finding';
 import { hostFaultText } from './host';
 
@@ -53,6 +54,9 @@ export async function checkAgent(places: AgentPlaces): Promise<Finding[]> {
   if (!existsSync(places.settings)) return [];
   const status = await askAgent(places.stateDir);
   if (status !== null) return findingsOf(status);
+  const state = await outputOf('systemctl', 'show', '--property=ActiveState', '--value', agentUnit);
+  if (state?.trim() === 'inactive')
+    return [broken('does not answer, because it is stopped: systemctl start skein.target')];
   const cause = loggedError(Date.now() - logAgeMs)?.text;
   const logged = cause === undefined ? '' : `; its last error: ${cause}`;
   return [broken(`does not answer: see systemctl status ${agentUnit}${logged}`)];
