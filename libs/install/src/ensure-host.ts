@@ -1,8 +1,10 @@
-// Reads the set-up of a host from /etc/skein, and makes the files and the units match one.
+// Reads the set-up of a host from /etc/skein, and makes the files and the units match one. Each step can be repeated, and the next run
+// continues one that has failed or was killed (P11).
 
-import { chmodSync, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileError, readJson, readOwnFile, readText } from '@skein/machine';
+import { Backlog } from './backlog';
 import { rootKeysName, type ManagerSecrets } from './cluster-keys';
 import {
   configFolder,
@@ -10,11 +12,17 @@ import {
   hostDescriptionSchema,
   type HostDescription,
 } from './host-description';
-import { hostFiles, managerOnlyNames, secretsName, textOf, type HostSetup } from './host-files';
+import {
+  hostFiles,
+  managerMarks,
+  managerOnlyNames,
+  secretsName,
+  textOf,
+  type HostSetup,
+} from './host-files';
 import { thisMachine, type Machine } from './machine';
 import type { Files } from './manager-files';
 import { settingsFile, settingsIn } from './settings';
-import { planUnits } from './units';
 
 /** Only a start reads them, and a process that runs does not need their new values. */
 const startSettings = [
@@ -47,44 +55,74 @@ export function readSetup(root = '/'): HostSetup | undefined {
   return { host, access, manager: { secrets, certificate } };
 }
 
-/** Writes the files that differ, and deletes those that the host must not have. Returns the names of those that a running process must read again. */
-export function writeHost(setup: HostSetup, machine = thisMachine): string[] {
-  const { root } = machine;
-  const files = hostFiles(setup);
-  const changed: string[] = [];
-  const former = setup.host.role === 'worker' ? readSetup(root) : undefined;
-  for (const [name, content] of Object.entries(files)) {
-    const path = join(configFolder, name);
-    const full = join(root, path);
+/** Makes this machine match. Touches only the units that have not loaded their files, or that should or should not run. */
+export const ensureHost = (setup: HostSetup, machine = thisMachine): Promise<void> =>
+  applyHost(setup, true, machine);
+
+/** Starts only what an `ensureHost` has left to start: an operator may have stopped a service on purpose. */
+export const refreshHost = (setup: HostSetup, machine = thisMachine): Promise<void> =>
+  applyHost(setup, false, machine);
+
+async function applyHost(setup: HostSetup, mustStart: boolean, machine: Machine): Promise<void> {
+  const backlog = new Backlog(setup.host, machine);
+  writeHost(setup, machine, (changed) => backlog.add(changed, mustStart));
+  await backlog.workOff();
+}
+
+/**
+ * Writes the files that differ, and deletes those that the host must not have. `before` first gets the names of those that a running
+ * process must read again.
+ */
+export function writeHost(
+  setup: HostSetup,
+  machine = thisMachine,
+  before?: (changed: string[]) => void,
+): void {
+  const changes = Object.entries(hostFiles(setup)).flatMap(([name, content]) => {
+    const full = join(machine.root, configFolder, name);
     const read = typeof content === 'string' ? readOwnFile : readText;
-    const before = existsSync(full) ? read(full) : undefined;
-    const text = textOf(content, before);
-    if (text === before) continue;
-    machine.put({ path, text, mode: name === 'ca.pem' ? 0o644 : 0o600 });
-    if (typeof content === 'string' || matters(before ?? '', text)) changed.push(name);
-  }
+    const found = existsSync(full) ? read(full) : undefined;
+    const text = textOf(content, found);
+    if (text === found) return [];
+    return { name, text, mustLoad: typeof content === 'string' || matters(found ?? '', text) };
+  });
+  before?.(changes.filter(({ mustLoad }) => mustLoad).map(({ name }) => name));
+  for (const { name, text } of changes)
+    machine.put({ path: join(configFolder, name), text, mode: name === 'ca.pem' ? 0o644 : 0o600 });
   // Services read ca.pem, and do not run as root.
-  if (setup.host.role === 'manager') chmodSync(join(root, configFolder), 0o755);
-  for (const name of managerOnlyNames) {
-    if (!Object.hasOwn(files, name)) machine.remove(join(configFolder, name));
-  }
-  const unused = Object.entries(former ? hostFiles(former) : {}).filter(
-    ([name]) => !(name in files),
-  );
-  removeFiles(Object.fromEntries(unused), machine);
-  return changed;
+  if (setup.host.role === 'manager') machine.chmod(configFolder, 0o755);
+  removeFiles(formerManagerFiles(setup, machine.root), machine);
+}
+
+/** What a worker has from a time as a manager, or from an unfinished promotion. On any other worker, such files are an operator's. */
+function formerManagerFiles({ host, access }: HostSetup, root: string): Files {
+  const path = (name: string): string => join(root, configFolder, name);
+  if (host.role === 'manager' || !managerMarks.map(path).some(existsSync)) return {};
+  const whole = Object.fromEntries(managerOnlyNames.map((name) => [name, '']));
+  if (!existsSync(path(secretsName))) return whole;
+  const secrets = readJson(path(secretsName)) as ManagerSecrets;
+  const former = hostFiles({
+    host,
+    access,
+    manager: { secrets, certificate: { certificate: '', key: '' } },
+  });
+  const kept = hostFiles({ host, access });
+  const settings = Object.entries(former).filter(([name]) => !(name in kept || name in whole));
+  return { ...Object.fromEntries(settings), ...whole };
 }
 
 /** Deletes the files of the host. Settings that an operator has added stay. */
 export function removeHost(setup: HostSetup, machine: Machine): void {
-  const ofKeys = [rootKeysName, ...managerOnlyNames].map((name) => [name, ''] as const);
-  removeFiles({ ...Object.fromEntries(ofKeys), ...hostFiles(setup) }, machine);
+  const former = formerManagerFiles(setup, machine.root);
+  removeFiles({ [rootKeysName]: '', ...former, ...hostFiles(setup) }, machine);
 }
 
 function removeFiles(all: Files, machine: Machine): void {
   for (const [name, content] of Object.entries(all)) {
     const path = join(configFolder, name);
     const full = join(machine.root, path);
+    // From a write that was killed. It may hold a secret.
+    if (existsSync(`${full}.new`)) machine.remove(`${path}.new`);
     if (!existsSync(full)) continue;
     const unset = Object.fromEntries(Object.keys(content).map((key) => [key, undefined]));
     const text = typeof content === 'string' ? '' : settingsFile(unset, readText(full));
@@ -98,10 +136,4 @@ function matters(before: string, after: string): boolean {
   return Object.keys({ ...old, ...fresh }).some(
     (name) => old[name] !== fresh[name] && !startSettings.includes(name),
   );
-}
-
-/** Makes this machine match. Touches only the units whose files have changed, or that should or should not run. */
-export async function ensureHost(setup: HostSetup, machine = thisMachine): Promise<void> {
-  for (const command of planUnits(setup.host, writeHost(setup, machine)))
-    await machine.systemctl(...command);
 }

@@ -25,11 +25,14 @@ export interface HostSetup {
 export const secretsName = 'manager-secrets.json';
 const enrolmentName = 'enrolment.json';
 
-/** A worker must not have them. Of its other settings files, it keeps what an operator has added. */
+/** A host that has one of them is a manager, or has begun to become one. One that was set up by hand has only the first. */
+export const managerMarks = ['hosts.nk', secretsName];
+/** In the order of their removal. Of its other settings files, a demoted host keeps what an operator has added. */
 export const managerOnlyNames = [
   ...signedNames,
-  ...[secretsName, enrolmentName, 'hosts.nk', 'client.env'],
+  ...[enrolmentName, 'client.env'],
   ...['nats.conf', 'nats.pem', 'nats.key', 'gateway.pem', 'gateway.key'],
+  ...managerMarks,
 ];
 
 /** `existing`: the file as it is. Settings that an operator has added to it stay. */
@@ -68,6 +71,7 @@ function serviceFiles(
   const files = managerFiles(host, secrets, certificate);
   const enrolment: Enrolment = { clusterId, managers, ports, store, isWide, firstPool, ...access };
   return {
+    // First: the next run makes the other files from it, or removes them.
     [secretsName]: json(secrets),
     ...files,
     ...(store === undefined ? {} : { 'store.env': { SKEIN_STORE: store } }),

@@ -1,7 +1,7 @@
 // The machine that Skein is installed on. This library writes, removes and calls systemctl through this port, so that tests can use a folder.
 
 import { execFile } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { chmodSync, rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { SkeinError } from '@skein/errors';
 import type { InstalledFile } from './agent-files';
@@ -11,6 +11,7 @@ export interface Machine {
   /** The folder below which its files are read. */
   readonly root: string;
   put(file: InstalledFile): void;
+  chmod(path: string, mode: number): void;
   /** Removes a file, or a folder with all that is in it. It need not exist. */
   remove(path: string): void;
   /** Returns its output. */
@@ -32,6 +33,7 @@ export async function systemctl(...words: string[]): Promise<string> {
 export const thisMachine: Machine = {
   root: '/',
   put: (file) => putFile('/', file),
+  chmod: chmodSync,
   remove: (path) => rmSync(path, { recursive: true, force: true }),
   systemctl,
 };

@@ -3,14 +3,14 @@
 import type { ManagerEntry } from '@skein/contracts';
 import { setupByHand } from './by-hand';
 import { managerCertificate, type ManagerSecrets } from './cluster-keys';
-import { ensureHost, readSetup, writeHost } from './ensure-host';
+import { ensureHost, readSetup, refreshHost, writeHost } from './ensure-host';
 import { certifiedAs, type HostDescription } from './host-description';
 import type { HostSetup } from './host-files';
 import { thisMachine } from './machine';
 import { renewed } from './renewal';
 import { describedBy } from './role-change';
-import { ensureUnits, planUnits } from './units';
-import { deleteManagerData } from './wipe';
+import { ensureUnits, stopUnwanted } from './units';
+import { deleteManagerData, readUnfinished, unfinishedPath } from './wipe';
 
 /** What a manager needs besides its files and units. */
 export interface ManagerNeeds {
@@ -31,14 +31,18 @@ export async function matchRole(
   machine = thisMachine,
 ): Promise<void> {
   const known = readSetup(machine.root);
+  if (readUnfinished(machine.root) !== undefined) return;
+  // An `init` that was killed after its last file has left it, with a copy of the secrets.
+  if (known !== undefined) machine.remove(unfinishedPath);
   const before = known ?? (list.length === 0 ? undefined : setupByHand(list, machine.root));
   if (before === undefined) return;
   const own = list.find(({ id }) => id === before.host.hostId);
   const host = await withRoutePings(describedBy(before.host, list), needs);
   const { access } = before;
   if (host.role === 'worker') {
-    // The agent follows the list itself, so it need not restart.
-    if (own === undefined) return void writeHost({ host, access }, machine);
+    // The agent of an adopted host follows the list itself, so it need not restart.
+    if (own === undefined && known === undefined) return writeHost({ host, access }, machine);
+    if (own === undefined) return refreshHost({ host, access }, machine);
     await ensureHost({ host, access }, machine);
     return deleteManagerData(machine);
   }
@@ -61,6 +65,8 @@ export async function matchRole(
   needs.demandManagerPrograms();
   const secrets = await needs.fetchSecrets(before, list);
   if (before.host.role === 'worker') {
+    // A boot starts the services of an unfinished promotion.
+    await stopUnwanted(before.host, machine);
     needs.demandFreePorts(host);
     // Data of an earlier time as a manager would bring back an outdated member.
     deleteManagerData(machine);
@@ -89,10 +95,4 @@ export async function becomeManager(
   const setup = await renewed({ host, access, manager: { secrets, certificate } }, Date.now());
   await ensureHost(setup, machine);
   await needs.untilReady();
-}
-
-/** Starts nothing: an operator may have stopped a service on purpose. */
-export async function refreshHost(setup: HostSetup, machine = thisMachine): Promise<void> {
-  const commands = planUnits(setup.host, writeHost(setup, machine));
-  for (const command of commands) if (command[0] !== 'start') await machine.systemctl(...command);
 }

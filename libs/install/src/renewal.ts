@@ -1,6 +1,6 @@
 // Renews what a manager can sign without the root keys: its certificate, and the credentials of its services.
 
-import { randomBytes, X509Certificate } from 'node:crypto';
+import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { userCredentials, userNames } from '@skein/authority';
 import { managerCertificate, type ManagerSecrets } from './cluster-keys';
 import { certifiedAs } from './host-description';
@@ -21,6 +21,8 @@ export async function renewed(setup: HostSetup, nowMs: number): Promise<HostSetu
   const isRight =
     expiryOf(manager.certificate.certificate) - nowMs > renewBeforeMs &&
     Date.parse(own.validFrom) <= nowMs &&
+    // A renewal may have been killed between the two files.
+    own.checkPrivateKey(createPrivateKey(manager.certificate.key)) &&
     own.verify(new X509Certificate(secrets.issuer.certificate).publicKey);
   const certificate = isRight
     ? manager.certificate

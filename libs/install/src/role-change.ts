@@ -4,6 +4,8 @@ import type { ManagerEntry } from '@skein/contracts';
 import type { HostDescription } from './host-description';
 
 export function describedBy(host: HostDescription, list: readonly ManagerEntry[]): HostDescription {
+  // Its agent has not reached the cluster yet.
+  if (list.length === 0) return host;
   const own = list.find(({ id }) => id === host.hostId);
   // Only an entry demotes a manager: a restored list may be older than its promotion.
   if (own === undefined && host.role === 'manager') return host;

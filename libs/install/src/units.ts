@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/machine';
 import { packagedUnitPath, unitText, type InstalledFile } from './agent-files';
 import { configFolder, type HostDescription } from './host-description';
@@ -47,20 +48,40 @@ const units: readonly Unit[] = [
 export const unitsOf = (host: HostDescription): string[] =>
   units.filter(({ runsOn }) => runsOn(host)).map(({ name }) => name);
 
-/** The calls of systemctl after these files have changed. */
-export function planUnits(host: HostDescription, changed: readonly string[]): string[][] {
-  const hasChanged = (files: readonly string[] = []): boolean =>
-    files.some((file) => changed.includes(file));
-  const wanted = units.filter(({ runsOn }) => runsOn(host));
-  const unwanted = units.filter((unit) => !wanted.includes(unit)).map(({ name }) => name);
-  return [
-    ...unwanted.toReversed().map((name) => ['stop', name]),
-    ...wanted.flatMap(({ name, restartFor, reloadFor }) => {
-      if (hasChanged(restartFor)) return [['try-restart', name]];
-      return hasChanged(reloadFor) ? [['try-reload-or-restart', name]] : [];
-    }),
-    ['start', 'skein.target', ...unitsOf(host)],
-  ];
+/** What a running unit needs to load these files. */
+export function loadingFor(
+  unit: string,
+  changed: readonly string[],
+): 'restart' | 'reload' | undefined {
+  const { restartFor = [], reloadFor = [] } = units.find(({ name }) => name === unit) ?? {};
+  if (restartFor.some((file) => changed.includes(file))) return 'restart';
+  return reloadFor.some((file) => changed.includes(file)) ? 'reload' : undefined;
+}
+
+/** The units that run, start or stop now, each with the id that systemd has given this run of it. */
+export async function runningUnits(machine: Machine): Promise<Map<string, string>> {
+  const names = units.map(({ name }) => name);
+  const properties = ['Id', 'ActiveState', 'InvocationID'];
+  const shown = await machine.systemctl('show', `--property=${properties.join()}`, ...names);
+  const running = new Map<string, string>();
+  for (const block of shown.trim().split('\n\n')) {
+    const [name, state, run = ''] = properties.map(
+      (each) => new RegExp(`^${each}=(.*)$`, 'm').exec(block)?.[1],
+    );
+    if (name === undefined || state === undefined)
+      throw new SkeinError('unavailable', `systemctl show: unexpected output '${block}'`);
+    if (state !== 'inactive' && state !== 'failed') running.set(name, run);
+  }
+  return running;
+}
+
+/** Stops the units that must not run on this host, each before those that it uses. Returns those that ran. */
+export async function stopUnwanted(host: HostDescription, machine: Machine) {
+  const running = await runningUnits(machine);
+  for (const { name, runsOn } of units.toReversed()) {
+    if (running.has(name) && !runsOn(host)) await machine.systemctl('stop', name);
+  }
+  return running;
 }
 
 export const unitFolder = '/etc/systemd/system';

@@ -1,22 +1,156 @@
-// A machine in a temporary folder, with a systemd that only notes which units run.
+// A machine in a temporary folder. Its systemd notes which units run and what each has loaded. Each change is a step that can fail.
 
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { putFile, type InstalledFile, type Machine } from '../src';
+import { join, relative } from 'node:path';
+import { putFile, settingsIn, type InstalledFile, type Machine } from '../src';
+
+/** `fails late`: the step has its effect, and reports an error. After a kill, no step has an effect. */
+export type Fault = 'fails' | 'fails late' | 'is killed';
+
+const agent = 'skein-agent.service';
+const service = (name: string, ...more: string[]) => [
+  `${name}.creds`,
+  'common.env',
+  'store.env',
+  `${name}.env`,
+  'ca.pem',
+  ...more,
+];
+const reloaded: Record<string, string[]> = {
+  'skein@nats.service': ['nats.conf', 'nats.pem', 'nats.key', 'ca.pem'],
+  'skein@gateway.service': ['enrolment.json', 'manager-secrets.json'],
+};
+/** As deploy/systemd says. A unit starts only if the first file exists. */
+const read: Record<string, string[]> = {
+  'skein@nats.service': [...reloaded['skein@nats.service']!, 'nats-authority.conf'],
+  'skein@consensus.service': service('consensus'),
+  'skein@ipam.service': service('ipam'),
+  'skein@registry.service': service('registry', 'hosts.nk'),
+  'skein@gateway.service': service(
+    'gateway',
+    'gateway.pem',
+    'gateway.key',
+    ...reloaded['skein@gateway.service']!,
+  ),
+  [agent]: ['agent.env', 'join.creds', 'ca.pem'],
+};
+/** A running process follows the cluster instead. */
+const startOnly = /^SKEIN_(NATS_URL|VOTERS|JOIN|JOIN_TOKENS?)$/;
+/** In memory if possible, since each write waits for the disk. */
+const parent = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
+let runs = 0;
 
 export class FakeMachine implements Machine {
-  readonly root = mkdtempSync(join(tmpdir(), 'skein-host-'));
-  readonly running = new Set<string>();
+  readonly root = mkdtempSync(join(parent, 'skein-host-'));
+  readonly running = new Map<string, { run: number; loaded: Record<string, string> }>();
+  readonly steps: string[] = [];
+  /** `at` is an index into `steps`. */
+  fault: { at: number; kind: Fault } | undefined;
 
   has = (path: string): boolean => existsSync(join(this.root, path));
-  put = (file: InstalledFile): void => putFile(this.root, file);
-  remove = (path: string): void => rmSync(join(this.root, path), { recursive: true, force: true });
-  delete = (): void => this.remove('/');
+  put = (file: InstalledFile): void =>
+    this.step(`put ${file.path}`, () => putFile(this.root, file));
+  chmod = (path: string, mode: number): void =>
+    this.step(`chmod ${path}`, () => chmodSync(join(this.root, path), mode));
+  remove(path: string): void {
+    if (this.has(path))
+      this.step(`remove ${path}`, () => rmSync(join(this.root, path), { recursive: true }));
+  }
+  delete = (): void => rmSync(this.root, { recursive: true });
 
-  async systemctl(verb: string, ...units: string[]): Promise<string> {
-    if (verb === 'start') for (const unit of units) this.running.add(unit);
-    if (verb === 'stop') for (const unit of units) this.running.delete(unit);
-    return '';
+  step<T>(name: string, effect: () => T): T {
+    const index = this.steps.push(name) - 1;
+    const { at = Infinity, kind } = this.fault ?? {};
+    if (index < at || (index > at && kind !== 'is killed')) return effect();
+    if (kind === 'fails late') effect();
+    throw new Error(`${name} ${kind}`);
+  }
+
+  async systemctl(verb: string, ...words: string[]): Promise<string> {
+    return this.step(`${verb} ${words.join(' ')}`, () => {
+      const units = Object.keys(read).filter(
+        (unit) => words.includes(unit) || words.includes('skein.target'),
+      );
+      if (verb === 'show') return units.map((unit) => this.#shown(unit)).join('\n');
+      for (const unit of units) {
+        const found = this.running.get(unit);
+        if (verb === 'stop') this.running.delete(unit);
+        if (verb === (found === undefined ? 'start' : 'try-restart')) this.#start(unit);
+        if (verb === 'try-reload-or-restart' && found !== undefined)
+          Object.assign(found.loaded, this.#load(reloaded[unit]!));
+      }
+      return '';
+    });
+  }
+
+  /** systemd starts them again, with the files as they are. */
+  crashUnits(): void {
+    for (const unit of [...this.running.keys()]) this.#start(unit);
+  }
+
+  reboot(): void {
+    rmSync(join(this.root, 'run'), { recursive: true, force: true });
+    for (const unit of Object.keys(read)) this.#start(unit);
+  }
+
+  /** The running units that have loaded other files than those on the disk. */
+  outdated(): string[] {
+    return [...this.running]
+      .filter(
+        ([unit, { loaded }]) => JSON.stringify(loaded) !== JSON.stringify(this.#load(read[unit]!)),
+      )
+      .map(([unit]) => unit);
+  }
+
+  /** The text of all files, by path. */
+  files(): Record<string, string> {
+    const paths = readdirSync(this.root, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map((entry) => join(entry.parentPath, entry.name));
+    return Object.fromEntries(
+      paths.map((path) => [`/${relative(this.root, path)}`, readFileSync(path, 'utf8')]),
+    );
+  }
+
+  clone(): FakeMachine {
+    const clone = new FakeMachine();
+    cpSync(this.root, clone.root, { recursive: true });
+    for (const [unit, { run, loaded }] of this.running)
+      clone.running.set(unit, { run, loaded: { ...loaded } });
+    return clone;
+  }
+
+  #start(unit: string): void {
+    this.running.delete(unit);
+    if (!this.has(`/etc/skein/${read[unit]![0]}`)) return;
+    this.running.set(unit, { run: (runs += 1), loaded: this.#load(read[unit]!) });
+    const name = unit.replace(/^skein.|\.service$/g, '');
+    const path =
+      unit === agent ? '/var/lib/skein-agent/host.nk' : `/var/lib/private/skein-${name}/data`;
+    putFile(this.root, { path, mode: 0o600, text: '' });
+  }
+
+  #load(names: readonly string[]): Record<string, string> {
+    const textOf = (name: string): string => {
+      const path = join(this.root, 'etc/skein', name);
+      const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
+      if (!name.endsWith('.env')) return text;
+      return String(Object.entries(settingsIn(text)).filter(([key]) => !startOnly.test(key)));
+    };
+    return Object.fromEntries(names.map((name) => [name, textOf(name)]));
+  }
+
+  #shown(unit: string): string {
+    const run = this.running.get(unit)?.run;
+    return `Id=${unit}\nActiveState=${run === undefined ? 'inactive' : 'active'}\nInvocationID=${run ?? ''}\n`;
   }
 }

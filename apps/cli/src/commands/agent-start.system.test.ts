@@ -4,8 +4,9 @@ import { afterEach, describe, expect, it } from '@jest/globals';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
+import { NotUpYet } from '@skein/install';
 import { lastError } from '../client/local-agent';
-import { demandPorts, NotUpYet, waitUntilUp } from './agent-start';
+import { demandPorts, waitUntilUp } from './agent-start';
 
 const opened: { close(): void }[] = [];
 afterEach(() => opened.splice(0).forEach((each) => each.close()));

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SkeinError } from '@skein/errors';
+import { NotUpYet } from '@skein/install';
 import { address, formatAddress } from '@skein/ip';
 import { agentUnit, askAgent, type LoggedError } from '../client/local-agent';
 import { invalidField } from '../invalid-field';
@@ -87,9 +88,6 @@ export function agentPid(): number {
     return 0;
   }
 }
-
-/** Only the time is over. Nothing shows that the host cannot come up. */
-export class NotUpYet extends SkeinError {}
 
 /** Throws with the cause if the host does not come up. The agent keeps trying. */
 export async function waitUntilUp(

@@ -11,17 +11,18 @@ import {
   configFolder,
   createCluster,
   defaultPorts,
+  demandUnused,
   managerCertificate,
-  putFile,
   readSetup,
+  removeUnfinished,
   rootKeysName,
+  setUpHost,
   type HostSetup,
 } from '@skein/install';
 import { cidr, containsCidr } from '@skein/ip';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { invalidField } from '../invalid-field';
-import { bringUp, orUndo } from './bring-up';
 import {
   chooseAddress,
   demandSameChoices,
@@ -31,6 +32,7 @@ import {
   hostIdOf,
   type HostOptions,
 } from './choices';
+import { hostNeeds } from './host-needs';
 import {
   checkClock,
   checkFirewall,
@@ -38,7 +40,6 @@ import {
   chooseGossipPort,
   demandFreePorts,
   demandRootAndSystemd,
-  demandUnused,
   portsToOpen,
   routedPrefixes,
 } from './machine-checks';
@@ -73,6 +74,7 @@ export async function init(given: InitOptions): Promise<void> {
   const steps = new Steps(new Output(options.json === true));
   demandRootAndSystemd();
   const docker = await findDocker();
+  if (options.dryRun !== true) await removeUnfinished(hostNeeds(steps));
   const existing = readSetup();
   if (existing?.host.role === 'worker') {
     const message = `This machine is already a worker of the cluster ${existing.host.clusterId}`;
@@ -86,7 +88,7 @@ export async function init(given: InitOptions): Promise<void> {
     return steps.out.show({ hostId, address, ports, warnings }, () => dryRunText(place));
   }
   if (existing === undefined) await create(steps, place, options);
-  else await bringUp(steps, existing);
+  else await setUpHost(existing, {}, hostNeeds(steps));
 
   const api = new Api(managerGateway()!);
   await untilAnswered(() => setDefaults(api, steps, { ...options, hostId, address }));
@@ -134,7 +136,7 @@ function storeOf(text: string): string {
 type Place = Pick<HostSetup['host'], 'hostId' | 'address' | 'ports'>;
 
 async function check(steps: Steps, options: InitOptions, docker?: Docker): Promise<Place> {
-  demandUnused();
+  demandUnused(true);
   // While that file exists, systemd starts no consensus.
   if (options.store === undefined && existsSync(join(configFolder, 'store.env'))) {
     throw invalidField('store', `required while ${configFolder}/store.env exists`);
@@ -181,13 +183,6 @@ async function create(steps: Steps, place: Place, options: InitOptions): Promise
   };
   const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), Date.now());
   const setup: HostSetup = { host, access, manager: { secrets, certificate } };
-  await orUndo(steps, setup, async () => {
-    putFile('/', {
-      path: rootKeysPath,
-      mode: 0o600,
-      text: `${JSON.stringify(rootKeys, null, 2)}\n`,
-    });
-    steps.done(`Created the keys of cluster ${setup.host.clusterId}`);
-    await bringUp(steps, setup);
-  });
+  steps.done(`Created the keys of cluster ${host.clusterId}`);
+  await setUpHost(setup, { rootKeys }, hostNeeds(steps));
 }

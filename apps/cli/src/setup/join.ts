@@ -1,12 +1,12 @@
 // skein join: adds this machine to the cluster of a token. Nothing changes before all checks have passed, and a failure undoes the rest.
 
-import { rmSync } from 'node:fs';
 import { Output } from '@skein/cli-output';
 import { parseClusterToken, SkeinError, type ClusterToken } from '@skein/contracts';
 import {
-  joinTokenPath,
-  putFile,
+  demandUnused,
   readSetup,
+  removeUnfinished,
+  setUpHost,
   stateDir,
   systemctl,
   type HostSetup,
@@ -14,10 +14,10 @@ import {
 import { readText } from '@skein/machine';
 import { agentUnit, askAgent } from '../client/local-agent';
 import { invalidField } from '../invalid-field';
-import { bringUp, orUndo } from './bring-up';
 import { demandSameChoices, dryRunText, givenAddress, hostIdOf, type HostOptions } from './choices';
 import { bootId } from './departure';
 import { contactCluster, demandDatagrams, demandReachable, listenerAt } from './gateway-contact';
+import { hostNeeds } from './host-needs';
 import {
   checkFailed,
   checkFirewall,
@@ -25,7 +25,6 @@ import {
   chooseGossipPort,
   demandFreePorts,
   demandRootAndSystemd,
-  demandUnused,
   portsToOpen,
   routedPrefixes,
 } from './machine-checks';
@@ -43,6 +42,7 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   const token = parseClusterToken(tokenText(given, options.tokenFile));
   const steps = new Steps(new Output(options.json === true));
   demandRootAndSystemd();
+  if (options.dryRun !== true) await removeUnfinished(hostNeeds(steps));
   const existing = readSetup();
   if (existing !== undefined) demandSameCluster(existing, token, options);
   const status = existing === undefined ? null : await askAgent(stateDir);
@@ -59,18 +59,9 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   if (options.dryRun === true) {
     return steps.out.show({ ...result, warnings }, () => dryRunText(result));
   }
-  const start = async (): Promise<void> => {
-    putFile('/', { path: joinTokenPath, mode: 0o600, text: `${token.joinToken}\n` });
-    try {
-      // Only a starting agent asks for a credential at once.
-      if (existing !== undefined && !isUp) await systemctl('stop', agentUnit);
-      await bringUp(steps, setup);
-    } finally {
-      // With a token that has uses left, a removed host would join again by itself.
-      rmSync(joinTokenPath, { force: true });
-    }
-  };
-  await (existing === undefined ? orUndo(steps, setup, start) : start());
+  // Only a starting agent asks for a credential at once.
+  if (existing !== undefined && !isUp) await systemctl('stop', agentUnit);
+  await setUpHost(setup, { joinToken: token.joinToken }, hostNeeds(steps));
   const runtimes = await connectRuntimes(steps, await findDocker());
   if (options.manager === true) {
     const promotion = promoteOwnHost(hostId);
@@ -124,7 +115,7 @@ async function refreshed(setup: HostSetup, token: ClusterToken): Promise<HostSet
 async function check(steps: Steps, token: ClusterToken, options: JoinOptions): Promise<HostSetup> {
   const { out } = steps;
   const isManager = options.manager === true;
-  demandUnused();
+  demandUnused(isManager);
   const hostId = hostIdOf(options.hostId);
   const from = options.address === undefined ? undefined : givenAddress(options.address);
   const { hasWireguard } = await out.progress('checking the kernel', checkKernel(steps));

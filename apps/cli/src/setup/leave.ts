@@ -4,18 +4,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import {
-  configFolder,
-  readSetup,
-  rootKeysName,
-  stopHost,
-  systemctl,
-  type HostSetup,
-} from '@skein/install';
-import { agentUnit } from '../client/local-agent';
+import { configFolder, leaveHost, readSetup, removeUnfinished, rootKeysName } from '@skein/install';
 import { demandConsent } from '../session';
-import { removeAll } from './bring-up';
-import { tellCluster } from './departure';
+import { hostNeeds } from './host-needs';
 import { demandRootAndSystemd } from './machine-checks';
 import { Steps } from './steps';
 
@@ -28,6 +19,17 @@ export interface LeaveOptions {
 export async function leave({ json = false, force = false, yes }: LeaveOptions): Promise<void> {
   const steps = new Steps(new Output(json));
   demandRootAndSystemd();
+  const needs = hostNeeds(steps);
+  const unfinished = await removeUnfinished(needs);
+  if (unfinished !== undefined) {
+    const { hostId } = unfinished.setup.host;
+    const result = { hostId, isRemoved: false, left: unfinished.left, warnings: steps.warnings };
+    return steps.out.show(
+      result,
+      () =>
+        `\nAn earlier command was interrupted, and its files are removed now. If the cluster still lists this host: skein host remove ${hostId}`,
+    );
+  }
   const setup = readSetup();
   if (setup === undefined) {
     throw new SkeinError('agent_not_installed', 'This machine has not joined a cluster', {
@@ -50,13 +52,7 @@ export async function leave({ json = false, force = false, yes }: LeaveOptions):
     : `Remove manager ${hostId} without a demotion?`;
   if (role === 'manager' && !(await demandConsent(question, yes))) return;
 
-  const isRemoved = role === 'worker' && (await depart(steps, setup, force));
-  await steps.out.progress('stopping', stopHost());
-  const left = await steps.run(
-    'cleaning up',
-    removeAll(setup),
-    () => 'Removed keys, data and networks from this machine',
-  );
+  const { isRemoved, left } = await leaveHost(setup, force, needs);
   for (const { path, reason } of left) steps.warn(`Left ${path}: ${reason}`);
   steps.out.show({ hostId, isRemoved, left, warnings: steps.warnings }, () => {
     if (isLast && setup.host.store !== undefined)
@@ -73,32 +69,4 @@ function managerStays(hostId: string, isLast: boolean): SkeinError {
     : `First run: skein host demote ${hostId}`;
   const message = `Host ${hostId} is ${isLast ? 'the only' : 'a'} manager of its cluster`;
   return new SkeinError('host_in_use', message, { facts: { hint } });
-}
-
-/** Returns whether the cluster has removed the host. If it refuses without `force`, the agent keeps running. */
-async function depart(steps: Steps, setup: HostSetup, force: boolean): Promise<boolean> {
-  const tell = async (): Promise<void> => {
-    await tellCluster(setup, true);
-    await systemctl('stop', agentUnit);
-    await tellCluster(setup, false).catch(async (thrown: unknown) => {
-      if (!force) await systemctl('start', agentUnit);
-      throw thrown;
-    });
-  };
-  try {
-    await steps.run('telling the cluster', tell(), () => 'Removed the host from the cluster');
-    return true;
-  } catch (thrown) {
-    const { code, message } = SkeinError.from(thrown);
-    if (force) {
-      steps.warn(message);
-      return false;
-    }
-    const first = code === 'host_in_use' ? 'Stop its containers' : 'Try again later';
-    const hint =
-      code === 'host_conflict'
-        ? 'Add --force to clean only this machine. The host stays in the cluster.'
-        : `${first}, or add --force.`;
-    throw new SkeinError(code, message, { facts: { hint } });
-  }
 }

@@ -2,9 +2,8 @@
 
 import { existsSync } from 'node:fs';
 import { SkeinError } from '@skein/errors';
-import { configFolder, settingsIn, settingsPath, stateDir, type Ports } from '@skein/install';
+import type { Ports } from '@skein/install';
 import { cidr, isCatchAll } from '@skein/ip';
-import { readText } from '@skein/machine';
 import { defaultTunnelPort } from '@skein/share';
 import { demandFreePort, demandVxlanPort, holderOf } from '../commands/agent-start';
 import { programCost } from '../commands/underlay-checks';
@@ -28,29 +27,6 @@ export function demandRootAndSystemd(): void {
     "To try Skein here, use 'skein demo' or 'skein up'.",
   );
 }
-
-/** Throws if the machine has files of a set-up by hand, or the data of an earlier cluster. */
-export function demandUnused(): void {
-  const hasAgent = existsSync(settingsPath) && 'SKEIN_HOST_ID' in agentSettings();
-  if (hasAgent || existsSync(`${configFolder}/registry.creds`)) {
-    const hint = hasAgent
-      ? "Keep it, or start again after 'skein agent uninstall --purge' or 'apt purge skein'."
-      : `Keep it, or stop skein.target and empty ${configFolder}.`;
-    throw new SkeinError('already_set_up', 'This machine was set up by hand', { facts: { hint } });
-  }
-  const data = [`${stateDir}/host.nk`, '/var/lib/private/skein-consensus'].find(existsSync);
-  if (data === undefined) return;
-  const folder = data.replace('/host.nk', '');
-  throw new SkeinError(
-    'already_set_up',
-    `This machine has data of an earlier cluster in ${folder}`,
-    {
-      facts: { hint: 'Move that folder away, or delete it.' },
-    },
-  );
-}
-
-const agentSettings = () => settingsIn(readText(settingsPath));
 
 /** What each needs, as a command. They run in a network namespace that ends with them. */
 const kernelFeatures = {
