@@ -1,9 +1,10 @@
 // skein cluster rotate-secrets: replaces the admin token that root uses on managers. The other managers fetch it from this one.
 
 import { Output } from '@skein/cli-output';
+import type { ManagerView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { readSetup, refreshHost, rotated } from '@skein/install';
-import { managerGateway } from '../client/address';
+import { hostAndPort, readSetup, refreshHost, rotated } from '@skein/install';
+import { managerFile, managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { promoteAndWait } from '../commands/host-role';
 import { managerNeeds } from '../upkeep/manager-needs';
@@ -26,16 +27,58 @@ export async function rotateSecrets(options: { readonly json?: boolean }): Promi
   const secrets = rotated(setup.manager.secrets, Date.now());
   await refreshHost({ ...setup, manager: { ...setup.manager, secrets } });
   await managerNeeds.untilReady();
-  const api = new Api(managerGateway());
+  const own = { ...managerGateway(), token: secrets.keys.adminToken };
+  const api = new Api(own);
   const { managers } = await untilAnswered(() => api.get('/v1/managers'));
-  for (const { id, isUp } of managers.filter(({ state }) => state === 'active')) {
-    if (!isUp) steps.warn(`${id} is down, and takes the new token when it is back`);
-    else
-      await steps.run(
-        `updating ${id}`,
-        promoteAndWait({ api, out }, id, {}),
-        () => `Updated ${id}`,
+  const { hostId, ports } = setup.host;
+  await updateManagers(managers, steps, {
+    update: (id) => out.progress(`updating ${id}`, promoteAndWait({ api, out }, id, {})),
+    useNewToken: ({ id, address }) => {
+      // A manager behind NAT may not reach its own public address.
+      const url = id === hostId ? own.url : `https://${hostAndPort(address, ports.gateway)}`;
+      const gateway = new Api({ ...own, url }, 1);
+      return out.progress(
+        `checking ${id}`,
+        untilAnswered(() => gateway.get('/v1/managers')),
       );
+    },
+  });
+  out.show({ warnings: steps.warnings }, () => `The new admin token is in ${managerFile}.`);
+}
+
+interface Cluster {
+  /** Ends when the manager's upkeep has run. That proves nothing: it goes on with its own secrets if it gets no newer ones. */
+  update(id: string): Promise<unknown>;
+  /** Throws unless its gateway accepts the new token. A gateway has only one. */
+  useNewToken(manager: ManagerView): Promise<unknown>;
+}
+
+/** Tries all of them. Throws unless each has shown that it has loaded the new token (P11). */
+export async function updateManagers(
+  managers: readonly ManagerView[],
+  steps: Pick<Steps, 'done'>,
+  cluster: Cluster,
+): Promise<void> {
+  const faults: string[] = [];
+  for (const manager of managers) {
+    const { id, isUp, state } = manager;
+    if (!isUp || state === 'leaving' || state === 'left') {
+      faults.push(`${id}: it is ${isUp ? 'being demoted' : 'down'}`);
+      continue;
+    }
+    try {
+      await cluster.update(id);
+      await cluster.useNewToken(manager);
+      steps.done(`Updated ${id}`);
+    } catch (thrown) {
+      const { code, message } = SkeinError.from(thrown);
+      faults.push(
+        `${id}: ${code === 'unauthenticated' ? 'it has not loaded the new token' : message}`,
+      );
+    }
   }
-  out.show({ warnings: steps.warnings }, () => 'The new admin token is in /etc/skein/client.env.');
+  if (faults.length === 0) return;
+  const message = `The old admin token may still work on these managers:\n  ${faults.join('\n  ')}`;
+  const hint = `The new token is in ${managerFile}. A manager fetches it within an hour of reaching another. To be sure, remove the cause and run this command again.`;
+  throw new SkeinError('unavailable', message, { facts: { hint } });
 }
