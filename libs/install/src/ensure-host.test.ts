@@ -199,6 +199,16 @@ describe('the role of a host', () => {
     expect(readSetup(machine.root)).toEqual(worker);
   });
 
+  it("keeps the address that an operator has given a worker's agent", async () => {
+    writeHost(worker, machine);
+    appendFileSync(pathOf('agent.env'), 'SKEIN_VTEP=192.0.2.99\n');
+    await machine.systemctl('start', 'skein-agent.service');
+    await matchRole([{ ...h2, state: 'active' }], needs, machine);
+    expect(allText()).toContain('"address": "192.0.2.99"');
+    expect(allText()).not.toContain(h1.address);
+    expect(machine.steps.join()).not.toContain('try-restart');
+  });
+
   it('stays worker if no manager gives its secrets', async () => {
     writeHost(worker, machine);
     const refusing = { ...needs, fetchSecrets: () => Promise.reject(new Error('refused')) };

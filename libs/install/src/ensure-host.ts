@@ -2,8 +2,10 @@
 // continues one that has failed or was killed (P11).
 
 import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { fileError, readJson, readOwnFile, readText } from '@skein/machine';
+import { settingsPath } from './agent-files';
 import { Backlog } from './backlog';
 import { rootKeysName, type ManagerSecrets } from './cluster-keys';
 import {
@@ -38,8 +40,15 @@ export function readDescription(root = '/'): HostDescription | undefined {
   const path = join(root, configFolder, descriptionName);
   if (!existsSync(path)) return undefined;
   const { data, error } = hostDescriptionSchema.safeParse(readJson(path));
-  if (data !== undefined) return data;
+  if (data !== undefined) return data.role === 'worker' ? withAgentAddress(data, root) : data;
   throw fileError(path, undefined, `has an invalid field '${error.issues[0]?.path.join('.')}'`);
+}
+
+/** An operator moves a worker by changing the agent's setting. A manager's address is also in its certificate and in the cluster's list. */
+function withAgentAddress(host: HostDescription, root: string): HostDescription {
+  const path = join(root, settingsPath);
+  const address = existsSync(path) ? settingsIn(readText(path))['SKEIN_VTEP'] : undefined;
+  return address !== undefined && isIP(address) !== 0 ? { ...host, address } : host;
 }
 
 export function readSetup(root = '/'): HostSetup | undefined {

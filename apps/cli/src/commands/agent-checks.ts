@@ -5,6 +5,7 @@ import type { LocalStatus } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent, loggedError } from '../client/local-agent';
 import { readDescription, settingsPath, stateDir } from '@skein/install';
+import { addressFault } from '../setup/choices';
 import { connectionFault } from '../setup/gateway-contact';
 import { outputOf } from '../setup/programs';
 import { stateOfFault, type Finding } from './finding';
@@ -48,6 +49,13 @@ export async function checkManagers(): Promise<Finding[] | undefined> {
       ? { check, state: 'ok', detail: 'answers; run doctor there to check the whole cluster' }
       : { check, state, detail: `cannot reach port ${ports.nats}/tcp of ${address}: ${fault}` };
   });
+}
+
+/** On a host of `init` or `join`. Without its address, most other checks fail too. */
+export async function checkAddress(): Promise<Finding[]> {
+  const host = process.getuid?.() === 0 ? readDescription() : undefined;
+  const detail = host && addressFault(host);
+  return detail === undefined ? [] : [{ check: 'address', state: 'broken', detail }];
 }
 
 export async function checkAgent(places: AgentPlaces): Promise<Finding[]> {

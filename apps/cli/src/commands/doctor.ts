@@ -7,7 +7,14 @@ import { all, colors } from '@skein/cli-output';
 import { Api } from '../client/api';
 import type { Session } from '../session';
 import { demandRootAndSystemd } from '../setup/machine-checks';
-import { checkAgent, checkManagers, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
+import {
+  checkAddress,
+  checkAgent,
+  checkManagers,
+  isWorker,
+  usualPlaces,
+  type AgentPlaces,
+} from './agent-checks';
 import { checkEngines } from './engine-checks';
 import { isProgrammingError, stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
@@ -25,6 +32,7 @@ export async function doctor(session: Session) {
   // One attempt only, so that problems are reported instead of retried.
   const api = new Api(session.api.address, 1);
   const findings = await session.out.progress('checking', examineAll(api, usualPlaces));
+  findings.unshift(...(await examined('address', checkAddress)));
   findings.push(...(await session.out.progress('checking', examined('engines', checkEngines))));
   const ok = findings.every(({ state }) => state !== 'broken');
   session.out.show({ ok, findings }, () =>

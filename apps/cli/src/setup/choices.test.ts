@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { candidatesOf, givenAddress, givenPublicAddress, hostIdOf } from './choices';
+import { addressFault, candidatesOf, givenAddress, givenPublicAddress, hostIdOf } from './choices';
 import { firewallAdvice } from './machine-checks';
 
 const own = [
@@ -71,4 +71,13 @@ describe('the advice on a firewall', () => {
     { ufw: 'Status: inactive', rules: ':FORWARD DROP [0:0]\n:INPUT ACCEPT [0:0]' },
     { rules: `${dropping}\nth dport { 4789, 7946 } accept` },
   ])('is none for %j', (found) => expect(firewallAdvice(found, ports)).toBeUndefined());
+});
+
+it.each([
+  ['192.0.2.9', 'worker', /^none$/],
+  ['192.0.2.1', 'worker', /192\.0\.2\.1; this machine has 192\.0\.2\.9 \(eth0\).*SKEIN_VTEP/],
+  ['192.0.2.1', 'manager', /restore it, since a manager/],
+] as const)('tells whether the address %s of a %s is gone', (address, role, expected) => {
+  const own = [{ device: 'eth0', address: '192.0.2.9' }];
+  expect(addressFault({ address, role }, own) ?? 'none').toMatch(expected);
 });

@@ -34,6 +34,19 @@ export function ownAddresses(): OwnAddress[] {
   );
 }
 
+/** With its remedy. Undefined while this machine has the host's address. */
+export function addressFault(
+  { address, role }: Pick<HostDescription, 'address' | 'role'>,
+  own = ownAddresses(),
+): string | undefined {
+  if (own.some((each) => each.address === address)) return undefined;
+  const remedy =
+    role === 'worker'
+      ? 'restore it, or set SKEIN_VTEP in /etc/skein/agent.env to the new one and run: systemctl restart skein-agent'
+      : 'restore it, since a manager cannot change its address';
+  return `no interface that is up has the address ${address}; this machine has ${listed(candidatesOf(own))}: ${remedy}`;
+}
+
 export function hostIdOf(given: string | undefined, machine = hostname()): string {
   const [short = ''] = machine.split('.');
   const id = plainValue(given ?? short.replaceAll('_', '-')).toLowerCase();

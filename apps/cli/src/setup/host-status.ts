@@ -4,6 +4,7 @@ import { colors, Output } from '@skein/cli-output';
 import { readDescription, stateDir, unitsOf } from '@skein/install';
 import { askAgent } from '../client/local-agent';
 import { hostFaultText } from '../commands/host';
+import { addressFault } from './choices';
 import { demandRootAndSystemd } from './machine-checks';
 import { outputOf } from './programs';
 
@@ -17,7 +18,8 @@ export async function hostStatus(json: boolean): Promise<void> {
       return { unit, state: state?.trim() ?? 'unknown' };
     }),
   );
-  const trouble = agent === null ? 'the agent does not answer' : agent.trouble;
+  const trouble =
+    addressFault(host) ?? (agent === null ? 'the agent does not answer' : agent.trouble);
   const { faults = [], paths = [] } = agent ?? {};
   const { hostId, address, role, clusterId, managers } = host;
   const status = { hostId, address, role, clusterId, managers, isUp: trouble === undefined };
