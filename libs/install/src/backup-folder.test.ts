@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { keepBackups } from './backup-folder';
+import { keepBackups, newestBackupMs } from './backup-folder';
 
 const hourMs = 3_600_000;
 const startMs = Date.parse('2027-01-01T03:00Z');
@@ -54,6 +54,12 @@ it('a clock that was ahead at the join does not fill the disk', async () => {
 it('a backup from a clock that was ahead does not stop the schedule', async () => {
   for (const hours of [365 * 24, 0, 24]) await runAt(hours);
   expect(days()).toEqual(['2027-01-01', '2027-01-02']);
+});
+
+it('the newest backup is not one from a clock that was ahead', async () => {
+  expect(newestBackupMs(join(folder, 'missing'), startMs)).toBe(0);
+  for (const hours of [0, 24, 365 * 24]) await runAt(hours, 3);
+  expect(newestBackupMs(folder, startMs + 30 * hourMs)).toBe(startMs + 24 * hourMs);
 });
 
 it('a schedule that keeps none changes nothing', async () => {

@@ -1,6 +1,6 @@
 // The scheduled backups of a manager. Each is named after its time. Files with other names are never deleted.
 
-import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BackupSchedule } from '@skein/contracts';
 
@@ -44,4 +44,11 @@ export async function keepBackups(
     kept.unshift(nameAt(nowMs));
   }
   kept.slice(keep).forEach(remove);
+}
+
+/** The time of the newest scheduled backup, or 0. One from a clock that was ahead does not count. */
+export function newestBackupMs(folder: string, nowMs: number): number {
+  const names = existsSync(folder) ? readdirSync(folder) : [];
+  const times = names.filter((name) => namePattern.test(name)).map(timeOf);
+  return Math.max(0, ...times.filter((ms) => ms <= nowMs));
 }

@@ -19,7 +19,7 @@ import { checkEngines } from './engine-checks';
 import { isProgrammingError, stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
-import { managerFindings } from './manager-checks';
+import { backupFindings, managerFindings } from './manager-checks';
 import { spoofingRemedy } from '@skein/errors';
 import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 
@@ -54,7 +54,7 @@ export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding
       (await checkManagers()) ?? [finding('gateway', 'warning', detail)];
     return [...(await examined('managers', ofManagers)), ...ofAgent];
   }
-  for (const examine of [readiness, cluster, ipam, registry, hosts, networks, overlay]) {
+  for (const examine of [readiness, cluster, ipam, registry, hosts, backups, networks, overlay]) {
     findings.push(...(await examine(api)));
   }
   return [...findings, ...ofAgent];
@@ -160,6 +160,14 @@ async function hosts(api: Api): Promise<Finding[]> {
       }),
     ];
   });
+}
+
+async function backups(api: Api): Promise<Finding[]> {
+  const managers = await managersOf(api);
+  if (managers.every(({ backupAt }) => backupAt === undefined)) return [];
+  return examined('backups', async () =>
+    backupFindings(managers, await api.get('/v1/cluster/backup-schedule'), Date.now()),
+  );
 }
 
 /** None with a release that keeps no list of them. */

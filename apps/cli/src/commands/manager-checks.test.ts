@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import type { ManagerView } from '@skein/contracts';
-import { managerFindings } from './manager-checks';
+import { backupFindings, managerFindings } from './manager-checks';
 
 const hostsOf = (count: number) =>
   Array.from({ length: count }, (_, at) => ({ id: `h${at + 1}`, state: 'up' as const }));
@@ -20,8 +20,26 @@ describe("doctor's findings about managers", () => {
     [2, 2, {}, /skein host token create --manager$/],
     [3, 3, { isUp: false }, /skein host remove h1$/],
     [3, 3, { fault: 'disk full' }, /upkeep has failed: disk full$/],
+    [3, 3, { fault: 'h2: Host h1 has not been promoted with this key' }, /skein host promote h1$/],
   ])('%i managers of %i hosts, the first with %j', (managers, hosts, first, expected) => {
     const findings = managerFindings(managersOf(managers, first), hostsOf(hosts));
     expect(findings.map(({ detail }) => detail).join('\n')).toMatch(expected);
   });
+});
+
+it.each([
+  [[3, 1], 1, 7, ''],
+  [[3, 2], 1, 7, 'for 2 days'],
+  [[3, undefined], 1, 7, ''],
+  [[3], 7, 7, ''],
+  [[9], 7, 7, 'for 9 days'],
+  [[3], 1, 0, ''],
+])('backups that are %j days old, every %i days, %i kept: %j', (ages, every, keep, expected) => {
+  const dayMs = 86_400_000;
+  const managers = managersOf(ages.length).map((each, at) => {
+    const age = ages[at];
+    return { ...each, backupAt: age === undefined ? undefined : (100 - age) * dayMs };
+  });
+  const [found] = backupFindings(managers, { everyMs: every * dayMs, keep }, 100 * dayMs);
+  expect(/for \d+ days/.exec(found?.detail ?? '')?.[0] ?? '').toBe(expected);
 });

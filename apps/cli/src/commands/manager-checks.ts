@@ -1,6 +1,6 @@
 // What `skein doctor` says about the hosts that are managers. Pure.
 
-import type { HostView, ManagerView } from '@skein/contracts';
+import type { BackupSchedule, HostView, ManagerView } from '@skein/contracts';
 import type { Finding } from './finding';
 
 export const advice = {
@@ -30,8 +30,25 @@ export function managerFindings(
   return [...findings, { check: 'managers', state: 'warning', detail }];
 }
 
+const dayMs = 86_400_000;
+
+/** Warns after two days without a backup, or one day after a rarer one was due. A manager that does not tell may have one. */
+export function backupFindings(
+  managers: readonly ManagerView[],
+  { everyMs, keep }: BackupSchedule,
+  nowMs: number,
+): Finding[] {
+  const times = managers.filter(({ isUp }) => isUp).map(({ backupAt }) => backupAt ?? nowMs);
+  const ageMs = nowMs - Math.max(...times);
+  if (keep === 0 || times.length === 0 || ageMs < Math.max(everyMs, dayMs) + dayMs) return [];
+  const detail = `none has succeeded for ${Math.floor(ageMs / dayMs)} days: on a manager, see journalctl -u skein-upkeep`;
+  return [{ check: 'backups', state: 'warning', detail }];
+}
+
 function troubleOf({ id, state, isUp, waitsFor, fault }: ManagerView): string | undefined {
   if (!isUp) return `is down; if it is lost for good: skein host remove ${id}`;
+  if (fault?.includes('has not been promoted with this key') === true)
+    return `has joined again, and lacks the managers' secrets: skein host promote ${id}`;
   if (fault !== undefined) return `its upkeep has failed: ${fault}`;
   if (state === 'active') return waitsFor && `does not vote: waiting for ${waitsFor}`;
   const change = state === 'joining' ? 'promoted' : 'demoted';

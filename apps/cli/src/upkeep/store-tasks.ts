@@ -6,6 +6,7 @@ import { Output } from '@skein/cli-output';
 import {
   backupFolder,
   keepBackups,
+  newestBackupMs,
   stateDir,
   systemctl,
   writeHost,
@@ -47,11 +48,19 @@ export async function backUpOnSchedule(setup: HostSetup): Promise<void> {
   if (!(await isRunning(setup))) return;
   const session = { api: new Api(managerGateway(), 1), out: new Output(false) };
   const schedule = await untilAnswered(() => session.api.get('/v1/cluster/backup-schedule'));
-  // The agent writes its key once, when it joins.
-  const joinedMs = statSync(join(stateDir, 'host.nk'), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  await keepBackups(backupFolder, schedule, { nowMs: Date.now(), joinedMs }, (path) =>
+  await keepBackups(backupFolder, schedule, { nowMs: Date.now(), joinedMs: joinedMs() }, (path) =>
     untilAnswered(() => backup(session, path, {})),
   );
+}
+
+/** The agent writes its key once, when it joins. */
+const joinedMs = (): number =>
+  Math.floor(statSync(join(stateDir, 'host.nk'), { throwIfNoEntry: false })?.mtimeMs ?? 0);
+
+/** For `doctor`. A host without a backup counts from its join. */
+export function lastBackupMs({ host }: HostSetup): number | undefined {
+  if (host.role !== 'manager' || host.store !== undefined) return undefined;
+  return newestBackupMs(backupFolder, Date.now()) || joinedMs();
 }
 
 /** False also on workers, with an external etcd, and if an operator has stopped consensus. */

@@ -21,7 +21,7 @@ import {
 } from '@skein/install';
 import { readJson, stderr } from '@skein/machine';
 import { managerNeeds } from './manager-needs';
-import { backUpOnSchedule, rejoinStore } from './store-tasks';
+import { backUpOnSchedule, lastBackupMs, rejoinStore } from './store-tasks';
 
 /** They run after the host has got its role. Each decides itself whether it is due. */
 const tasks: readonly ((setup: HostSetup) => Promise<void>)[] = [rejoinStore, backUpOnSchedule];
@@ -41,17 +41,17 @@ export async function upkeep(): Promise<void> {
   await attempt(matchRole(managers, managerNeeds));
   const isDone = faults.length === 0;
   const hasRootKeys = existsSync(join(configFolder, rootKeysName));
-  const report = (): void => {
+  const report = (backupAt?: number): void => {
     const fault = faults.join('; ').slice(0, maxFaultLength) || undefined;
-    const text = `${JSON.stringify({ revision, isDone, fault, hasRootKeys } satisfies UpkeepResult)}\n`;
+    const text = `${JSON.stringify({ revision, isDone, fault, hasRootKeys, backupAt } satisfies UpkeepResult)}\n`;
     if (revision > 0) putFile('/', { path: join(stateDir, upkeepFiles.result), mode: 0o600, text });
   };
   // A promotion must not wait for the tasks.
   report();
   const setup = readSetup();
   if (setup !== undefined) for (const task of tasks) await attempt(task(setup));
+  report(setup && lastBackupMs(setup));
   if (faults.length === 0) return;
-  report();
   for (const fault of faults) stderr.line(fault);
   process.exitCode = 1;
 }

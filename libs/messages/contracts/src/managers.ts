@@ -32,6 +32,7 @@ export const upkeepResultSchema = z.object({
   isDone: z.boolean(),
   fault: z.string().max(1_000).optional(),
   hasRootKeys: z.boolean().optional(),
+  backupAt: timeSchema.optional(),
 });
 export type UpkeepResult = z.output<typeof upkeepResultSchema>;
 
@@ -57,6 +58,8 @@ export const managerViewSchema = managerEntrySchema.omit({ publicKey: true }).ex
   fault: z.string().optional(),
   /** The root keys of the cluster are on its disk. */
   hasRootKeys: z.boolean().optional(),
+  /** Of its newest scheduled backup, or of its join if it has none. Absent with an external etcd. */
+  backupAt: timeSchema.optional(),
 });
 export type ManagerView = z.output<typeof managerViewSchema>;
 const managersReply = z.object({ managers: z.array(managerViewSchema), revision: revisionSchema });

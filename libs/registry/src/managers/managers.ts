@@ -108,6 +108,7 @@ export class Managers {
       waitsFor: this.#waitsFor.get(id),
       fault: this.#upkeepOf(id)?.fault,
       hasRootKeys: this.#reports.get(id)?.upkeep?.hasRootKeys,
+      backupAt: this.#reports.get(id)?.upkeep?.backupAt,
     });
     return { managers: managers.map(viewOf), revision };
   }
