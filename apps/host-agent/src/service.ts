@@ -7,7 +7,10 @@ import { Runtimes } from '@skein/runtimes';
 import { hostAgentConfigSchema } from './host-agent.config';
 import { HostAgentModule } from './host-agent.module';
 import { identify } from './identity/identify';
+import { watchAddress } from './managers/address-watch';
+import { ManagerFolder } from './managers/manager-folder';
 import { TunnelStart } from './tunnel/tunnel-start';
+import { tunnelCheck } from './underlay';
 import { UnsavedFiles } from './unsaved-files';
 
 export const hostAgent = service({
@@ -21,6 +24,16 @@ export const hostAgent = service({
     const [runtimes] = await Promise.all([Runtimes.start(config, logger, names), names.start()]);
     await tellSystemd(logger);
     const unsaved = new UnsavedFiles(systemTime, logger);
+    if (config.identityDir !== undefined) {
+      const faults = tunnelCheck(config.vtep);
+      watchAddress({
+        hostId: config.hostId,
+        folder: new ManagerFolder(config.identityDir),
+        isAddressGone: () => faults().length > 0,
+        save: (write) => unsaved.save('the request for an upkeep', write),
+        after: (delayMs, work) => void setTimeout(work, delayMs).unref(),
+      });
+    }
     return { runtimes, names, unsaved, tunnel: new TunnelStart(config, unsaved, logger) };
   },
   identify,

@@ -173,6 +173,7 @@ describe('the role of a host', () => {
   ];
   const needs: ManagerNeeds = {
     homeFolder: () => join(import.meta.dirname, '../../..'),
+    findLinks: () => [],
     findNatsServer: () => undefined,
     findRoutePings: async () => true,
     demandManagerPrograms: () => undefined,

@@ -118,11 +118,16 @@ const leave: Run = async (machine) => {
   if (setup !== undefined) await leaveHost(setup, false, needsOf(machine), machine);
 };
 
+const link = { device: 'eth0', mac: '02:00:00:00:00:01', address: h1.address };
+const newAddress = '192.0.2.99';
+
+/** `state`: of this host in the list of managers. */
 const upkeep =
-  (state: ManagerEntry['state'], secrets = () => cluster.secrets): Run =>
+  (state?: ManagerEntry['state'], secrets = () => cluster.secrets): Run =>
   (machine) => {
     const needs: ManagerNeeds = {
       homeFolder,
+      findLinks: () => [{ ...link, address: newAddress }],
       findNatsServer: () => undefined,
       findRoutePings: async () => false,
       demandManagerPrograms: () => undefined,
@@ -130,14 +135,8 @@ const upkeep =
       fetchSecrets: async () => secrets(),
       untilReady: async () => machine.step('wait for the gateway', () => undefined),
     };
-    return matchRole(
-      [
-        { ...h1, state, publicKey: 'U1' },
-        { ...h2, state: 'active' },
-      ],
-      needs,
-      machine,
-    );
+    const own = state === undefined ? [] : [{ ...h1, state, publicKey: 'U1' }];
+    return matchRole([...own, { ...h2, state: 'active' }], needs, machine);
   };
 
 const rotate: Run = (machine) =>
@@ -172,6 +171,12 @@ const commands: Record<string, Command> = {
   demote: { from: () => manager, run: upkeep('left'), ends: 'worker' },
   'leave of a worker': { from: () => worker, run: leave, ends: 'unused', isFromNpm: true },
   'leave of a manager': { from: () => manager, run: leave, ends: 'unused' },
+  'a new address of a worker': {
+    from: () => ({ ...worker, host: { ...worker.host, link } }),
+    run: upkeep(),
+    ends: 'worker',
+    check: ({ host }) => expect(host.address).toBe(newAddress),
+  },
   renewal: {
     from: () => expiring,
     run: upkeep('active'),

@@ -1,6 +1,7 @@
-// Gives this host the files and services of its role, and renews its certificate.
+// Gives this host the files and services of its role, renews a manager's certificate, and moves a worker to a new address.
 
 import type { ManagerEntry } from '@skein/contracts';
+import { followAddress, type Link } from './address-change';
 import { setupByHand } from './by-hand';
 import { managerCertificate, type ManagerSecrets } from './cluster-keys';
 import { ensureHost, readSetup, refreshHost, writeHost } from './ensure-host';
@@ -15,6 +16,8 @@ import { deleteManagerData, readUnfinished, unfinishedPath } from './wipe';
 /** What a manager needs besides its files and units. */
 export interface ManagerNeeds {
   homeFolder(): string;
+  /** For a worker that follows a new address. */
+  findLinks(): Link[];
   findNatsServer(): string | undefined;
   /** Whether nats-server accepts `ping_max` for routes. Undefined if it does not tell. */
   findRoutePings(): Promise<boolean | undefined>;
@@ -42,7 +45,8 @@ export async function matchRole(
   if (host.role === 'worker') {
     // The agent of an adopted host follows the list itself, so it need not restart.
     if (own === undefined && known === undefined) return writeHost({ host, access }, machine);
-    if (own === undefined) return refreshHost({ host, access }, machine);
+    if (own === undefined)
+      return refreshHost({ host: followAddress(host, needs.findLinks()), access }, machine);
     await ensureHost({ host, access }, machine);
     return deleteManagerData(machine);
   }

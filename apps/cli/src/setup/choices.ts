@@ -26,18 +26,18 @@ export interface OwnAddress {
 const localDevices =
   /^(docker|br-[0-9a-f]{12}$|veth|virbr|lx[cd]br|incusbr|podman|cni|nerdctl|flannel|cali|tunl|vxlan|cilium|weave|kube-|skup|skein)/;
 
-export function ownAddresses(): OwnAddress[] {
+export function ownAddresses(): (OwnAddress & { readonly mac: string })[] {
   return Object.entries(networkInterfaces()).flatMap(([device, all = []]) =>
     all
       .filter(({ address }) => !/^(127\.|169\.254\.|fe80:|::1$)/.test(address))
-      .map(({ address }) => ({ device, address })),
+      .map(({ address, mac }) => ({ device, mac, address })),
   );
 }
 
 /** With its remedy. Undefined while this machine has the host's address. */
 export function addressFault(
   { address, role }: Pick<HostDescription, 'address' | 'role'>,
-  own = ownAddresses(),
+  own: readonly OwnAddress[] = ownAddresses(),
 ): string | undefined {
   if (own.some((each) => each.address === address)) return undefined;
   const remedy =
@@ -68,7 +68,7 @@ const listed = (addresses: readonly OwnAddress[]): string =>
   addresses.map(({ address, device }) => `${address} (${device})`).join(', ') || 'none';
 
 /** `given`: an address of this machine, or the name of its interface. */
-export function givenAddress(given: string, own = ownAddresses()): string {
+export function givenAddress(given: string, own: readonly OwnAddress[] = ownAddresses()): string {
   const text = plainValue(given);
   const parsed = parseAddress(text.replace(/\/\d+$/, '').replace(/^\[(.*)\]$/, '$1'));
   const wanted = parsed.ok ? formatAddress(parsed.value) : undefined;

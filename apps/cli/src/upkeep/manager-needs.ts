@@ -4,6 +4,7 @@ import type { ManagerNeeds } from '@skein/install';
 import { homeFolder } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
+import { ownAddresses } from '../setup/choices';
 import { demandFreePorts } from '../setup/machine-checks';
 import { demandManagerPrograms, findNatsServer, findRoutePings } from '../setup/manager-programs';
 import { untilAnswered } from '../setup/until-answered';
@@ -11,6 +12,7 @@ import { fetchSecrets } from './fetch-secrets';
 
 export const managerNeeds: ManagerNeeds = {
   homeFolder,
+  findLinks: ownAddresses,
   findNatsServer,
   findRoutePings,
   demandManagerPrograms,

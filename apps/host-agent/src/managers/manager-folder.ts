@@ -44,6 +44,10 @@ export class ManagerFolder {
   /** Saves the list, and lets systemd start `skein upkeep`. */
   handOver(list: ManagerList): void {
     this.#write(upkeepFiles.list, JSON.stringify(list));
+    this.startUpkeep();
+  }
+
+  startUpkeep(): void {
     writeFileSync(join(this.folder, upkeepFiles.trigger), '');
   }
 
