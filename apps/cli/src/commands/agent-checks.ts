@@ -5,7 +5,9 @@ import type { LocalStatus } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent, loggedError } from '../client/local-agent';
 import { readDescription, settingsPath, stateDir } from '@skein/install';
+import { addressFault } from '../setup/choices';
 import { connectionFault } from '../setup/gateway-contact';
+import { outputOf } from '../setup/programs';
 import { stateOfFault, type Finding } from './finding';
 import { hostFaultText } from './host';
 
@@ -49,10 +51,20 @@ export async function checkManagers(): Promise<Finding[] | undefined> {
   });
 }
 
+/** On a host of `init` or `join`. Without its address, most other checks fail too. */
+export async function checkAddress(): Promise<Finding[]> {
+  const host = process.getuid?.() === 0 ? readDescription() : undefined;
+  const detail = host && addressFault(host);
+  return detail === undefined ? [] : [{ check: 'address', state: 'broken', detail }];
+}
+
 export async function checkAgent(places: AgentPlaces): Promise<Finding[]> {
   if (!existsSync(places.settings)) return [];
   const status = await askAgent(places.stateDir);
   if (status !== null) return findingsOf(status);
+  const state = await outputOf('systemctl', 'show', '--property=ActiveState', '--value', agentUnit);
+  if (state?.trim() === 'inactive')
+    return [broken('does not answer, because it is stopped: systemctl start skein.target')];
   const cause = loggedError(Date.now() - logAgeMs)?.text;
   const logged = cause === undefined ? '' : `; its last error: ${cause}`;
   return [broken(`does not answer: see systemctl status ${agentUnit}${logged}`)];

@@ -7,12 +7,19 @@ import { all, colors } from '@skein/cli-output';
 import { Api } from '../client/api';
 import type { Session } from '../session';
 import { demandRootAndSystemd } from '../setup/machine-checks';
-import { checkAgent, checkManagers, isWorker, usualPlaces, type AgentPlaces } from './agent-checks';
+import {
+  checkAddress,
+  checkAgent,
+  checkManagers,
+  isWorker,
+  usualPlaces,
+  type AgentPlaces,
+} from './agent-checks';
 import { checkEngines } from './engine-checks';
 import { isProgrammingError, stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
-import { managerFindings } from './manager-checks';
+import { backupFindings, managerFindings } from './manager-checks';
 import { spoofingRemedy } from '@skein/errors';
 import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 
@@ -25,6 +32,7 @@ export async function doctor(session: Session) {
   // One attempt only, so that problems are reported instead of retried.
   const api = new Api(session.api.address, 1);
   const findings = await session.out.progress('checking', examineAll(api, usualPlaces));
+  findings.unshift(...(await examined('address', checkAddress)));
   findings.push(...(await session.out.progress('checking', examined('engines', checkEngines))));
   const ok = findings.every(({ state }) => state !== 'broken');
   session.out.show({ ok, findings }, () =>
@@ -46,7 +54,7 @@ export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding
       (await checkManagers()) ?? [finding('gateway', 'warning', detail)];
     return [...(await examined('managers', ofManagers)), ...ofAgent];
   }
-  for (const examine of [readiness, cluster, ipam, registry, hosts, networks, overlay]) {
+  for (const examine of [readiness, cluster, ipam, registry, hosts, backups, networks, overlay]) {
     findings.push(...(await examine(api)));
   }
   return [...findings, ...ofAgent];
@@ -152,6 +160,14 @@ async function hosts(api: Api): Promise<Finding[]> {
       }),
     ];
   });
+}
+
+async function backups(api: Api): Promise<Finding[]> {
+  const managers = await managersOf(api);
+  if (managers.every(({ backupAt }) => backupAt === undefined)) return [];
+  return examined('backups', async () =>
+    backupFindings(managers, await api.get('/v1/cluster/backup-schedule'), Date.now()),
+  );
 }
 
 /** None with a release that keeps no list of them. */

@@ -1,22 +1,23 @@
 // skein join: adds this machine to the cluster of a token. Nothing changes before all checks have passed, and a failure undoes the rest.
 
-import { rmSync } from 'node:fs';
 import { Output } from '@skein/cli-output';
 import { parseClusterToken, SkeinError, type ClusterToken } from '@skein/contracts';
 import {
-  joinTokenPath,
-  putFile,
+  demandUnused,
   readSetup,
+  removeUnfinished,
+  setUpHost,
   stateDir,
   systemctl,
   type HostSetup,
 } from '@skein/install';
-import { readOwnFile, readText } from '@skein/machine';
+import { readText } from '@skein/machine';
 import { agentUnit, askAgent } from '../client/local-agent';
 import { invalidField } from '../invalid-field';
-import { bringUp, orUndo } from './bring-up';
 import { demandSameChoices, dryRunText, givenAddress, hostIdOf, type HostOptions } from './choices';
+import { bootId } from './departure';
 import { contactCluster, demandDatagrams, demandReachable, listenerAt } from './gateway-contact';
+import { hostNeeds } from './host-needs';
 import {
   checkFailed,
   checkFirewall,
@@ -24,7 +25,6 @@ import {
   chooseGossipPort,
   demandFreePorts,
   demandRootAndSystemd,
-  demandUnused,
   portsToOpen,
   routedPrefixes,
 } from './machine-checks';
@@ -42,6 +42,7 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   const token = parseClusterToken(tokenText(given, options.tokenFile));
   const steps = new Steps(new Output(options.json === true));
   demandRootAndSystemd();
+  if (options.dryRun !== true) await removeUnfinished(hostNeeds(steps));
   const existing = readSetup();
   if (existing !== undefined) demandSameCluster(existing, token, options);
   const status = existing === undefined ? null : await askAgent(stateDir);
@@ -58,18 +59,9 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   if (options.dryRun === true) {
     return steps.out.show({ ...result, warnings }, () => dryRunText(result));
   }
-  const start = async (): Promise<void> => {
-    putFile('/', { path: joinTokenPath, mode: 0o600, text: `${token.joinToken}\n` });
-    try {
-      // Only a starting agent asks for a credential at once.
-      if (existing !== undefined && !isUp) await systemctl('stop', agentUnit);
-      await bringUp(steps, setup);
-    } finally {
-      // With a token that has uses left, a removed host would join again by itself.
-      rmSync(joinTokenPath, { force: true });
-    }
-  };
-  await (existing === undefined ? orUndo(steps, setup, start) : start());
+  // Only a starting agent asks for a credential at once.
+  if (existing !== undefined && !isUp) await systemctl('stop', agentUnit);
+  await setUpHost(setup, { joinToken: token.joinToken }, hostNeeds(steps));
   const runtimes = await connectRuntimes(steps, await findDocker());
   if (options.manager === true) {
     const promotion = promoteOwnHost(hostId);
@@ -99,8 +91,6 @@ function demandSameCluster({ host }: HostSetup, token: ClusterToken, options: Jo
   throw new SkeinError('already_set_up', message);
 }
 
-const bootId = (): string => readOwnFile('/proc/sys/kernel/random/boot_id').trim();
-
 /** For a host that is not up: it may have been removed, or have missed that other hosts became the managers. */
 async function refreshed(setup: HostSetup, token: ClusterToken): Promise<HostSetup> {
   const { host } = setup;
@@ -125,7 +115,7 @@ async function refreshed(setup: HostSetup, token: ClusterToken): Promise<HostSet
 async function check(steps: Steps, token: ClusterToken, options: JoinOptions): Promise<HostSetup> {
   const { out } = steps;
   const isManager = options.manager === true;
-  demandUnused();
+  demandUnused(isManager);
   const hostId = hostIdOf(options.hostId);
   const from = options.address === undefined ? undefined : givenAddress(options.address);
   const { hasWireguard } = await out.progress('checking the kernel', checkKernel(steps));
