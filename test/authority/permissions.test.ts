@@ -15,7 +15,7 @@ import {
 } from '@skein/authority';
 import * as contracts from '@skein/contracts';
 import type { Contract, EventContract } from '@skein/contracts';
-import { parseCredentials, type NatsCredentials } from '@skein/messaging';
+import { Messenger, parseCredentials, type NatsCredentials } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { PermissionClient } from './permission-client';
@@ -229,6 +229,45 @@ describe('a service', () => {
     const user = await userOf(name);
     const may = act === 'receive' ? user.canSubscribe(subject) : user.canPublish(subject);
     expect(await may).toBe(false);
+  });
+});
+
+describe('a reply of the registry', () => {
+  const { heartbeatContract, joinContract, renewCredentialContract, listHostsContract } = contracts;
+  const outside = ['skein.v1.event.host.down', 'skein.v1.store.compact'];
+  const ofOthers = [...outside, '_INBOX.host.h2.x', '_INBOX.gateway.x'];
+  const ownOf = (name: string) =>
+    `${name === 'h1' ? hostInboxPrefix(name) : inboxPrefixOf(name)}.x`;
+  let registry: Messenger;
+  let witness: PermissionClient;
+
+  beforeAll(async () => {
+    const credentials = parseCredentials(await userCredentials(keys, 'registry'));
+    registry = await Messenger.connect({ servers: [server.url], name: 'registry', credentials });
+    for (const contract of [heartbeatContract, ...joinLimits, listHostsContract])
+      registry.serve<Contract>(contract, () => ({}));
+    await registry.flush();
+    witness = await userOf('people');
+    for (const reply of [...ofOthers, ...['h1', 'join', 'people'].map(ownOf)])
+      await witness.canSubscribe(reply);
+  });
+  afterAll(() => registry?.drain());
+
+  it.each([
+    ['h1', heartbeatContract.subject('h1'), ofOthers],
+    ['join', joinContract.subject(), ofOthers],
+    ['join', renewCredentialContract.subject(), ofOthers],
+    ['people', listHostsContract.subject(), outside],
+    ['people', '$SRV.PING', outside],
+  ] as const)('to %s on %s goes only to its own inbox', async (name, subject, others) => {
+    const sender = name === 'h1' ? await openHost(name) : await userOf(name);
+    const own = ownOf(name);
+    witness.received.length = 0;
+    // Invalid bodies are refused in the order of their arrival, so the last reply comes after all others.
+    for (const reply of [...others, own]) sender.connection.publish(subject, '?', { reply });
+    const heard = () => witness.received.map((message) => message.subject);
+    await eventually(() => expect(heard()).toContain(own));
+    expect(heard()).toEqual([own]);
   });
 });
 

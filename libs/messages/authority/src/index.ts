@@ -1,5 +1,6 @@
 // Authentication and authorization on NATS: keys, permissions, signed credentials and TLS certificates.
 
+export { hostInboxPrefix, inboxPrefixOf } from '@skein/contracts';
 export {
   createCertificateAuthority,
   createIssuer,
@@ -17,9 +18,7 @@ export {
   type AuthorityKeys,
 } from './keys';
 export {
-  hostInboxPrefix,
   hostPermissions,
-  inboxPrefixOf,
   userNames,
   userPermissions,
   type Permissions,

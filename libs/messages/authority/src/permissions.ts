@@ -1,7 +1,7 @@
 // The subjects that each role may publish and subscribe to. Hosts share one list, with NATS' placeholder for the
 // host's id.
 
-import { subjectPrefix } from '@skein/contracts';
+import { hostInboxPrefix, inboxPrefixOf, subjectPrefix } from '@skein/contracts';
 
 /** `join` is the user without credentials of its own. `people` are operators with the NATS CLI. */
 export const userNames = ['consensus', 'ipam', 'registry', 'gateway', 'people', 'join'] as const;
@@ -28,10 +28,6 @@ const self = '{{name()}}';
 const answerWithinMs = 60_000;
 const anyInbox = '_INBOX.>';
 const leaderEvent = `${subjectPrefix}.event.cluster.leader-changed`;
-
-/** Subject prefix for replies to this user. Only this user may subscribe to it. */
-export const inboxPrefixOf = (user: UserName): string => `_INBOX.${user}`;
-export const hostInboxPrefix = (hostId: string): string => `_INBOX.host.${hostId}`;
 
 /**
  * Subjects of NATS' services protocol, so that the instance is listed. All are written out, because a server treats a

@@ -29,6 +29,8 @@ export interface ContractShape<Request extends z.ZodType, Reply extends z.ZodTyp
    * another value is refused.
    */
   readonly speaker?: string;
+  /** True if the NATS user `join`, whose credential is no secret, may send it. */
+  readonly isPublic?: boolean;
   /** Default timeout of a request, in milliseconds. */
   readonly timeoutMs?: number;
   /** Maximum size of a request in bytes, if larger than usual. NATS' own limit also applies. */

@@ -4,6 +4,7 @@
 export * from '@skein/errors';
 export * from './contract';
 export * from './each-contract';
+export * from './inboxes';
 export * from './store-outcome';
 export * from './names';
 export * from './limits';

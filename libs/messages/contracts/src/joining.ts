@@ -151,6 +151,7 @@ export const joinContract = defineContract({
   }),
   reply: credentialSchema,
   idempotent: true,
+  isPublic: true,
   maxBodyBytes: 1_024,
 });
 /** Needs no proof of identity: the answer can't be used without the seed of the host's key. */
@@ -161,5 +162,6 @@ export const renewCredentialContract = defineContract({
   request: z.strictObject({ host: idSchema, publicKey: publicKeySchema }),
   reply: credentialSchema,
   idempotent: true,
+  isPublic: true,
   maxBodyBytes: 1_024,
 });

@@ -21,7 +21,7 @@ import { parseBody } from './validation';
 import { decodeJson, encodeJson } from './wire';
 
 export type EventHandler<Body> = (body: Body, subject: string) => void | Promise<void>;
-export type BytesHandler = (data: Uint8Array, subject: string, reply?: string) => void;
+export type BytesHandler = (data: Uint8Array, subject: string) => void;
 
 export interface ConversationOptions {
   readonly logger?: Logger;
@@ -157,7 +157,7 @@ export class Conversations {
     return subscribeGuarded(
       this.#transport,
       subject,
-      (message) => handler(message.data, message.subject, message.reply),
+      (message) => handler(message.data, message.subject),
       { queue: options.queue, logger: this.logger },
     );
   }

@@ -4,12 +4,12 @@
 // `@nats-io/services` is not used for two reasons: closing one subscription stops its whole service, so a leader could not stop serving its
 // subjects, and it does not measure asynchronous handlers. Its client checks these answers in test/messaging.
 
-import type { Contract } from '@skein/contracts';
+import { isInbox, type Contract } from '@skein/contracts';
 import * as z from 'zod';
 import type { EndpointCounts } from './endpoint-stats';
 import type { Logger } from './logger';
 import type { ServiceListing } from './settings';
-import { subscribeGuarded, type Subscription } from './subscription';
+import { subscribeRequests, type Subscription } from './subscription';
 import type { Message, Transport } from './transport';
 import { encodeJson, headerRoomBytes } from './wire';
 
@@ -50,7 +50,9 @@ export function report(
     const respond = (message: Message): void => void message.respond(answers[verb]());
     const { name } = service.definition;
     const subjects = [`$SRV.${verb}`, `$SRV.${verb}.${name}`, `$SRV.${verb}.${name}.${service.id}`];
-    return subjects.map((subject) => subscribeGuarded(transport, subject, respond, { logger }));
+    return subjects.map((subject) =>
+      subscribeRequests(transport, subject, respond, { logger, mayReplyTo: isInbox }),
+    );
   });
 }
 

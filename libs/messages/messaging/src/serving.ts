@@ -2,6 +2,7 @@
 // than SkeinErrors are logged here and returned as `internal`, so that no stack trace leaves the process.
 
 import {
+  isSendersInbox,
   SkeinError,
   speakerOf,
   type Contract,
@@ -15,7 +16,7 @@ import { PendingRequests } from './lost-requests';
 import type { Observed } from './observer';
 import type { RequestContext } from './request-context';
 import { outcomeOf, traceparentHeader, type Part, type Traced } from './tracing';
-import { subscribeGuarded, type Subscription } from './subscription';
+import { subscribeRequests, type Subscription } from './subscription';
 import type { Message, Transport } from './transport';
 import { parseBody } from './validation';
 import {
@@ -74,11 +75,15 @@ export class ServedSubject<C extends Contract> implements Serving {
 
   constructor(options: ServedSubjectOptions<C>) {
     this.#options = options;
-    this.#subscription = subscribeGuarded(
+    this.#subscription = subscribeRequests(
       options.transport,
       options.subject,
       (message) => this.#take(message),
-      { queue: options.queue, logger: options.logger },
+      {
+        queue: options.queue,
+        logger: options.logger,
+        mayReplyTo: (reply, subject) => isSendersInbox(options.contract, subject, reply),
+      },
     );
   }
 

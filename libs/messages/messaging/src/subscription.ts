@@ -42,6 +42,31 @@ export function subscribeGuarded(
   };
 }
 
+/** Drops requests whose reply may not go where they ask. Logs only the first, since anyone who can connect could fill the log. */
+export function subscribeRequests(
+  transport: Transport,
+  subject: string,
+  handle: (message: Message) => void,
+  options: {
+    readonly queue?: string | undefined;
+    readonly logger: Logger;
+    readonly mayReplyTo: (reply: string, subject: string) => boolean;
+  },
+): Subscription {
+  let isLogged = false;
+  const take = (message: Message): void => {
+    const { reply = '' } = message;
+    if (reply === '' || options.mayReplyTo(reply, message.subject)) return handle(message);
+    if (isLogged) return;
+    isLogged = true;
+    options.logger.warn(
+      { subject: message.subject, reply },
+      'dropped a request whose reply subject is not the inbox of its sender',
+    );
+  };
+  return subscribeGuarded(transport, subject, take, options);
+}
+
 export function logHandlerFault(logger: Logger, subject: string, thrown: unknown): void {
   const stack = thrown instanceof Error ? thrown.stack : String(thrown);
   logger.error({ subject, stack }, 'a message handler failed');
