@@ -42,7 +42,7 @@ x-stored: &stored
 
 x-nats: &nats
   <<: *limits
-  image: ${SKEIN_NATS_IMAGE:-nats:2.10-alpine}
+  image: ${SKEIN_NATS_IMAGE:-nats:2.15.1-alpine}
   user: '10001:0'
   entrypoint: [nats-server, -c, /etc/nats/nats.conf]
   command: []

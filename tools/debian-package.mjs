@@ -50,7 +50,7 @@ try {
   const program = provided('node-26');
   cpSync(program, join(tree, home, 'node'));
   const natsFolder = dirname(provided('nats-portable'));
-  const filter = (path) => !/\/(LICENSE|README\.md)$/.test(path);
+  const filter = (path) => !/\/(LICENSE|PINNED|README\.md)$/.test(path);
   cpSync(natsFolder, join(tree, home, 'nats'), { recursive: true, filter });
   putUnits();
   putDocumentation({ node: dirname(dirname(program)), nats: natsFolder });

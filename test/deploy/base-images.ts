@@ -32,5 +32,5 @@ export async function importBaseImages(engine: DockerClient): Promise<void> {
   const node = ['node:20-bookworm', 'node:20-bookworm-slim'];
   await importImage(engine, [process.execPath, 'sh', ...tools], node);
   const natsServer = findProgram('nats-server', home, process.env['PATH'] ?? '');
-  await importImage(engine, [natsServer], ['nats:2.10-alpine']);
+  await importImage(engine, [natsServer], ['nats:2.15.1-alpine']);
 }

@@ -18,12 +18,24 @@ import { isFile, onPath, root, run, SetupError } from './process.mjs';
 
 const tools = join(root, '.skein', 'tools');
 
-/** A pinned release of nats-server, used where PATH has none: https://github.com/nats-io/nats-server/releases */
+/**
+ * The pinned nats-server, of the Debian package and for machines that have none on PATH. The checksums are those of the archive at
+ * https://github.com/nats-io/nats-server/releases and of Debian's package. Raise the image in deploy/docker-compose.yml with it.
+ */
 const natsRelease = {
-  version: '2.10.29',
-  sha256: {
-    x64: ['amd64', 'e314da74a83a1d3876db8814c27eb990fe729640fd6452025b441bcede8390da'],
-    arm64: ['arm64', 'da4b27942ecfb4c5f0c54553d2e7f470ddda9d7581cfe8131b351a0e223ed401'],
+  version: '2.15.1',
+  debian: { suite: 'forky', revision: '1' },
+  builds: {
+    x64: {
+      arch: 'amd64',
+      archive: 'bf5edc7b1ce98e885c368cb43a886eb148dc5d0551d99f3cf6141fb5e1954c70',
+      deb: '31ef4ceaa84e8248d449e508472e3770c17c3695cb5cb0ee96e03912724ea884',
+    },
+    arm64: {
+      arch: 'arm64',
+      archive: 'e2fbab4cad7d3c76e3052eb959570393c9d73ba756b70bf8e9eea61e9ae6d49c',
+      deb: '68923b614b6b5594bbd63ffdce7258c2155ec448fb4cb7efd099bf9273eca128',
+    },
   },
 };
 
@@ -39,11 +51,12 @@ const debian = (name) => [
 
 /**
  * The programs that set-up provides. Each has its possible paths in .skein/tools, its sources, and a hint for the user if all sources
- * fail.
+ * fail. An unpacked copy is replaced when `version` changes.
  */
 export const programs = {
   'nats-server': {
     paths: ['nats-server/nats-server', 'nats-server/usr/sbin/nats-server'],
+    version: natsRelease.version,
     sources: [natsSource('nats-server'), debian('nats-server')],
     remedy: 'Install nats-server 2.9 or newer and run this again: https://nats.io/download',
   },
@@ -130,17 +143,25 @@ const nodePrograms = Object.fromEntries(
     name,
     {
       paths: [`${name}/bin/node`],
+      version,
       sources: [[`release ${version}`, (temporary) => unpackNode(temporary, name, version)]],
       remedy: 'The Debian package and tests on this release of Node are skipped without it.',
     },
   ]),
 );
 
-/** The nats-server of the Debian package. It needs no library of its machine, so it runs on every supported distribution. */
+/**
+ * The nats-server of the Debian package. It needs no library of its machine, so it runs on every supported distribution. Debian's
+ * mirrors drop a version when the next one arrives; then the release's own archive is used.
+ */
 const packagedPrograms = {
   'nats-portable': {
     paths: ['nats-portable/nats-server'],
-    sources: [["Debian's packages of trixie", unpackPortableNats], natsSource('nats-portable')],
+    version: natsRelease.version,
+    sources: [
+      [`Debian's package of ${natsRelease.debian.suite}`, unpackPortableNats],
+      natsSource('nats-portable'),
+    ],
     remedy: 'The Debian package cannot be built without it.',
   },
 };
@@ -199,16 +220,22 @@ export function found(name) {
   return onPath(name) ?? unpacked.find(isFile) ?? null;
 }
 
-/** Fetches the program unless it exists. Returns where it came from. */
+/** Fetches the program unless it is on PATH, or unpacked in the pinned version. Returns where it came from. */
 export async function provide(name, temporary) {
+  const { sources, remedy, version } = known[name];
   const path = found(name);
-  if (path !== null) return path.startsWith(`${tools}/`) ? 'unpacked earlier' : 'on PATH';
-  const { sources, remedy } = known[name];
+  if (path !== null && !path.startsWith(`${tools}/`)) return 'on PATH';
+  const pinFile = join(tools, name, 'PINNED');
+  const pinned = isFile(pinFile) ? readFileSync(pinFile, 'utf8') : undefined;
+  if (path !== null && pinned === version) return 'unpacked earlier';
   const reasons = [];
   for (const [title, fetchProgram] of sources) {
     try {
       await fetchProgram(temporary);
-      if (found(name) !== null) return title;
+      if (found(name) !== null) {
+        if (version !== undefined) writeFileSync(pinFile, version);
+        return title;
+      }
       reasons.push(`${title} does not contain it`);
     } catch (error) {
       reasons.push(`${title}: ${reasonOf(error)}`);
@@ -283,20 +310,28 @@ async function unpackNode(temporary, name, version) {
 
 /** Debian's build needs a newer libc than Debian 11 has, so it is started by the loader of its own. */
 async function unpackPortableNats(temporary) {
-  const all = await unpackDebianPackages(['nats-server', 'libc6'], temporary, 'trixie');
-  const libraries = join(all, 'usr/lib', `${machine()}-linux-gnu`);
+  const {
+    version,
+    debian: { suite, revision },
+  } = natsRelease;
+  const { arch, deb } = natsBuild();
+  const nats = await unpackDebianPackages([`nats-server=${version}-${revision}`], temporary, suite);
+  const file = `nats-server_${version}-${revision}_${arch}.deb`;
+  demandChecksum(file, readFileSync(join(nats, '..', file)), deb);
+  const libc = await unpackDebianPackages(['libc6'], temporary, 'trixie');
+  const libraries = join(libc, 'usr/lib', `${machine()}-linux-gnu`);
   const loader = readdirSync(libraries).find((name) => name.startsWith('ld-linux'));
   const folder = join(temporary, 'portable');
   const places = {
-    server: join(all, 'usr/sbin/nats-server'),
+    server: join(nats, 'usr/sbin/nats-server'),
     // `ps` shows the loader's name.
     'lib/nats-server': join(libraries, loader),
     'lib/libc.so.6': join(libraries, 'libc.so.6'),
   };
   for (const [place, from] of Object.entries(places))
     cpSync(from, join(folder, place), { dereference: true });
-  const notices = ['nats-server', 'libc6'].map((name) =>
-    readFileSync(join(all, 'usr/share/doc', name, 'copyright'), 'utf8'),
+  const notices = Object.entries({ 'nats-server': nats, libc6: libc }).map(([name, unpacked]) =>
+    readFileSync(join(unpacked, 'usr/share/doc', name, 'copyright'), 'utf8'),
   );
   writeFileSync(join(folder, 'LICENSE'), notices.join('\n'));
   const script = `#!/bin/sh
@@ -320,16 +355,25 @@ async function unpackConda(temporary, name, packages) {
   install(folder, name);
 }
 
+function natsBuild() {
+  const build = natsRelease.builds[process.arch];
+  if (build === undefined) throw new SetupError(`no release is pinned for ${process.arch}`);
+  return build;
+}
+
+function demandChecksum(name, content, sha256) {
+  const digest = createHash('sha256').update(content).digest('hex');
+  if (digest !== sha256) throw new SetupError(`${name} has checksum ${digest}, expected ${sha256}`);
+}
+
 async function fetchNatsRelease(temporary, place) {
-  const [arch, sha256] = natsRelease.sha256[process.arch] ?? [];
-  if (!arch) throw new SetupError(`no release is pinned for ${process.arch}`);
+  const { arch, archive: sha256 } = natsBuild();
   const name = `nats-server-v${natsRelease.version}-linux-${arch}`;
   const url = `https://github.com/nats-io/nats-server/releases/download/v${natsRelease.version}/${name}.tar.gz`;
   const answer = await fetch(url, { signal: AbortSignal.timeout(60_000) });
   if (!answer.ok) throw new SetupError(`${url} answered ${answer.status}`);
   const archive = Buffer.from(await answer.arrayBuffer());
-  const digest = createHash('sha256').update(archive).digest('hex');
-  if (digest !== sha256) throw new SetupError(`${url} has checksum ${digest}, expected ${sha256}`);
+  demandChecksum(url, archive, sha256);
   const folder = join(temporary, 'nats-release');
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'nats.tar.gz'), archive);
