@@ -66,7 +66,7 @@ describe('services and agents', () => {
     await created('/v1/networks', { name: 'plain' });
     const { id } = await created('/v1/networks/plain/endpoints', { host: 'h1' });
     await stack.call('GET', '/v1/explain?network=plain&from=10.0.0.2&to=10.0.0.2');
-    await stack.call('GET', '/v1/cluster');
+    expect((await stack.call('GET', '/v1/cluster')).body.natsVersion).toMatch(/^2\.\d+\.\d+/);
     await stack.call('DELETE', `/v1/networks/plain/endpoints/${id}`);
     expect(natsLog().filter((line) => /violation/i.test(line))).toEqual([]);
   });

@@ -13,6 +13,7 @@ import { isProgrammingError, stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
 import { managerFindings } from './manager-checks';
+import { natsFindings } from './nats-checks';
 import { spoofingRemedy } from '@skein/errors';
 import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 
@@ -70,9 +71,12 @@ async function readiness(api: Api): Promise<Finding[]> {
 
 async function cluster(api: Api): Promise<Finding[]> {
   return examined('managers', async () => {
-    const { members, alarms = [], store } = await api.get('/v1/cluster');
+    const { members, alarms = [], store, natsVersion } = await api.get('/v1/cluster');
     const check = store === 'etcd' ? 'members of etcd' : 'managers';
-    const raised = alarms.map((alarm) => alarmFinding(alarm, store));
+    const raised = [
+      ...alarms.map((alarm) => alarmFinding(alarm, store)),
+      ...natsFindings(natsVersion, api.address),
+    ];
     const ill = members.filter(({ healthy }) => !healthy).map(({ id }) => id);
     if (ill.length === 0) {
       return [

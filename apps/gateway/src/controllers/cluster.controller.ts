@@ -1,7 +1,7 @@
 // Routes for the Raft group, answered by its leader: status, members, alarms, settings. Routes that ask a single replica and
 // work without a leader are in replicas.controller.ts.
 
-import { Controller } from '@nestjs/common';
+import { Controller, Inject } from '@nestjs/common';
 import {
   alarmSchema,
   alarmsContract,
@@ -14,6 +14,7 @@ import {
   settingsContract,
   transferLeadershipContract,
 } from '@skein/contracts';
+import { Messenger } from '@skein/messaging';
 import * as z from 'zod';
 import { unknownIf, unknownOutcome } from '../http/resume';
 import type { Body, Input, Params, Query, RouteContext } from '../http/route';
@@ -81,6 +82,11 @@ const settingsExample = {
   revision: 1032,
 };
 
+const natsVersion = z
+  .string()
+  .optional()
+  .meta({ description: 'Version of the NATS server that this gateway uses.' });
+
 const memberBody = z.strictObject({
   id: idSchema,
   learner: z.boolean().optional(),
@@ -95,11 +101,13 @@ const alarmQuery = z.strictObject({
 @Controller()
 @Tag('cluster')
 export class ClusterController {
+  constructor(@Inject(Messenger) private readonly messenger: Messenger) {}
+
   @Route('GET', '/v1/cluster', {
     summary: 'Returns the status of the managers, as reported by their leader.',
     role: 'viewer',
     returns: 'Status of the cluster.',
-    reply: clusterStatusSchema.meta({ id: 'Cluster' }),
+    reply: clusterStatusSchema.extend({ natsVersion }).meta({ id: 'Cluster' }),
     example: {
       clusterId: 'c-7d1f',
       replicaId: 'm1',
@@ -115,8 +123,9 @@ export class ClusterController {
     hasEtag: true,
     errors: ['no_leader'],
   })
-  getCluster(_: Input, { ask }: RouteContext) {
-    return ask(clusterStatusContract, {}, { timeoutMs: statusTimeoutMs });
+  async getCluster(_: Input, { ask }: RouteContext) {
+    const status = await ask(clusterStatusContract, {}, { timeoutMs: statusTimeoutMs });
+    return { ...status, natsVersion: this.messenger.serverVersion };
   }
 
   @Route('GET', '/v1/cluster/members', {

@@ -92,7 +92,7 @@ export interface GetReplies {
   '/v1/cluster/tests/{test}': TestReport;
   '/readyz': { readonly leaderId: string; readonly revision: number };
   '/v1/addresses/{address}': ReplyOf<typeof addressHistoryContract>;
-  '/v1/cluster': ClusterStatus;
+  '/v1/cluster': ClusterStatus & { readonly natsVersion?: string };
   '/v1/cluster/alarms': ReplyOf<typeof alarmsContract>;
   '/v1/cluster/backup-schedule': BackupSchedule;
   '/v1/cluster/defaults': ReplyOf<typeof networkDefaultsContract>;

@@ -104,6 +104,10 @@ export class Messenger extends Conversations {
     return this.#connection.info?.client_ip;
   }
 
+  get serverVersion(): string | undefined {
+    return this.#connection.info?.version;
+  }
+
   /** As `nats://host:port`. */
   get servers(): { readonly all: string[]; readonly current: string | undefined } {
     const current = this.#connection.getServer();

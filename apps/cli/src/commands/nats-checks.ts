@@ -1,0 +1,19 @@
+// What `skein doctor` says about the NATS server of the gateway. Pure.
+
+import type { GatewayAddress } from '../client/address';
+import type { Finding } from './finding';
+
+/** The first release with the fix of GHSA-g33f-6538-grxh. */
+const fixedIn = '2.14.3';
+
+/** Nothing for an older gateway, which tells no version, and for a local cluster, whose server no other machine reaches. */
+export function natsFindings(
+  version: string | undefined,
+  { url, source }: Pick<GatewayAddress, 'url' | 'source'>,
+): Finding[] {
+  const isLocal = source.endsWith('client.json') && url.startsWith('http://127.0.0.1:');
+  if (version === undefined || isLocal) return [];
+  if (version.localeCompare(fixedIn, 'en', { numeric: true }) >= 0) return [];
+  const detail = `anyone who reaches the port of version ${version} can crash it without credentials (GHSA-g33f-6538-grxh): upgrade every NATS server to ${fixedIn} or newer; Skein's Debian package contains one`;
+  return [{ check: 'nats-server', state: 'warning', detail }];
+}
