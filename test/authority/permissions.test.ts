@@ -11,6 +11,7 @@ import {
   serverConfiguration,
   signHost,
   userCredentials,
+  viewerCredentials,
   type UserName,
 } from '@skein/authority';
 import * as contracts from '@skein/contracts';
@@ -205,6 +206,64 @@ describe('a host without a credential', () => {
       expect(await join.canSubscribe(subject)).toBe(false);
     }
     for (const { subject } of events) expect(await join.canPublish(subject)).toBe(false);
+  });
+});
+
+describe('the credential of a viewer', () => {
+  const openViewer = async (expiresAt: number) =>
+    open(parseCredentials(await viewerCredentials(keys, expiresAt)), inboxPrefixOf('viewer'));
+  let viewer: PermissionClient;
+  beforeAll(async () => {
+    viewer = await openViewer(Date.now() + 600_000);
+  });
+
+  it('can send only requests that read, and serve none', async () => {
+    const sent: Contract[] = [];
+    for (const contract of requestContracts) {
+      const subject = contract.subject(hasToken(contract) ? 'h1' : undefined);
+      if (await viewer.canPublish(subject)) sent.push(contract);
+      expect(await viewer.canSubscribe(subject)).toBe(false);
+    }
+    expect(sent).toContain(contracts.listHostsContract);
+    const reads = /^(Lists|Returns|Gets|Reads|Shows|Counts|Checks|Suggests) /;
+    const mayChange = ({ description, idempotent }: Contract) =>
+      !idempotent || !reads.test(description) || description.includes('after setting');
+    expect(sent.filter(mayChange).map(nameOf)).toEqual([]);
+  });
+
+  it('receives events, and can’t send them or receive the replies of others', async () => {
+    for (const { subject } of events) {
+      expect(await viewer.canSubscribe(subject)).toBe(true);
+      expect(await viewer.canPublish(subject.replace('*', 'h1'))).toBe(false);
+    }
+    for (const subject of ['>', '_INBOX.>', '_INBOX.gateway.x', 'skein.raft.>', '$SRV.PING']) {
+      expect(await viewer.canSubscribe(subject)).toBe(false);
+    }
+    expect(await viewer.canPublish('_INBOX.gateway.x')).toBe(false);
+  });
+
+  it('lists services, reads and follows events', async () => {
+    const credentials = parseCredentials(await userCredentials(keys, 'registry'));
+    const registry = await Messenger.connect({
+      servers: [server.url],
+      name: 'registry',
+      credentials,
+    });
+    try {
+      registry.serve(contracts.listHostsContract, () => ({ hosts: [], revision: 7 }));
+      await registry.flush();
+      expect(await viewer.ask('$SRV.INFO', {})).toMatchObject({ name: 'registry' });
+      expect(await viewer.ask('skein.v1.registry.list-hosts', {})).toMatchObject({ revision: 7 });
+      expect(await viewer.canSubscribe('skein.v1.event.>')).toBe(true);
+      registry.publishBytes('skein.v1.event.host.up', new TextEncoder().encode('{"hostId":"h7"}'));
+      await eventually(() => expect(viewer.received.at(-1)?.json()).toEqual({ hostId: 'h7' }));
+    } finally {
+      await registry.drain();
+    }
+  });
+
+  it('is refused after its end', async () => {
+    await expect(openViewer(Date.now() - 5_000)).rejects.toThrow(/authoriz|expired/i);
   });
 });
 

@@ -91,7 +91,10 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein init': 'lab/application/src/install.ts',
     'skein join': 'lab/application/src/host-setup.ts',
   },
-  'docs/nats.md': { 'nats context': 'not tried: the NATS CLI keeps it for its user' },
+  'docs/nats.md': {
+    'skein nats credentials': 'not tried: a fast test calls only its function',
+    'nats context': 'not tried: the NATS CLI keeps it for its user',
+  },
   'docs/networks.md': { skein: 'test/stack/routing.trial.test.ts' },
   'docs/policies.md': { skein: 'test/stack/flows.test.ts' },
   'docs/run-an-application.md': {

@@ -13,6 +13,7 @@ import { registerEndpointCommands } from './endpoint-commands';
 import { registerHistoryCommands } from './history-commands';
 import { registerHostCommands } from './host-commands';
 import { loadLab } from './load-lab';
+import { registerNatsCommands } from './nats-commands';
 import { registerNetworkCommands } from './network-commands';
 import { registerPolicyCommands } from './policy-commands';
 import { registerProofCommands } from './proof-commands';
@@ -47,6 +48,7 @@ export async function makeProgram(wanted?: string): Promise<SkeinCommand> {
     registerHostCommands,
     registerTokenCommands,
     registerContextCommands,
+    registerNatsCommands,
     registerAgentCommands,
     registerCniCommands,
     registerDockerCommands,

@@ -24,4 +24,10 @@ export {
   type Permissions,
   type UserName,
 } from './permissions';
-export { hostSigningOf, serverConfiguration, signHost, userCredentials } from './sign';
+export {
+  hostSigningOf,
+  serverConfiguration,
+  signHost,
+  userCredentials,
+  viewerCredentials,
+} from './sign';

@@ -163,3 +163,47 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
     maxSubscriptions: 8,
   },
 };
+
+/** Requests that change nothing, whatever their body. `*` is a host or a manager. */
+const readingRequests = {
+  consensus: ['cluster-status', '*.hash', '*.range', '*.status'],
+  'host-agent': ['*.status', '*.traffic'],
+  ipam: ['list-exclusions', 'usage'],
+  registry: [
+    'address-history',
+    'events',
+    'explain',
+    'flows',
+    'get-endpoint',
+    'get-host',
+    'get-network',
+    'get-service',
+    'get-test',
+    'host-networks',
+    'list-endpoints',
+    'list-host-keys',
+    'list-hosts',
+    'list-join-tokens',
+    'list-managers',
+    'list-networks',
+    'list-services',
+    'policy',
+    'reachability',
+    'suggest-policy',
+    'traffic',
+  ],
+  store: ['alarms', 'history', 'lease-time-to-live', 'leases', 'range', 'settings'],
+};
+
+/** For a person with the NATS CLI, who may read what the role `viewer` of the gateway may. */
+export const viewerPermissions: Permissions = {
+  publish: {
+    allow: [
+      '$SRV.>',
+      ...Object.entries(readingRequests).flatMap(([service, verbs]) =>
+        verbs.map((verb) => `${subjectPrefix}.${service}.${verb}`),
+      ),
+    ],
+  },
+  subscribe: { allow: [of('event'), `${inboxPrefixOf('viewer')}.>`] },
+};

@@ -9,9 +9,15 @@ import {
   newScopedSigner,
   type UserPermissionsLimits,
 } from '@nats-io/jwt';
-import { fromPublic } from '@nats-io/nkeys';
+import { createUser, fromPublic } from '@nats-io/nkeys';
 import { pairOf, systemAccountOf, userKeyOf, type AuthorityKeys } from './keys';
-import { hostPermissions, userPermissions, type Permissions, type UserName } from './permissions';
+import {
+  hostPermissions,
+  userPermissions,
+  viewerPermissions,
+  type Permissions,
+  type UserName,
+} from './permissions';
 
 const unlimited = -1;
 const nanosPerMs = 1_000_000;
@@ -72,6 +78,23 @@ export async function userCredentials(
   const user = pairOf(keys.users[name]);
   const limits = limitsOf(userPermissions[name]);
   const jwt = await encodeUser(name, user, pairOf(keys.account), limits);
+  return new TextDecoder().decode(fmtCreds(jwt, user));
+}
+
+/** A credentials file with a new key, for a person who only reads. It can't be revoked, so it ends at `expiresAt` (wall clock). */
+export async function viewerCredentials(
+  { account }: Pick<AuthorityKeys, 'account'>,
+  expiresAt: number,
+): Promise<string> {
+  const user = createUser();
+  const options = { exp: Math.ceil(expiresAt / 1_000) };
+  const jwt = await encodeUser(
+    'viewer',
+    user,
+    pairOf(account),
+    limitsOf(viewerPermissions),
+    options,
+  );
   return new TextDecoder().decode(fmtCreds(jwt, user));
 }
 

@@ -7,7 +7,7 @@ import type { Contract } from './contract';
 export const inboxPrefixOf = (user: string): string => `_INBOX.${user}`;
 export const hostInboxPrefix = (hostId: string): string => inboxPrefixOf(`host.${hostId}`);
 
-const ownedInbox = /^_INBOX\.(consensus|ipam|registry|gateway|join|host)\./;
+const ownedInbox = /^_INBOX\.(consensus|ipam|registry|gateway|viewer|join|host)\./;
 
 export const isInbox = (subject: string): boolean => subject.startsWith('_INBOX.');
 
