@@ -2,13 +2,16 @@
 // host can still do.
 
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { createHostKey, hostInboxPrefix, inboxPrefixOf } from '@skein/authority';
 import * as contracts from '@skein/contracts';
 import { credentialsFile, identityDir } from '@skein/local-cluster';
 import { parseCredentials } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
+import { builtProgram } from '../support/built-program';
 import { Stack } from '../support/stack';
 import { PermissionClient } from './permission-client';
 
@@ -164,6 +167,29 @@ describe('a host that sends messages for another one', () => {
     stop.abort();
     expect(text).toContain('"hostId":"h1"');
     expect(text).not.toContain('"hostId":"h2"');
+  });
+});
+
+describe('a network that demands a trusted label', () => {
+  async function skein(line: string) {
+    const env = { SKEIN_URL: stack.cluster.url, SKEIN_TOKEN: stack.cluster.token };
+    const words = [builtProgram('cli'), ...line.split(' '), '--json'];
+    return JSON.parse((await promisify(execFile)(process.execPath, words, { env })).stdout);
+  }
+
+  it('is refused to a host until an operator gives it the label', async () => {
+    const ask = async () =>
+      (await openHost('h2')).ask('skein.v1.registry.h2.enrolment', {
+        host: 'h2',
+        network: 'vault',
+      });
+    await skein('network create vault --label hosts=trusted:zone=a');
+    expect(await ask()).toMatchObject({ code: 'host_not_enrolled' });
+    await skein('host update h2 --label zone=a');
+    expect(await ask()).toMatchObject({ networks: [{ name: 'vault' }] });
+    expect(await skein('host token create --label zone=a')).toMatchObject({
+      trustedLabels: { zone: 'a' },
+    });
   });
 });
 

@@ -103,6 +103,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     curl: 'lab/application/src/install.ts',
     'skein service': 'test/stack/service-addresses.test.ts',
   },
+  'docs/security.md': { skein: 'test/authority/authority.test.ts' },
   'docs/services.md': {
     'skein service publish': 'test/stack/published-ports.test.ts',
     'skein service unpublish': 'test/stack/published-ports.test.ts',

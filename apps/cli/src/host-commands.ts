@@ -1,6 +1,6 @@
 // Commands for the hosts of a cluster.
 
-import { seconds } from './command-options';
+import { label, repeat, seconds } from './command-options';
 import { registerJoinCommands } from './join-commands';
 import { registerRoleCommands } from './setup-commands';
 import type { SkeinCommand } from './skein-command';
@@ -23,6 +23,13 @@ export function registerHostCommands(program: SkeinCommand): void {
     .description('show details of a host')
     .examples('skein host show h1')
     .runs(load, 'show');
+  host
+    .command('update <host>')
+    .description('change the trusted labels of a host, which it cannot set itself')
+    .option('--label <name=value>', 'set a trusted label; can be repeated', label)
+    .option('--remove-label <name>', 'remove a trusted label; can be repeated', repeat)
+    .examples('skein host update h1 --label zone=a', 'skein host update h1 --remove-label zone')
+    .runs(load, 'update');
   registerRoleCommands(host);
   host
     .command('remove <host>')

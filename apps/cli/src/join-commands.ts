@@ -1,6 +1,6 @@
 // Commands for the keys of a cluster's authority and for join tokens.
 
-import { count, repeat } from './command-options';
+import { count, label, repeat } from './command-options';
 import type { SkeinCommand } from './skein-command';
 
 interface AuthorityOptions {
@@ -24,6 +24,7 @@ export function registerJoinCommands(program: SkeinCommand, host: SkeinCommand):
     .option('--declares-networks', 'allow the Docker engines of these hosts to create networks')
     .option('--no-declares-networks', "do not allow that, as is the default without 'skein init'")
     .option('--manager', 'allow these hosts to join as managers, which gives them all secrets')
+    .option('--label <name=value>', 'give these hosts a trusted label; can be repeated', label)
     .examples('skein host token create --host h4', 'skein host token create --uses 20 --ttl 12h')
     .runs(load, 'create');
   token

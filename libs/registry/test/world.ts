@@ -261,7 +261,7 @@ export class World {
         view,
         send: this.ipam.send,
         program: async (id, request) => this.agent(id).program(request),
-        admit: async (id, context) => (await this.admit?.(id, context)) ?? [],
+        admit: async (id, context) => this.admit?.(id, context),
         time,
         isActive: () => this.isActive,
         ids: { id: () => `${String(++this.#ids).padStart(8, '0')}-endpoint` },

@@ -9,16 +9,18 @@ interface CreateOptions {
   readonly uses?: number;
   readonly declaresNetworks?: boolean;
   readonly manager?: boolean;
+  readonly label?: Record<string, string>;
 }
 
 export async function create({ api, out }: Session, options: CreateOptions) {
-  const { host, ttl, uses, declaresNetworks, manager = false } = options;
+  const { host, ttl, uses, declaresNetworks, label, manager = false } = options;
   const made = await api.post('/v1/join-tokens', {
     ...(host === undefined ? {} : { host }),
     ...(ttl === undefined ? {} : { ttlMs: parseDuration(ttl, 'ttl') }),
     ...(uses === undefined ? {} : { uses }),
     ...(declaresNetworks === undefined ? {} : { declares: declaresNetworks }),
     ...(manager ? { manager } : {}),
+    ...(label === undefined ? {} : { trustedLabels: label }),
   });
   const whom = made.host === undefined ? counted(made.uses, 'host') : `host ${made.host}`;
   const facts = `join token for ${whom}, valid until ${time(made.expiresAt)}; it is not shown again`;

@@ -1,8 +1,10 @@
 // skein host …
 
 import type { HostFault, HostHoldings, HostView } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
 import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';
+import { labelChanges } from '../command-options';
 import { demandConsent, type Session } from '../session';
 
 export async function list({ api, out }: Session) {
@@ -39,6 +41,8 @@ export async function show({ api, out }: Session, host: string) {
       ['udp blocked', blockedText(found.udpBlockedFrom)],
       ['underlay mtu', found.underlayMtu],
       ['features', featuresText(found)],
+      ['own labels', labelsText(found.labels)],
+      ['trusted labels', labelsText(found.trustedLabels)],
       ['peers report', opinionsText(found.opinions)],
       ['lease', leaseText(found.lease, found.epoch)],
       ['boot', `${found.bootId} (epoch ${found.epoch})`],
@@ -53,6 +57,29 @@ export async function show({ api, out }: Session, host: string) {
         colors.red(hostFaultText(fault)),
       ]),
     ]),
+  );
+}
+
+export async function update(
+  { api, out }: Session,
+  host: string,
+  flags: Parameters<typeof labelChanges>[0],
+) {
+  const trustedLabels = labelChanges(flags);
+  if (Object.keys(trustedLabels).length === 0)
+    throw new SkeinError('invalid_request', 'Nothing to change: use --label or --remove-label');
+  const done = await api.patch('/v1/hosts/{host}', { trustedLabels }, { host });
+  out.show(
+    done,
+    () => `trusted labels of ${done.name}: ${labelsText(done.trustedLabels) ?? 'none'}`,
+  );
+}
+
+function labelsText(labels: Readonly<Record<string, string>> = {}): string | undefined {
+  return (
+    Object.entries(labels)
+      .map(([name, value]) => `${name}=${value}`)
+      .join(', ') || undefined
   );
 }
 

@@ -4,6 +4,7 @@ import { Controller, Inject } from '@nestjs/common';
 import {
   drainHostContract,
   getHostContract,
+  hostChangeSchema,
   hostNetworksContract,
   hostRecordSchema,
   hostViewSchema,
@@ -15,13 +16,14 @@ import {
   referenceSchema,
   removeHostContract,
   setRelayContract,
+  updateHostContract,
   type RemovedHostRecord,
 } from '@skein/contracts';
 import { STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import * as z from 'zod';
 import { undoneSince, type Resumption } from '../http/resume';
-import type { Params, Query, RouteContext } from '../http/route';
+import type { Body, Params, Query, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
 import { emptyBody, pageQuery, queryFlag, type Paged } from '../http/shapes';
 import { authorize } from '../http/tokens';
@@ -141,6 +143,28 @@ export class HostsController {
   })
   getHost({ params }: OfHost, { ask }: RouteContext) {
     return ask(getHostContract, params);
+  }
+
+  @Route('PATCH', '/v1/hosts/{host}', {
+    summary: 'Changes the trusted labels of a host, which the host cannot set itself.',
+    description:
+      'Labels that are left out stay as they are, and null removes one. The endpoints of the host stay.',
+    role: 'operator',
+    params: hostParams,
+    body: hostChangeSchema,
+    needsBody: true,
+    bodyExample: { trustedLabels: { zone: 'a', old: null } },
+    returns: 'The changed host.',
+    reply: hostSchema,
+    example: { ...hostExample, trustedLabels: { zone: 'a' } },
+    hasEtag: true,
+    errors: ['host_not_found', 'limit_reached', 'precondition_failed', 'unknown_outcome'],
+  })
+  updateHost(
+    { params, body, precondition }: OfHost & Body<typeof hostChangeSchema>,
+    { ask }: RouteContext,
+  ) {
+    return ask(updateHostContract, { ...params, change: body, ...precondition });
   }
 
   @Route('DELETE', '/v1/hosts/{host}', {

@@ -85,6 +85,7 @@ describe('route table', () => {
       'GET /v1/traffic',
       'PATCH /v1/cluster/backup-schedule',
       'PATCH /v1/cluster/defaults',
+      'PATCH /v1/hosts/{host}',
       'PATCH /v1/networks/{network}',
       'PATCH /v1/networks/{network}/endpoints/{endpoint}',
       'PATCH /v1/networks/{network}/services/{service}',

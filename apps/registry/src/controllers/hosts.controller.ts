@@ -19,6 +19,7 @@ import {
   renewCredentialContract,
   revokeJoinTokenContract,
   setRelayContract,
+  updateHostContract,
   useNetworksContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -125,6 +126,12 @@ export class RegistryHostsController {
     const { registry, queries, removal } = this.current.domain;
     const host = await registry.drain(request, context);
     return { host: queries.host(host), remaining: await removal.preview(host.id, context) };
+  }
+
+  @Serve(updateHostContract, { role: 'active' })
+  async update(request: ParsedRequestOf<typeof updateHostContract>, context: RequestContext) {
+    const { registry, queries } = this.current.domain;
+    return queries.host(await registry.update(request, context));
   }
 
   @Serve(setRelayContract, { role: 'active' })

@@ -5,15 +5,20 @@ import type { HostRecord, NetworkRecord } from './state';
 /** Label of a network that selects hosts: `key=value` or `key`, separated by commas. All must match. */
 export const hostsLabel = 'hosts';
 
+/** Before a key, selects by the labels that a host can't give itself. */
+const trustedPrefix = 'trusted:';
+
 export function isChosen(
   { labels }: Pick<NetworkRecord, 'labels'>,
-  host: Pick<HostRecord, 'labels'>,
+  host: Pick<HostRecord, 'labels' | 'trustedLabels'>,
 ): boolean {
   const selector = labels[hostsLabel];
   if (selector === undefined) return true;
   return selector.split(',').every((part) => {
     const [key = '', ...value] = part.trim().split('=');
-    const found = host.labels[key];
+    const found = key.startsWith(trustedPrefix)
+      ? host.trustedLabels?.[key.slice(trustedPrefix.length)]
+      : host.labels[key];
     return found !== undefined && (value.length === 0 || found === value.join('='));
   });
 }

@@ -12,6 +12,7 @@ import {
   nameSchema,
   referenceSchema,
   revisionSchema,
+  trustedLabelSchema,
 } from './names';
 import { page, pageReply } from './page';
 import { ifRevisionsSchema } from './precondition';
@@ -248,6 +249,22 @@ export const setRelayContract = defineContract({
   verb: 'set-relay',
   description: 'Lets a host relay between hosts that do not reach each other, or ends that.',
   request: z.strictObject({ host: referenceSchema, isRelay: z.boolean() }),
+  reply: hostViewSchema,
+  idempotent: true,
+});
+export const hostChangeSchema = z.strictObject({
+  /** Labels that are left out stay, and null removes one. */
+  trustedLabels: z.record(trustedLabelSchema.name, trustedLabelSchema.value.nullable()),
+});
+export const updateHostContract = defineContract({
+  service,
+  verb: 'update-host',
+  description: 'Changes the trusted labels of a host. Its endpoints stay.',
+  request: z.strictObject({
+    host: referenceSchema,
+    change: hostChangeSchema,
+    ifRevisions: ifRevisionsSchema,
+  }),
   reply: hostViewSchema,
   idempotent: true,
 });

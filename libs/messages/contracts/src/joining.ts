@@ -4,7 +4,15 @@
 import * as z from 'zod';
 import { defineContract } from './contract';
 import { longListReply, longListRequest } from './long-list';
-import { addressSchema, cidrSchema, idSchema, revisionSchema, timeSchema } from './names';
+import {
+  addressSchema,
+  cidrSchema,
+  idSchema,
+  labelsSchema,
+  revisionSchema,
+  timeSchema,
+  trustedLabelsSchema,
+} from './names';
 import { causeSchema } from './state';
 
 const service = 'registry';
@@ -29,6 +37,8 @@ export const joinTokenRecordSchema = z.object({
   declares: z.literal(true).optional(),
   /** Hosts that join with it may become managers. */
   manager: z.literal(true).optional(),
+  /** Hosts that join with it get these. */
+  trustedLabels: labelsSchema.optional(),
   created: causeSchema,
 });
 export type JoinTokenRecord = z.output<typeof joinTokenRecordSchema>;
@@ -42,6 +52,8 @@ export const hostIdentityRecordSchema = z.object({
   declares: z.literal(true).optional(),
   /** Its token allows it to promote itself, and it has not done so yet. */
   manager: z.literal(true).optional(),
+  /** Copied from its token. Its next registration moves them to the host's record. */
+  trustedLabels: labelsSchema.optional(),
   joined: causeSchema,
 });
 export type HostIdentityRecord = z.output<typeof hostIdentityRecordSchema>;
@@ -70,6 +82,8 @@ export const createJoinTokenContract = defineContract({
     declares: z.boolean().default(false),
     /** Whether these hosts may join as managers. Older registries refuse the field. */
     manager: z.boolean().optional(),
+    /** Labels that these hosts get and can't change. Older registries refuse the field. */
+    trustedLabels: trustedLabelsSchema.optional(),
   }),
   reply: joinTokenViewSchema.extend({ token: z.string(), revision: revisionSchema }),
   idempotent: false,

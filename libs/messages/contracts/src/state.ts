@@ -120,7 +120,10 @@ export const hostRecordSchema = z.object({
   /** When `state` last changed, and why. */
   since: timeSchema,
   reason: z.string().optional(),
+  /** Declared by the host itself. */
   labels: labelsSchema,
+  /** From its join token, or set by an operator. The host can't change them. Absent: none. */
+  trustedLabels: labelsSchema.optional(),
   /** Prefixes that the host routes, except its default route. */
   routes: z.array(cidrSchema).max(256).optional(),
   /** What its release and its kernel can do. Absent: not reported; see `featuresOf`. */

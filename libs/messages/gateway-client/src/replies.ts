@@ -183,6 +183,7 @@ export interface PostBodies {
 export interface PatchReplies {
   '/v1/cluster/backup-schedule': BackupSchedule;
   '/v1/cluster/defaults': ReplyOf<typeof networkDefaultsContract>;
+  '/v1/hosts/{host}': HostView;
   '/v1/networks/{network}': ReplyOf<typeof updateNetworkContract>;
   '/v1/networks/{network}/services/{service}': ServiceView;
   '/v1/networks/{network}/endpoints/{endpoint}': AttachedEndpoint;

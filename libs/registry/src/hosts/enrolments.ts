@@ -72,7 +72,7 @@ export class Enrolments {
     if (this.#marksAtChange !== view.networkChanges || this.#marks.size > maxMarks)
       this.#marks.clear();
     this.#marksAtChange = view.networkChanges;
-    const labels = JSON.stringify(host.labels);
+    const labels = JSON.stringify([host.labels, host.trustedLabels]);
     const known = this.#marks.get(labels);
     if (known !== undefined) return known;
     const networks = this.#networksOf(host).map((each) => [each.id, each.revision]);

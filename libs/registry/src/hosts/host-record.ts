@@ -2,6 +2,7 @@
 
 import {
   keys,
+  maxTrustedLabels,
   SkeinError,
   type Compare,
   type HostRecord,
@@ -46,8 +47,9 @@ function carriedOver(
   known: HostEntry,
   { publicAddress }: Partial<Registration>,
 ): Partial<HostRecord> {
-  const { isDraining, flaps, routes, tunnel, isRelay, publicPorts } = known;
+  const { isDraining, flaps, routes, tunnel, isRelay, publicPorts, trustedLabels } = known;
   return {
+    ...(trustedLabels === undefined ? {} : { trustedLabels }),
     ...(isRelay === undefined ? {} : { isRelay }),
     ...(publicPorts === undefined || publicAddress !== known.publicAddress ? {} : { publicPorts }),
     ...(isDraining === undefined ? {} : { isDraining }),
@@ -55,6 +57,21 @@ function carriedOver(
     ...(routes === undefined ? {} : { routes }),
     ...(tunnel === undefined ? {} : { tunnel }),
   };
+}
+
+/** Null removes a label. */
+export function withTrustedLabels(
+  { trustedLabels: before, ...record }: HostRecord,
+  changes: Readonly<Record<string, string | null>>,
+): HostRecord {
+  const labels = Object.entries({ ...before, ...changes }).filter(
+    (label): label is [string, string] => label[1] !== null,
+  );
+  if (labels.length > maxTrustedLabels) {
+    const message = `A host can have at most ${maxTrustedLabels} trusted labels`;
+    throw new SkeinError('limit_reached', message, { field: 'trustedLabels' });
+  }
+  return labels.length === 0 ? record : { ...record, trustedLabels: Object.fromEntries(labels) };
 }
 
 /** Throws if this boot of the host has ended. */

@@ -2,6 +2,7 @@
 // record with this replica's view.
 
 import {
+  demandRevision,
   keys,
   removedHostRecordSchema,
   SkeinError,
@@ -14,6 +15,7 @@ import {
   type drainHostContract,
   type heartbeatContract,
   type registerHostContract,
+  type updateHostContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import { isIndirect } from '@skein/share';
@@ -37,6 +39,7 @@ import {
   refuseUnconfirmed,
   registered,
   unchanged,
+  withTrustedLabels,
   type Registration,
 } from './host-record';
 import type { HostRelease } from './host-release';
@@ -59,7 +62,16 @@ export interface HostRegistryOptions {
   readonly admit?: Admit | undefined;
 }
 
-export type Admit = (hostId: string, context: RequestContext) => Promise<readonly Compare[]>;
+export interface Admission {
+  readonly compare: readonly Compare[];
+  /** The labels of the host's join token, and the write that takes them from its identity, so that they are applied once. */
+  readonly pending?: {
+    readonly trustedLabels: Record<string, string>;
+    readonly put: { readonly type: 'put'; readonly key: string; readonly value: string };
+  };
+}
+
+export type Admit = (hostId: string, context: RequestContext) => Promise<Admission | undefined>;
 
 type Registered = ReplyOf<typeof registerHostContract>;
 type NewHost = Pick<Registration, 'id' | 'name' | 'vtep' | 'bootId'>;
@@ -161,17 +173,27 @@ export class HostRegistry {
     );
   }
 
+  update(
+    { host, change, ifRevisions }: ParsedRequestOf<typeof updateHostContract>,
+    context: RequestContext,
+  ): Promise<HostEntry> {
+    return this.change(host, context, (record, revision) => {
+      demandRevision(revision, ifRevisions);
+      return withTrustedLabels(record, change.trustedLabels);
+    });
+  }
+
   /** Commits a changed record, and returns the host. */
   change(
     reference: string,
     context: RequestContext,
-    changed: (record: HostRecord) => HostRecord,
+    changed: (record: HostRecord, revision: number) => HostRecord,
   ): Promise<HostEntry> {
     return this.#mutex.pass(async () => {
       const { store, view, fence } = this.#options;
       return withAttempts(maxAttempts, async () => {
         const known = await view.findHost(reference, context.deadline);
-        const record = changed(recordOf(known));
+        const record = changed(recordOf(known), known.revision);
         const isDone = isSameRecord(record, recordOf(known));
         // Also compared without a change, because this view may be old.
         const { succeeded, revision } = await store.txn(
@@ -249,9 +271,13 @@ export class HostRegistry {
     refuseRemoved(registration, removed?.record);
     refuseDeadBoot(registration, known ?? removed?.record);
     refuseUnconfirmed(registration, known);
-    const admitted = (await this.#options.admit?.(registration.id, context)) ?? [];
-    const record = registered(registration, known, removed?.record, time.wallMs());
-    if (known !== undefined && isSameRecord(recordOf(known), record)) {
+    const admission = await this.#options.admit?.(registration.id, context);
+    const pending = admission?.pending;
+    const record = {
+      ...registered(registration, known, removed?.record, time.wallMs()),
+      ...(pending && { trustedLabels: pending.trustedLabels }),
+    };
+    if (known !== undefined && pending === undefined && isSameRecord(recordOf(known), record)) {
       const confirmed = await store.txn({ compare: [fence(), unchanged(known)] }, { context });
       return confirmed.succeeded ? known.revision : undefined;
     }
@@ -265,10 +291,11 @@ export class HostRegistry {
           fence(),
           known === undefined ? absent(keys.host(record.id)) : unchanged(known),
           ...(known === undefined ? [asRead(tombstone, removed)] : []),
-          ...admitted,
+          ...(admission?.compare ?? []),
         ],
         success: [
           putHost(record),
+          ...(pending === undefined ? [] : [pending.put]),
           ...(removed === undefined ? [] : [{ type: 'delete' as const, key: tombstone }]),
         ],
       },

@@ -27,9 +27,9 @@ beforeEach(async () => {
 });
 afterEach(() => world.close());
 
-async function join(host: string): Promise<void> {
+async function join(host: string, more = {}): Promise<void> {
   const { token } = await joinService.create(
-    { host, ttlMs: 60_000, uses: 1, declares: false },
+    { host, ttlMs: 60_000, uses: 1, declares: false, ...more },
     context(),
   );
   await joinService.join({ token, host, publicKey: `key-of-${host}` }, context());
@@ -63,6 +63,58 @@ describe('a host', () => {
     };
     await expect(world.host('h1')).rejects.toMatchObject({ code: 'host_not_joined' });
     expect(await world.store.get(keys.host('h1'))).toBeUndefined();
+  });
+});
+
+describe('trusted labels', () => {
+  const labelsOf = (host: string) => world.view.state.host(host)?.trustedLabels;
+  const update = (trustedLabels: Record<string, string | null>, more = {}) =>
+    world.domain.registry.update({ host: 'h1', change: { trustedLabels }, ...more }, context());
+  const enrolmentOf = (host: string) => world.domain.enrolments.of(host, context().deadline);
+
+  it('come from the token once, and outlive a registration', async () => {
+    await join('h1', { trustedLabels: { zone: 'a', disk: 'ssd' } });
+    await world.host('h1');
+    expect(labelsOf('h1')).toEqual({ zone: 'a', disk: 'ssd' });
+    await update({ zone: 'b', disk: null });
+    await world.host('h1', { labels: { own: 'yes' } });
+    expect(labelsOf('h1')).toEqual({ zone: 'b' });
+  });
+
+  it('are not inherited by a new host with the id of a removed one', async () => {
+    await join('h1', { trustedLabels: { zone: 'a' } });
+    await world.host('h1');
+    await world.domain.removal.leave('h1', false, context());
+    await join('h1');
+    await world.host('h1');
+    expect(labelsOf('h1')).toBeUndefined();
+  });
+
+  it('open a network that demands them, which a host’s own labels do not', async () => {
+    await world.network('n1', 'vault', { attachable: true, labels: { hosts: 'trusted:zone=a' } });
+    await join('h1');
+    await world.host('h1', { labels: { zone: 'a', 'trusted:zone': 'a' } });
+    const before = await enrolmentOf('h1');
+    expect(before.networks).toEqual([]);
+    await expect(
+      world.domain.enrolments.one('h1', 'vault', context().deadline),
+    ).rejects.toMatchObject({ code: 'host_not_enrolled' });
+    await update({ zone: 'a' });
+    const after = await enrolmentOf('h1');
+    expect(after.networks.map(({ name }) => name)).toEqual(['vault']);
+    expect(after.mark).not.toBe(before.mark);
+    await update({ zone: null });
+    expect(await enrolmentOf('h1')).toEqual(before);
+  });
+
+  it('are not changed beyond their limit, or at another revision', async () => {
+    await join('h1');
+    await world.host('h1');
+    const many = Object.fromEntries(Array.from({ length: 33 }, (_, at) => [`l${at}`, '']));
+    await expect(update(many)).rejects.toMatchObject({ code: 'limit_reached' });
+    await expect(update({ zone: 'a' }, { ifRevisions: [999] })).rejects.toMatchObject({
+      code: 'precondition_failed',
+    });
   });
 });
 

@@ -205,15 +205,15 @@ describe('an identity', () => {
   it('is a condition of the registration', async () => {
     expect(await codeOf(joinServiceWith().admit('h1', context()))).toBe('host_not_joined');
     await join((await create()).token, 'h1');
-    const [compare] = await joinServiceWith().admit('h1', context());
+    const admission = await joinServiceWith().admit('h1', context());
     await store.delete({ key: keys.hostIdentity('h1') });
-    const { succeeded } = await store.txn({ compare: [compare!] });
+    const { succeeded } = await store.txn({ compare: [...admission!.compare] });
     expect(succeeded).toBe(false);
   });
 
   it('is not required without a signing key', async () => {
     const service = joinServiceWith({ signer: undefined });
-    expect(await service.admit('h1', context())).toEqual([]);
+    expect(await service.admit('h1', context())).toBeUndefined();
     expect(await codeOf(join(`skein-join-x-${'s'.repeat(20)}`, 'h1', 'k', service))).toBe(
       'joining_disabled',
     );

@@ -25,6 +25,7 @@ import type { RequestContext } from '@skein/messaging';
 import { readAll, type Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
+import type { Admission } from '../hosts/host-registry';
 import type { IdGenerator, Fence } from '../ports';
 import { joinTokenText, joinTokenView, judgeJoin, parseJoinToken } from './join-rule';
 
@@ -80,7 +81,14 @@ export class JoinService {
   }
 
   async create(
-    { host, ttlMs, uses, declares, manager }: ParsedRequestOf<typeof createJoinTokenContract>,
+    {
+      host,
+      ttlMs,
+      uses,
+      declares,
+      manager,
+      trustedLabels,
+    }: ParsedRequestOf<typeof createJoinTokenContract>,
     context: RequestContext,
   ): Promise<ReplyOf<typeof createJoinTokenContract>> {
     const { ids, time, store, fence } = this.#options;
@@ -106,6 +114,7 @@ export class JoinService {
       expiresAt: now + ttlMs,
       ...(declares ? { declares } : {}),
       ...(manager === true ? { manager } : {}),
+      ...(trustedLabels && { trustedLabels }),
       created: { request: context.requestId, at: now },
     };
     const lease = await this.#remember(id, ttlMs + rememberMs, context);
@@ -185,8 +194,12 @@ export class JoinService {
       const verdict = judgeJoin(request, found?.record, identity?.record, now);
       if (verdict === 'repeat' || found === undefined) return credential;
       const joined = { request: context.requestId, at: now };
-      const { declares, manager } = found.record;
-      const rights = { ...(declares && { declares }), ...(manager && { manager }) };
+      const { declares, manager, trustedLabels } = found.record;
+      const rights = {
+        ...(declares && { declares }),
+        ...(manager && { manager }),
+        ...(trustedLabels && { trustedLabels }),
+      };
       const made: HostIdentityRecord = { host, publicKey, joinToken: id, ...rights, joined };
       if (await this.#spend(found, { record: made, revision: identity?.revision ?? 0 }, context)) {
         return credential;
@@ -206,11 +219,16 @@ export class JoinService {
   }
 
   /** Condition for the registration of a host: it must have an identity. Throws `host_not_joined`. */
-  async admit(host: string, context: RequestContext): Promise<readonly Compare[]> {
-    if (this.#options.signer === undefined) return [];
+  async admit(host: string, context: RequestContext): Promise<Admission | undefined> {
+    if (this.#options.signer === undefined) return undefined;
     const identity = await this.#identity(host, context);
     if (identity === undefined) throw notJoined(host);
-    return [equals(keys.hostIdentity(host), identity.revision)];
+    const key = keys.hostIdentity(host);
+    const compare = [equals(key, identity.revision)];
+    const { trustedLabels, ...rest } = identity.record;
+    if (trustedLabels === undefined) return { compare };
+    const put = { type: 'put', key, value: JSON.stringify(rest) } as const;
+    return { compare, pending: { trustedLabels, put } };
   }
 
   /** Throws `forbidden` if the host's token did not permit its engine to create networks. */
