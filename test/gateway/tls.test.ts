@@ -57,11 +57,16 @@ describeWherePossible(hasOpenssl() ? null : 'no openssl', 'gateway over TLS', ()
     expect(await get('/healthz', ca)).toBe(200);
   });
 
-  it('is rejected by clients that do not trust its certificate, and refuses plain HTTP', async () => {
+  it('is rejected by clients that do not trust its certificate', async () => {
     await expect(get('/healthz', undefined)).rejects.toMatchObject({
       code: 'DEPTH_ZERO_SELF_SIGNED_CERT',
     });
-    await expect(fetch(`${gateway.url}/healthz`)).rejects.toThrow();
+  });
+
+  it('refuses plain HTTP, and says to use https://', async () => {
+    const answer = await fetch(`${gateway.url}/healthz`);
+    expect(answer.status).toBe(400);
+    expect(await answer.json()).toMatchObject({ detail: 'This port needs TLS: use https://' });
   });
 });
 

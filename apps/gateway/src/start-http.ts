@@ -9,6 +9,7 @@ import {
   type ListenOptions,
   type Server as Listener,
 } from 'node:net';
+import { Server as TlsServer } from 'node:tls';
 import type { DynamicModule } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -21,6 +22,7 @@ import { sendProblem, toSkeinError } from './http/problem';
 import {
   answerUnreadable,
   refuseExpectations,
+  refusePlainHttp,
   requestTimeoutMs,
   serverOptions,
 } from './http/unreadable';
@@ -72,6 +74,7 @@ export async function startHttp(
   await fastify.ready();
   const server = fastify.server as Server;
   refuseExpectations(server);
+  if (server instanceof TlsServer) refusePlainHttp(server);
   const [host = '', ...others] = config.httpAddress.split(',').map((each) => each.trim());
   const { httpFd: fd, httpPort } = config;
   await listen(server, fd === undefined ? { host, port: httpPort } : { fd });

@@ -30,6 +30,28 @@ export function answerUnreadable(error: NodeJS.ErrnoException, socket: Socket): 
   socket.end(asAnswer(refusalOf(error)), () => socket.destroy());
 }
 
+/** The first byte of a TLS handshake. */
+const tlsHandshake = 0x16;
+
+/** For a server with TLS, which would close a connection with plain HTTP without an answer. */
+export function refusePlainHttp(server: Server): void {
+  const listeners = server.listeners('connection') as ((socket: Socket) => void)[];
+  server.removeAllListeners('connection').on('connection', (socket: Socket) => {
+    const close = (): void => void socket.destroy();
+    socket.setTimeout(requestTimeoutMs, close).on('error', close);
+    socket.once('readable', () => {
+      const first = socket.read() as Buffer | null;
+      if (first === null) return close();
+      if (first[0] !== tlsHandshake) {
+        const error = new SkeinError('invalid_request', 'This port needs TLS: use https://');
+        return void socket.end(asAnswer(error), close);
+      }
+      socket.setTimeout(0, close).unshift(first);
+      for (const listener of listeners) listener.call(server, socket);
+    });
+  });
+}
+
 function refusalOf({ code, message }: NodeJS.ErrnoException): SkeinError {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') {
     const detail = `Timed out after ${requestTimeoutMs / 1_000} s waiting for the complete request`;
