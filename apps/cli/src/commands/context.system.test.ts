@@ -8,6 +8,7 @@ import { createCertificateAuthority, createServerCertificate } from '@skein/auth
 import { stdout } from '@skein/machine';
 import { findGateway } from '../client/address';
 import { Api } from '../client/api';
+import { noClusterNote } from '../local/target-note';
 import { add, list, remove, use } from './context';
 
 const servers: Server[] = [];
@@ -75,6 +76,13 @@ it('uses the first context until another is chosen, and none after that is delet
   remove('staging', {});
   expect(found()).toMatchObject({ token: undefined, source: 'default' });
   expect(() => found({ SKEIN_CONTEXT: 'staging' })).toThrow("Context 'staging' not found");
+});
+
+it('is named by skein status, which then does not advise a local cluster', async () => {
+  expect(noClusterNote('skein')).toContain('skein up');
+  await addText('prod', login('prod'));
+  expect(noClusterNote('skein')).toContain(`${gateways.ready} (context prod)`);
+  expect(noClusterNote('skein')).not.toContain('skein up');
 });
 
 it('keeps tokens from other users, from its output and from other gateways', async () => {

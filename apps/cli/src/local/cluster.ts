@@ -23,7 +23,7 @@ import { createProgress, type Progress } from '../demo/progress';
 import { nextCommands } from './next-commands';
 import { pageLink } from './page-link';
 import { portNotes } from './port-notes';
-import { targetNote } from './target-note';
+import { noClusterNote, targetNote } from './target-note';
 
 export const localName = 'local';
 /** Has its own name, because its data has another layout. */
@@ -192,8 +192,7 @@ export async function status(options: { home: string; json: boolean }): Promise<
     stdout.line(JSON.stringify(runs, null, 2));
     return;
   }
-  if (runs.length === 0)
-    stdout.line(`no local cluster is running; start one with ${commandName(options.home)} up`);
+  if (runs.length === 0) stdout.line(noClusterNote(commandName(options.home)));
   for (const run of runs) {
     stdout.line(`${run.name}  ${run.url}  data ${run.dataDir}`);
     const head = ['process', 'state', 'pid', 'restarts', 'memory'];

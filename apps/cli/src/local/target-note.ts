@@ -1,4 +1,4 @@
-// Message after the start of a cluster if later commands would use another one.
+// Messages of `up` and `status` if other commands use another cluster than a local one.
 
 import { SkeinError } from '@skein/errors';
 import { findGateway } from '../client/address';
@@ -17,4 +17,12 @@ export function targetNote(
   } catch (thrown) {
     return `commands in this folder will fail: ${SkeinError.from(thrown).message}; ${here}`;
   }
+}
+
+/** `skein` is how people start this copy. */
+export function noClusterNote(skein: string): string {
+  const { url, source } = findGateway(process.env, process.cwd());
+  if (source === 'default' || source.endsWith('client.json'))
+    return `no local cluster is running; start one with ${skein} up`;
+  return `commands use the cluster at ${url} (${source}); see its state with ${skein} top --once, or ${skein} doctor`;
 }
