@@ -33,7 +33,8 @@ export class QueriesController {
     @Inject(ReplicaState) private readonly state: ReplicaState,
   ) {
     const { view, history, writer } = state;
-    this.addresses = new AddressHistory({ view, store: history, writer });
+    const fault = () => state.historyFault;
+    this.addresses = new AddressHistory({ view, store: history, writer, fault });
     this.events = new EventHistory(view, history, writer);
   }
 

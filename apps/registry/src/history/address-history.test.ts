@@ -31,7 +31,7 @@ afterEach(async () => {
 
 const writtenUpTo = (isWritten: boolean) => ({ reached: async () => isWritten, written: 7 });
 const ask = (isWritten: boolean) =>
-  new AddressHistory({ view, store, writer: writtenUpTo(isWritten) }).of(
+  new AddressHistory({ view, store, writer: writtenUpTo(isWritten), fault: () => undefined }).of(
     { address: '10.1.0.2' },
     context,
   );
@@ -42,4 +42,16 @@ it('reports that the history is incomplete, instead of an address without holder
 
 it('reports an address without holders if the history is complete', async () => {
   await expect(ask(true)).rejects.toMatchObject({ code: 'address_not_found' });
+});
+
+it('names a full disk before the request times out', async () => {
+  const waits: number[] = [];
+  const reached = async (_: number, waitMs: number) => waits.push(waitMs) === 0;
+  const fault = () => 'the disk of /data is full';
+  const history = new AddressHistory({ view, store, writer: { reached, written: 7 }, fault });
+  const deadline = Deadline.after(5_000, () => 0);
+  await expect(history.of({ address: '10.1.0.2' }, { deadline } as RequestContext)).rejects.toThrow(
+    'The registry cannot record history: the disk of /data is full',
+  );
+  expect(waits).toEqual([4_500]);
 });

@@ -16,6 +16,8 @@ import type { HistoryWriter } from './history-writer';
 
 /** How long a request waits until the history has reached the view's revision. */
 const maxCatchUpMs = 5_000;
+/** Left of a request's time, so that its sender gets the error before its own timeout. */
+const replyMs = 500;
 
 type Request = ParsedRequestOf<typeof addressHistoryContract>;
 
@@ -23,6 +25,8 @@ export interface AddressHistoryOptions {
   readonly view: FreshView;
   readonly store: HistoryStore;
   readonly writer: Pick<HistoryWriter, 'reached' | 'written'>;
+  /** Why the history can't be written, if there is a reason. */
+  readonly fault: () => string | undefined;
 }
 
 export class AddressHistory {
@@ -82,8 +86,13 @@ export class AddressHistory {
   /** Without this wait, an answer could lack a holder that a client already knows. */
   async #demandWritten(revision: number, deadline: Deadline): Promise<void> {
     const { writer } = this.#options;
-    if (await writer.reached(revision, Math.min(maxCatchUpMs, deadline.remainingMs()))) return;
-    const message = `The history has not reached revision ${revision} yet`;
+    const waitMs = Math.min(maxCatchUpMs, deadline.remainingMs() - replyMs);
+    if (await writer.reached(revision, waitMs)) return;
+    const fault = this.#options.fault();
+    const message =
+      fault === undefined
+        ? `The history has not reached revision ${revision} yet`
+        : `The registry cannot record history: ${fault}`;
     throw new SkeinError('unavailable', message, { facts: { revision, seen: writer.written } });
   }
 

@@ -93,7 +93,10 @@ async function churn(from: number, to: number): Promise<void> {
 function show(at: { atTime?: number; atRevision?: number; address?: string } = {}) {
   const { view, history, writer } = replica;
   const context = { deadline: Deadline.after(10_000) } as RequestContext;
-  return new AddressHistory({ view, store: history, writer }).of({ address, ...at }, context);
+  return new AddressHistory({ view, store: history, writer, fault: () => undefined }).of(
+    { address, ...at },
+    context,
+  );
 }
 
 /** The holder on that day, or the error's code. */
