@@ -44,6 +44,7 @@ export interface HostFact {
   readonly underlayMtu: number;
   readonly state: 'up' | 'down';
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly trustedLabels?: Readonly<Record<string, string>> | undefined;
   /** Absent: its agent reports none. */
   readonly features?: readonly string[] | undefined;
   readonly tunnel?: TunnelFact | undefined;

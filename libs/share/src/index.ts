@@ -42,3 +42,4 @@ export { canonicalJson, digestOf, hashText, hashToHex } from './digest';
 export { KeptShare } from './kept-share';
 export { isUntouched, mergeTouched, nothingTouched, type Touched } from './touched';
 export { CommittedState } from './committed-state';
+export { hostLabel } from './host-labels';

@@ -1,12 +1,10 @@
 // Decides which hosts' container engines may use a network.
 
+import { hostLabel } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
 
 /** Label of a network that selects hosts: `key=value` or `key`, separated by commas. All must match. */
 export const hostsLabel = 'hosts';
-
-/** Before a key, selects by the labels that a host can't give itself. */
-const trustedPrefix = 'trusted:';
 
 export function isChosen(
   { labels }: Pick<NetworkRecord, 'labels'>,
@@ -16,9 +14,7 @@ export function isChosen(
   if (selector === undefined) return true;
   return selector.split(',').every((part) => {
     const [key = '', ...value] = part.trim().split('=');
-    const found = key.startsWith(trustedPrefix)
-      ? host.trustedLabels?.[key.slice(trustedPrefix.length)]
-      : host.labels[key];
+    const found = hostLabel(host, key);
     return found !== undefined && (value.length === 0 || found === value.join('='));
   });
 }

@@ -59,6 +59,17 @@ describe('publish', () => {
     expect(['h1', 'h3', 'h4'].map((host) => acceptedOn(host).length)).toEqual([0, 0, 1]);
   });
 
+  it('follows a trusted label, and not one that a host declares', async () => {
+    await world.host('h4', { features, labels: { edge: '', 'trusted:edge': '' } });
+    const label = (edge: string | null) =>
+      world.domain.registry.update({ host: 'h2', change: { trustedLabels: { edge } } }, context());
+    await label('');
+    await publish('web', '8080:80', { hosts: { 'trusted:edge': '' } });
+    expect(['h2', 'h4'].map((host) => acceptedOn(host).length)).toEqual([1, 0]);
+    await label(null);
+    expect(acceptedOn('h2')).toEqual([]);
+  });
+
   it('changes nothing when repeated, and replaces the target of the same port', async () => {
     const { revision } = await publish('web', '8080:80 8080:80');
     expect(await publish('web', '8080:80')).toMatchObject({ revision });

@@ -1,14 +1,15 @@
 // Which hosts accept a published port.
 
 import type { HostFact, NetworkFact } from '../facts';
+import { hostLabel } from '../host-labels';
 import { hasPolicy } from '../policy/policy';
 import type { PublishedPort, SharedPort } from './published-port';
 import { usesTunnel } from '../tunnel/tunnel';
 
 /** Whether the port is meant for this host. */
-export function selects({ hosts = {} }: PublishedPort, { labels }: HostFact): boolean {
+export function selects({ hosts = {} }: PublishedPort, host: HostFact): boolean {
   return Object.entries(hosts).every(([name, value]) =>
-    value === '' ? Object.hasOwn(labels ?? {}, name) : labels?.[name] === value,
+    value === '' ? hostLabel(host, name) !== undefined : hostLabel(host, name) === value,
   );
 }
 

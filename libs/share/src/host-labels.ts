@@ -1,0 +1,16 @@
+// The labels of a host, as selectors name them.
+
+import type { HostFact } from './facts';
+
+/** Before a name, selects by the labels that a host can't give itself. */
+const trustedPrefix = 'trusted:';
+
+export function hostLabel(
+  host: Pick<HostFact, 'labels' | 'trustedLabels'>,
+  key: string,
+): string | undefined {
+  const isTrusted = key.startsWith(trustedPrefix);
+  const labels = (isTrusted ? host.trustedLabels : host.labels) ?? {};
+  const name = isTrusted ? key.slice(trustedPrefix.length) : key;
+  return Object.hasOwn(labels, name) ? labels[name] : undefined;
+}
