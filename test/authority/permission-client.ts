@@ -1,13 +1,8 @@
 // A NATS connection with any credential that checks whether the server allows or denies subscriptions and messages.
 
-import {
-  connect,
-  errors,
-  jwtAuthenticator,
-  type Msg,
-  type NatsConnection,
-} from '@nats-io/transport-node';
+import { connect, errors, type Msg, type NatsConnection } from '@nats-io/transport-node';
 import type { NatsCredentials } from '@skein/messaging';
+import { signIn } from '../../libs/messages/messaging/src/sign-in';
 
 export interface PermissionClientOptions {
   readonly servers: string;
@@ -32,7 +27,7 @@ export class PermissionClient {
     credentials,
     inboxPrefix,
   }: PermissionClientOptions): Promise<PermissionClient> {
-    const authenticator = jwtAuthenticator(credentials.jwt, credentials.seed);
+    const authenticator = signIn(credentials);
     const settings = { servers, authenticator, inboxPrefix, reconnect: false };
     return new PermissionClient(await connect(settings));
   }
