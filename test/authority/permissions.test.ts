@@ -11,11 +11,12 @@ import {
   serverConfiguration,
   signHost,
   userCredentials,
+  viewerCredentials,
   type UserName,
 } from '@skein/authority';
 import * as contracts from '@skein/contracts';
 import type { Contract, EventContract } from '@skein/contracts';
-import { parseCredentials, type NatsCredentials } from '@skein/messaging';
+import { Messenger, parseCredentials, type NatsCredentials } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
 import { PermissionClient } from './permission-client';
@@ -206,6 +207,64 @@ describe('a host without a credential', () => {
   });
 });
 
+describe('the credential of a viewer', () => {
+  const openViewer = async (expiresAt: number) =>
+    open(parseCredentials(await viewerCredentials(keys, expiresAt)), inboxPrefixOf('viewer'));
+  let viewer: PermissionClient;
+  beforeAll(async () => {
+    viewer = await openViewer(Date.now() + 600_000);
+  });
+
+  it('can send only requests that read, and serve none', async () => {
+    const sent: Contract[] = [];
+    for (const contract of requestContracts) {
+      const subject = contract.subject(hasToken(contract) ? 'h1' : undefined);
+      if (await viewer.canPublish(subject)) sent.push(contract);
+      expect(await viewer.canSubscribe(subject)).toBe(false);
+    }
+    expect(sent).toContain(contracts.listHostsContract);
+    const reads = /^(Lists|Returns|Gets|Reads|Shows|Counts|Checks|Suggests) /;
+    const mayChange = ({ description, idempotent }: Contract) =>
+      !idempotent || !reads.test(description) || description.includes('after setting');
+    expect(sent.filter(mayChange).map(nameOf)).toEqual([]);
+  });
+
+  it('receives events, and can’t send them or receive the replies of others', async () => {
+    for (const { subject } of events) {
+      expect(await viewer.canSubscribe(subject)).toBe(true);
+      expect(await viewer.canPublish(subject.replace('*', 'h1'))).toBe(false);
+    }
+    for (const subject of ['>', '_INBOX.>', '_INBOX.gateway.x', 'skein.raft.>', '$SRV.PING']) {
+      expect(await viewer.canSubscribe(subject)).toBe(false);
+    }
+    expect(await viewer.canPublish('_INBOX.gateway.x')).toBe(false);
+  });
+
+  it('lists services, reads and follows events', async () => {
+    const credentials = parseCredentials(await userCredentials(keys, 'registry'));
+    const registry = await Messenger.connect({
+      servers: [server.url],
+      name: 'registry',
+      credentials,
+    });
+    try {
+      registry.serve(contracts.listHostsContract, () => ({ hosts: [], revision: 7 }));
+      await registry.flush();
+      expect(await viewer.ask('$SRV.INFO', {})).toMatchObject({ name: 'registry' });
+      expect(await viewer.ask('skein.v1.registry.list-hosts', {})).toMatchObject({ revision: 7 });
+      expect(await viewer.canSubscribe('skein.v1.event.>')).toBe(true);
+      registry.publishBytes('skein.v1.event.host.up', new TextEncoder().encode('{"hostId":"h7"}'));
+      await eventually(() => expect(viewer.received.at(-1)?.json()).toEqual({ hostId: 'h7' }));
+    } finally {
+      await registry.drain();
+    }
+  });
+
+  it('is refused after its end', async () => {
+    await expect(openViewer(Date.now() - 5_000)).rejects.toThrow(/authoriz|expired/i);
+  });
+});
+
 describe('a service', () => {
   it.each([
     ['ipam', 'receive', 'skein.v1.host-agent.h1.program'],
@@ -227,6 +286,45 @@ describe('a service', () => {
     const user = await userOf(name);
     const may = act === 'receive' ? user.canSubscribe(subject) : user.canPublish(subject);
     expect(await may).toBe(false);
+  });
+});
+
+describe('a reply of the registry', () => {
+  const { heartbeatContract, joinContract, renewCredentialContract, listHostsContract } = contracts;
+  const outside = ['skein.v1.event.host.down', 'skein.v1.store.compact'];
+  const ofOthers = [...outside, '_INBOX.host.h2.x', '_INBOX.gateway.x'];
+  const ownOf = (name: string) =>
+    `${name === 'h1' ? hostInboxPrefix(name) : inboxPrefixOf(name)}.x`;
+  let registry: Messenger;
+  let witness: PermissionClient;
+
+  beforeAll(async () => {
+    const credentials = parseCredentials(await userCredentials(keys, 'registry'));
+    registry = await Messenger.connect({ servers: [server.url], name: 'registry', credentials });
+    for (const contract of [heartbeatContract, ...joinLimits, listHostsContract])
+      registry.serve<Contract>(contract, () => ({}));
+    await registry.flush();
+    witness = await userOf('people');
+    for (const reply of [...ofOthers, ...['h1', 'join', 'people'].map(ownOf)])
+      await witness.canSubscribe(reply);
+  });
+  afterAll(() => registry?.drain());
+
+  it.each([
+    ['h1', heartbeatContract.subject('h1'), ofOthers],
+    ['join', joinContract.subject(), ofOthers],
+    ['join', renewCredentialContract.subject(), ofOthers],
+    ['people', listHostsContract.subject(), outside],
+    ['people', '$SRV.PING', outside],
+  ] as const)('to %s on %s goes only to its own inbox', async (name, subject, others) => {
+    const sender = name === 'h1' ? await openHost(name) : await userOf(name);
+    const own = ownOf(name);
+    witness.received.length = 0;
+    // Invalid bodies are refused in the order of their arrival, so the last reply comes after all others.
+    for (const reply of [...others, own]) sender.connection.publish(subject, '?', { reply });
+    const heard = () => witness.received.map((message) => message.subject);
+    await eventually(() => expect(heard()).toContain(own));
+    expect(heard()).toEqual([own]);
   });
 });
 

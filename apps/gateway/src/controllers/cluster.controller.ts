@@ -18,6 +18,7 @@ import {
   transferLeadershipContract,
   type RequestOf,
 } from '@skein/contracts';
+import { Messenger } from '@skein/messaging';
 import { CONFIG, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import * as z from 'zod';
@@ -89,6 +90,11 @@ const settingsExample = {
   revision: 1032,
 };
 
+const natsVersion = z
+  .string()
+  .optional()
+  .meta({ description: 'Version of the NATS server that this gateway uses.' });
+
 const memberBody = z.strictObject({
   id: idSchema,
   learner: z.boolean().optional(),
@@ -106,13 +112,14 @@ export class ClusterController {
   constructor(
     @Inject(CONFIG) private readonly config: GatewayConfig,
     @Inject(STORE) private readonly store: Store,
+    @Inject(Messenger) private readonly messenger: Messenger,
   ) {}
 
   @Route('GET', '/v1/cluster', {
     summary: 'Returns the status of the managers, as reported by their leader.',
     role: 'viewer',
     returns: 'Status of the cluster.',
-    reply: clusterStatusSchema.meta({ id: 'Cluster' }),
+    reply: clusterStatusSchema.extend({ natsVersion }).meta({ id: 'Cluster' }),
     example: {
       clusterId: 'c-7d1f',
       replicaId: 'm1',
@@ -128,8 +135,9 @@ export class ClusterController {
     hasEtag: true,
     errors: ['no_leader'],
   })
-  getCluster(_: Input, { ask }: RouteContext) {
-    return ask(clusterStatusContract, {}, { timeoutMs: statusTimeoutMs });
+  async getCluster(_: Input, { ask }: RouteContext) {
+    const status = await ask(clusterStatusContract, {}, { timeoutMs: statusTimeoutMs });
+    return { ...status, natsVersion: this.messenger.serverVersion };
   }
 
   @Route('GET', '/v1/cluster/members', {

@@ -1,5 +1,6 @@
 // Authentication and authorization on NATS: keys, permissions, signed credentials and TLS certificates.
 
+export { hostInboxPrefix, inboxPrefixOf } from '@skein/contracts';
 export {
   createCertificateAuthority,
   createIssuer,
@@ -17,12 +18,16 @@ export {
   type AuthorityKeys,
 } from './keys';
 export {
-  hostInboxPrefix,
   hostPermissions,
-  inboxPrefixOf,
   userNames,
   userPermissions,
   type Permissions,
   type UserName,
 } from './permissions';
-export { hostSigningOf, serverConfiguration, signHost, userCredentials } from './sign';
+export {
+  hostSigningOf,
+  serverConfiguration,
+  signHost,
+  userCredentials,
+  viewerCredentials,
+} from './sign';

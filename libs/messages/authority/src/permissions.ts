@@ -1,7 +1,7 @@
 // The subjects that each role may publish and subscribe to. Hosts share one list, with NATS' placeholder for the
 // host's id.
 
-import { subjectPrefix } from '@skein/contracts';
+import { hostInboxPrefix, inboxPrefixOf, subjectPrefix } from '@skein/contracts';
 
 /** `join` is the user without credentials of its own. `people` are operators with the NATS CLI. */
 export const userNames = ['consensus', 'ipam', 'registry', 'gateway', 'people', 'join'] as const;
@@ -28,10 +28,6 @@ const self = '{{name()}}';
 const answerWithinMs = 60_000;
 const anyInbox = '_INBOX.>';
 const leaderEvent = `${subjectPrefix}.event.cluster.leader-changed`;
-
-/** Subject prefix for replies to this user. Only this user may subscribe to it. */
-export const inboxPrefixOf = (user: UserName): string => `_INBOX.${user}`;
-export const hostInboxPrefix = (hostId: string): string => `_INBOX.host.${hostId}`;
 
 /**
  * Subjects of NATS' services protocol, so that the instance is listed. All are written out, because a server treats a
@@ -166,4 +162,48 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
     maxPayloadBytes: 4_096,
     maxSubscriptions: 8,
   },
+};
+
+/** Requests that change nothing, whatever their body. `*` is a host or a manager. */
+const readingRequests = {
+  consensus: ['cluster-status', '*.hash', '*.range', '*.status'],
+  'host-agent': ['*.status', '*.traffic'],
+  ipam: ['list-exclusions', 'usage'],
+  registry: [
+    'address-history',
+    'events',
+    'explain',
+    'flows',
+    'get-endpoint',
+    'get-host',
+    'get-network',
+    'get-service',
+    'get-test',
+    'host-networks',
+    'list-endpoints',
+    'list-host-keys',
+    'list-hosts',
+    'list-join-tokens',
+    'list-managers',
+    'list-networks',
+    'list-services',
+    'policy',
+    'reachability',
+    'suggest-policy',
+    'traffic',
+  ],
+  store: ['alarms', 'history', 'lease-time-to-live', 'leases', 'range', 'settings'],
+};
+
+/** For a person with the NATS CLI, who may read what the role `viewer` of the gateway may. */
+export const viewerPermissions: Permissions = {
+  publish: {
+    allow: [
+      '$SRV.>',
+      ...Object.entries(readingRequests).flatMap(([service, verbs]) =>
+        verbs.map((verb) => `${subjectPrefix}.${service}.${verb}`),
+      ),
+    ],
+  },
+  subscribe: { allow: [of('event'), `${inboxPrefixOf('viewer')}.>`] },
 };
