@@ -38,6 +38,7 @@ beforeAll(async () => {
       ...thisMachine,
       root,
       put: (file) => putFile(root, file),
+      chmod: () => undefined,
       remove: () => undefined,
     },
   );

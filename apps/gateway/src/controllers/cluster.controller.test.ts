@@ -2,6 +2,7 @@
 
 import { expect, it } from '@jest/globals';
 import { alarmsContract, type SkeinError } from '@skein/contracts';
+import type { Messenger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { GatewayConfig } from '../gateway.config';
 import type { RouteContext } from '../http/route';
@@ -22,7 +23,7 @@ it.each([
   const store = { get: async () => ({ value: JSON.stringify({ managers }) }) } as unknown as Store;
   const ask = async (contract: unknown) => (contract === alarmsContract ? { alarms } : 'changed');
   const input = { params: { member: id }, body: { id }, query: {} } as never;
-  const controller = new ClusterController(config, store);
+  const controller = new ClusterController(config, store, {} as Messenger);
   const answer = controller[method](input, { ask } as unknown as RouteContext);
   expect(await answer.catch(({ facts }: SkeinError) => facts['hint'])).toContain(text);
 });

@@ -24,6 +24,8 @@ it.each([
   ['renewal', '_INBOX.registry.a.b', false],
   ['a service', '_INBOX.gateway.a.b', true],
   ['a service', '_INBOX.7Jq0Zr.b', true],
+  ['host h1', 'replies.a', false],
+  ['a service', 'replies.a', true],
   ['a service', 'skein.v1.store.compact', false],
   ['a service', '$SRV.INFO', false],
 ] as const)('a request of %s may be answered on %s: %s', (sender, reply, isAllowed) => {

@@ -9,7 +9,8 @@ export const hostInboxPrefix = (hostId: string): string => inboxPrefixOf(`host.$
 
 const ownedInbox = /^_INBOX\.(consensus|ipam|registry|gateway|viewer|join|host)\./;
 
-export const isInbox = (subject: string): boolean => subject.startsWith('_INBOX.');
+/** A client may choose its own inbox prefix, but none of Skein's subjects or those of NATS. */
+export const isInbox = (subject: string): boolean => !/^(skein\.|\$)/.test(subject);
 
 /**
  * NATS does not tell who has sent a request. But a host's subject names the host, and a public request comes from the user `join`.
@@ -17,9 +18,8 @@ export const isInbox = (subject: string): boolean => subject.startsWith('_INBOX.
  * has no prefix, such as the NATS CLI or an agent without an identity.
  */
 export function isSendersInbox(contract: Contract, subject: string, reply: string): boolean {
-  if (!isInbox(reply)) return false;
-  if (!ownedInbox.test(reply)) return true;
+  if (contract.isPublic !== true && contract.speaker === undefined) return isInbox(reply);
+  if (!ownedInbox.test(reply)) return reply.startsWith('_INBOX.');
   if (contract.isPublic === true) return reply.startsWith(`${inboxPrefixOf('join')}.`);
-  if (contract.speaker === undefined) return true;
   return reply.startsWith(`${hostInboxPrefix(subject.split('.').at(-2) ?? '')}.`);
 }

@@ -84,7 +84,7 @@ describe('trusted labels', () => {
   it('are not inherited by a new host with the id of a removed one', async () => {
     await join('h1', { trustedLabels: { zone: 'a' } });
     await world.host('h1');
-    await world.domain.removal.leave('h1', false, context());
+    await world.domain.removal.leave({ host: 'h1', dryRun: false }, context());
     await join('h1');
     await world.host('h1');
     expect(labelsOf('h1')).toBeUndefined();
