@@ -51,6 +51,7 @@ describe('a call', () => {
       error('unavailable', { outcome: 'unknown' }),
       'unknown_outcome',
     ],
+    ['a write that an old leader has refused', true, error('not_leader'), 'unknown_outcome'],
     ['a write that reached no server', true, error('unavailable'), 'unavailable'],
     [
       'a write whose answer the store no longer has',

@@ -52,7 +52,8 @@ export async function callWithRetry<Reply>(call: RetriedCall<Reply>): Promise<Re
   try {
     return await withRetry(() => attempt(call), {
       mayRepeat: (error) => {
-        mayHaveRun ||= leavesOpen(error);
+        // An old leader and its successor may both get a request. The refusal of the old one can arrive first.
+        mayHaveRun ||= leavesOpen(error) || error.code === 'not_leader';
         return asksForRetry(error);
       },
       pause: (ms) => pauseOrSignal(ms, call),
