@@ -382,6 +382,23 @@ describe('a filter that the kernel refuses', () => {
     });
   });
 
+  it('only once leaves nothing undone in the networks that wait for it', async () => {
+    let refusals = 1;
+    machine.refuses = ({ object }) =>
+      object.netns === hostNetns && 'table' in object && refusals-- > 0;
+    await program(share);
+    expect({ left: left(share), faults: reconciler.faults }).toEqual({ left: [], faults: [] });
+  });
+
+  it('leaves nothing undone when a change of another network restores it', async () => {
+    const two = { ...share, networks: [web, { ...web, id: 'new', vni: 101 }] };
+    refuse(hostNetns, 'inet sk-members');
+    await program(two);
+    machine.refuses = () => false;
+    await change(undefined, endpoint(9, 'h2'));
+    expect(upPorts('sk-101')).toContain('vxlan0');
+  });
+
   it('leaves the ports of networks up whose rules are still in force', async () => {
     await program(share);
     refuse(hostNetns, 'inet sk-members');

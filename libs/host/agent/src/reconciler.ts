@@ -278,12 +278,16 @@ export class Reconciler {
     }
   }
 
-  /** After a new failure the assumed state may be wrong, or another program interfered: reads the namespace and tries again. */
+  /**
+   * After a new failure the assumed state may be wrong, or another program interfered: reads the namespaces and tries again. Invariant
+   * (P6): changes that were skipped because of an underlay have no fault of their own, so they are made as soon as it has none.
+   */
   async #converge(): Promise<Change[]> {
+    const failing = this.#underlays().filter((netns) => this.#failed.has(netns));
     const first = await this.#pass();
     const made = [...first.made.values()];
-    if (first.surprised.length > 0) {
-      this.#observe(await this.#readAll(first.surprised));
+    if (first.surprised.length > 0 || failing.some((netns) => !this.#failed.has(netns))) {
+      this.#observe(await this.#readAll(this.#failed.keys()));
       made.push(...(await this.#pass()).made.values());
     }
     for (const network of first.narrowed) await this.#endForbidden(network);

@@ -52,6 +52,8 @@ export class Authority {
     }
     this.programmed.set(host.id, { life, revision });
     if (committed === undefined || isHarmed) return;
+    // A fault of the host's own namespace concerns all networks.
+    if (faults.some(({ vni, endpointId }) => vni === undefined && endpointId === undefined)) return;
     const refused = new Set(faults.map(({ vni }) => vni));
     const networks = committed.share.networks.filter(({ vni }) => !refused.has(vni));
     const absent = networks
