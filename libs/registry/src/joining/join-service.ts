@@ -9,7 +9,6 @@ import {
   partOfList,
   SkeinError,
   type LongListPart,
-  type Compare,
   type HostIdentityRecord,
   type JoinTokenRecord,
   type KeyValue,
