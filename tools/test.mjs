@@ -32,6 +32,15 @@ const newestNode = found('node-26') ?? process.execPath;
 function runJest(name, flags, { env = {}, node = process.execPath } = {}) {
   const outputFile = join(work, 'results.json');
   rmSync(outputFile, { force: true });
+  const environment = {
+    ...process.env,
+    PATH: `${dirname(node)}${delimiter}${process.env.PATH}`,
+    SKEIN_HOME: root,
+    ...env,
+  };
+  // ./skein builds again for another Node. If a test were the first to call it, the programs of other tests would vanish meanwhile.
+  if (name === 'system')
+    spawnSync(join(root, 'skein'), ['--version'], { env: environment, stdio: 'ignore' });
   const run = spawnSync(
     node,
     [
@@ -47,12 +56,7 @@ function runJest(name, flags, { env = {}, node = process.execPath } = {}) {
     {
       cwd: root,
       stdio: ['ignore', 'ignore', 'inherit'],
-      env: {
-        ...process.env,
-        PATH: `${dirname(node)}${delimiter}${process.env.PATH}`,
-        SKEIN_HOME: root,
-        ...env,
-      },
+      env: environment,
     },
   );
   if (!existsSync(outputFile)) {
