@@ -27,6 +27,7 @@ export async function openConnection(
   const timeoutMs = settings.connectTimeoutMs ?? defaultConnectTimeoutMs;
   const deadline = Deadline.after(timeoutMs);
   let isLogged = false;
+  let refusals = 0;
   await ownServer.learn(settings.servers);
   const attempt = async (): Promise<NatsConnection> => {
     const connection = await connect({
@@ -40,7 +41,8 @@ export async function openConnection(
   try {
     return await withRetry(attempt, {
       mayRepeat: ({ cause }) => {
-        if (isRefusal(cause)) return false;
+        // A server that reloads its configuration may refuse a client that is signing in, so only the second refusal is final.
+        if (isRefusal(cause)) return (refusals += 1) < 2;
         if (!isLogged)
           logger.info({ servers: settings.servers, reason: reasonOf(cause) }, 'waiting for NATS');
         isLogged = true;
