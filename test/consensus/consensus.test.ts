@@ -245,11 +245,14 @@ describe('durability', () => {
   it.each([0.9, 0.5, 0])('refills a log whose file is cut to %d of its length', async (part) => {
     const { replicaId } = await cluster.leader();
     const victim = replicaIds.find((id) => id !== replicaId) ?? '';
-    // More than the write-ahead log holds, so that the file itself has entries.
     const value = 'x'.repeat(200_000);
     for (let at = 0; at < 30; at += 1) await store.put({ key: 'large', value });
     await cluster.kill(victim);
     const path = join(cluster.dataDir(victim), 'raft-log.sqlite');
+    // Otherwise the write-ahead log may have all the pages that are cut off, and nothing is lost.
+    const database = openDatabase(path);
+    database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
+    database.close();
     truncateSync(path, Math.floor(statSync(path).size * part));
     await cluster.startReplica(victim);
     await eventually(async () => {
