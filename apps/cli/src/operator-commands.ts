@@ -5,6 +5,7 @@ import { Argument, Option } from 'commander';
 import type { RestoreOptions } from './commands/restore-target';
 import { commas, count, repeat, seconds, type Options } from './command-options';
 import { withNetworkOptions } from './network-options';
+import type { RotateOptions } from './setup/rotate-secrets';
 import type { SkeinCommand } from './skein-command';
 
 export function registerOperatorCommands(program: SkeinCommand): void {
@@ -43,10 +44,16 @@ function cluster(program: SkeinCommand): void {
     .runs(() => import('./commands/cluster-checks'), 'test');
   group
     .command('rotate-secrets')
-    .description('replace the admin token of all managers; run it on one of them')
+    .description('replace the admin token, or all secrets of the cluster; run it on a manager')
+    .option('--all', 'also replace the certificate authority, the keys of NATS and the gossip key')
+    .option(
+      '--without <hosts>',
+      'with --all: do not wait for these workers, separated by commas; they must then join again',
+      (text, earlier: string[] = []) => [...earlier, ...commas(text.toLowerCase()).filter(Boolean)],
+    )
     .outputOptions()
-    .examples('skein cluster rotate-secrets')
-    .action(async (options: { json?: boolean }) =>
+    .examples('skein cluster rotate-secrets', 'skein cluster rotate-secrets --all')
+    .action(async (options: RotateOptions) =>
       (await import('./setup/rotate-secrets')).rotateSecrets(options),
     );
   group

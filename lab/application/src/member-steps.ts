@@ -23,7 +23,7 @@ async function demandVoters(operator: Operator, voters: readonly HostId[]): Prom
 }
 
 /** Boots a new machine, and joins it with the command that a new token comes with. */
-async function joinNew(operator: Operator, host: HostId, role: 'manager' | 'worker') {
+export async function joinNew(operator: Operator, host: HostId, role: 'manager' | 'worker') {
   await operator.addMachine(host);
   if (operator.variant.swarm) await joinSwarm(operator, host, role);
   await operator.installPackage(host);

@@ -13,6 +13,7 @@ import { install, reachDockerPort } from './install';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
 import { podman } from './podman-step';
 import { policy } from './policy-step';
+import { replaceSecrets } from './secrets-step';
 import { restore } from './restore-step';
 import {
   clientAddress,
@@ -35,6 +36,7 @@ const steps = [
   clientAddress,
   replaceFirst,
   removeWorker,
+  replaceSecrets,
   besideSwarm,
   policy,
   redeploy,

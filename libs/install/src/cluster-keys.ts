@@ -38,6 +38,10 @@ export interface ManagerSecrets {
   readonly signed: Readonly<Record<string, string>>;
   /** Increases with each rotation. A manager takes the secrets with the highest one. */
   readonly generation?: number;
+  /** Present once all secrets have been replaced. The manager's other files then follow it. */
+  readonly access?: ClusterAccess;
+  /** The stages that remain of a replacement of all secrets. */
+  readonly upcoming?: readonly ManagerSecrets[];
 }
 
 export type ClusterAccess = Pick<Enrolment, 'ca' | 'joinCredentials' | 'gossipKeys'>;
@@ -52,7 +56,7 @@ export type Renewable = (typeof renewable)[number];
 const joinTokenIdBytes = 6;
 const clusterIdLength = 12;
 
-const secret = (): string => randomBytes(32).toString('base64url');
+export const secret = (): string => randomBytes(32).toString('base64url');
 
 /** Returns the existing keys, with new ones for those that are missing or must be renewed. */
 export async function makeKeys(
@@ -83,9 +87,15 @@ export async function managerSecretsOf(
   issuer: CertificateAndKey,
 ): Promise<ManagerSecrets> {
   const { operator: _operator, certificates: _certificates, ...keys } = all;
-  const signed: Record<string, string> = { 'nats-authority.conf': await serverConfiguration(all) };
-  for (const user of userNames) signed[`${user}.creds`] = await userCredentials(all, user);
-  return { keys, issuer, signed };
+  const configuration = { 'nats-authority.conf': await serverConfiguration(all) };
+  return { keys, issuer, signed: { ...configuration, ...(await signedCredentials(keys)) } };
+}
+
+/** By file name. */
+export async function signedCredentials(keys: ManagerSecrets['keys']): Promise<Record<string, string>> {
+  const signed: Record<string, string> = {};
+  for (const user of userNames) signed[`${user}.creds`] = await userCredentials(keys, user);
+  return signed;
 }
 
 export async function createCluster(nowMs: number) {

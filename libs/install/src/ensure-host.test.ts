@@ -179,6 +179,7 @@ describe('the role of a host', () => {
     demandManagerPrograms: () => undefined,
     demandFreePorts: () => undefined,
     fetchSecrets: async () => cluster.secrets,
+    fetchAccess: async () => ({ access: cluster.access, generation: 0 }),
     untilReady: async () => undefined,
   };
   const log = '/var/lib/private/skein-consensus/log';
@@ -186,17 +187,17 @@ describe('the role of a host', () => {
   it('becomes manager without the data of an earlier time, and worker again', async () => {
     writeHost(worker, machine);
     machine.put({ path: log, mode: 0o600, text: '' });
-    await matchRole(entry('joining'), needs, machine);
+    await matchRole({ managers: entry('joining') }, needs, machine);
     expect([machine.running.has('skein@nats.service'), machine.has(log)]).toEqual([true, false]);
     machine.put({ path: log, mode: 0o600, text: '' });
-    await matchRole(entry('left'), needs, machine);
+    await matchRole({ managers: entry('left') }, needs, machine);
     expect([machine.running.has('skein@nats.service'), machine.has(log)]).toEqual([false, false]);
     expect(allText()).not.toContain('PRIVATE KEY');
   });
 
   it('stays as it is until the agent has got a list', async () => {
     writeHost(worker, machine);
-    await matchRole([], needs, machine);
+    await matchRole({ managers: [] }, needs, machine);
     expect(readSetup(machine.root)).toEqual(worker);
   });
 
@@ -204,7 +205,7 @@ describe('the role of a host', () => {
     writeHost(worker, machine);
     appendFileSync(pathOf('agent.env'), 'SKEIN_VTEP=192.0.2.99\n');
     await machine.systemctl('start', 'skein-agent.service');
-    await matchRole([{ ...h2, state: 'active' }], needs, machine);
+    await matchRole({ managers: [{ ...h2, state: 'active' }] }, needs, machine);
     expect(allText()).toContain('"address": "192.0.2.99"');
     expect(allText()).not.toContain(h1.address);
     expect(machine.steps.join()).not.toContain('try-restart');
@@ -213,7 +214,7 @@ describe('the role of a host', () => {
   it('stays worker if no manager gives its secrets', async () => {
     writeHost(worker, machine);
     const refusing = { ...needs, fetchSecrets: () => Promise.reject(new Error('refused')) };
-    await expect(matchRole(entry('joining'), refusing, machine)).rejects.toThrow('refused');
+    await expect(matchRole({ managers: entry('joining') }, refusing, machine)).rejects.toThrow('refused');
     expect(readSetup(machine.root)).toEqual(worker);
   });
 });

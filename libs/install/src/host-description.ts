@@ -31,6 +31,8 @@ export const hostDescriptionSchema = z.object({
   isVoter: z.literal(true).optional(),
   /** Its nats-server can wait longer for clients than for other servers. The upkeep looks at the version. */
   hasRoutePings: z.literal(true).optional(),
+  /** Of the secrets that a worker's access belongs to. Absent until it first fetches them. */
+  generation: z.int().optional(),
   /** The interface on which a worker had this address, and no other of its family. It follows a new address only there. */
   link: z.object({ device: z.string(), mac: z.string(), address: z.string() }).optional(),
 });

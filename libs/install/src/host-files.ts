@@ -86,7 +86,7 @@ function serviceFiles(
     },
     'gateway.pem': certificate.certificate,
     'gateway.key': certificate.key,
-    [enrolmentName]: json(enrolment),
+    [enrolmentName]: json({ ...enrolment, generation: secrets.generation } satisfies Enrolment),
     'client.env': {
       SKEIN_URL: `https://${hostAndPort(address, ports.gateway)}`,
       SKEIN_TOKEN: secrets.keys.adminToken,

@@ -14,5 +14,7 @@ export * from './match-role';
 export * from './put-file';
 export * from './renewal';
 export * from './role-change';
+export * from './rollout';
+export * from './rotation';
 export * from './settings';
 export * from './units';

@@ -5,7 +5,7 @@ import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import * as authority from '@skein/authority';
-import type { ManagerEntry } from '@skein/contracts';
+import type { ManagerEntry, Rollout } from '@skein/contracts';
 import type { SkeinError } from '@skein/errors';
 import type { FakeMachine } from '../test/fake-machine';
 import type { ManagerSecrets } from './cluster-keys';
@@ -35,7 +35,7 @@ const { readSetup, refreshHost, writeHost } = await import('./ensure-host');
 const { defaultPorts } = await import('./host-description');
 const { leaveHost, NotUpYet, removeUnfinished, setUpHost } = await import('./life-cycle');
 const { matchRole } = await import('./match-role');
-const { rotated } = await import('./renewal');
+const { withNewAdminToken, withStages } = await import('./rotation');
 const { unitsOf } = await import('./units');
 
 const seed = process.env['SKEIN_SEED'] ?? '1';
@@ -55,6 +55,7 @@ const operatorFiles = {
 
 let cluster: Awaited<ReturnType<typeof createCluster>>;
 let newSecrets: ManagerSecrets;
+let planned: ManagerSecrets;
 let worker: HostSetup;
 let manager: HostSetup;
 let expiring: HostSetup;
@@ -64,7 +65,8 @@ beforeAll(async () => {
   const nowMs = Date.now();
   cluster = await createCluster(nowMs - 400 * dayMs);
   const { secrets, access } = cluster;
-  newSecrets = rotated(secrets, nowMs);
+  newSecrets = withNewAdminToken(secrets, nowMs);
+  planned = await withStages(secrets, access, nowMs);
   const host = {
     format: 1,
     hostId: 'h1',
@@ -125,6 +127,8 @@ const newAddress = '192.0.2.99';
 const upkeep =
   (state?: ManagerEntry['state'], secrets = () => cluster.secrets): Run =>
   (machine) => {
+    const { generation = 0, access = cluster.access } = secrets().upcoming?.[0] ?? {};
+    const rollout: Rollout = { generation, waiting: [], isFinished: false };
     const needs: ManagerNeeds = {
       homeFolder,
       findLinks: () => [{ ...link, address: newAddress }],
@@ -133,10 +137,11 @@ const upkeep =
       demandManagerPrograms: () => undefined,
       demandFreePorts: () => expect([...machine.running.keys()]).toEqual(['skein-agent.service']),
       fetchSecrets: async () => secrets(),
+      fetchAccess: async () => ({ access, generation }),
       untilReady: async () => machine.step('wait for the gateway', () => undefined),
     };
     const own = state === undefined ? [] : [{ ...h1, state, publicKey: 'U1' }];
-    return matchRole([...own, { ...h2, state: 'active' }], needs, machine);
+    return matchRole({ managers: [...own, { ...h2, state: 'active' }], rollout }, needs, machine);
   };
 
 const rotate: Run = (machine) =>
@@ -193,6 +198,18 @@ const commands: Record<string, Command> = {
     run: upkeep('active', () => newSecrets),
     ends: 'manager',
     check: (setup) => expect(setup.manager?.secrets).toEqual(newSecrets),
+  },
+  'a stage of new secrets on a manager': {
+    from: () => manager,
+    run: upkeep('active', () => planned),
+    ends: 'manager',
+    check: ({ access }) => expect(access).toEqual(planned.upcoming?.[0]?.access),
+  },
+  'a stage of new secrets on a worker': {
+    from: () => worker,
+    run: upkeep(undefined, () => planned),
+    ends: 'worker',
+    check: ({ access }) => expect(access).toEqual(planned.upcoming?.[0]?.access),
   },
 };
 

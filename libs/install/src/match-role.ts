@@ -1,6 +1,6 @@
 // Gives this host the files and services of its role, renews a manager's certificate, and moves a worker to a new address.
 
-import type { ManagerEntry } from '@skein/contracts';
+import type { ManagerList } from '@skein/contracts';
 import { followAddress, type Link } from './address-change';
 import { setupByHand } from './by-hand';
 import { managerCertificate, type ManagerSecrets } from './cluster-keys';
@@ -10,11 +10,12 @@ import type { HostSetup } from './host-files';
 import { thisMachine } from './machine';
 import { renewed } from './renewal';
 import { describedBy } from './role-change';
+import { secretsDue, withAccessDue, type RotationNeeds } from './rotation';
 import { ensureUnits, stopUnwanted } from './units';
 import { deleteManagerData, readUnfinished, unfinishedPath } from './wipe';
 
 /** What a manager needs besides its files and units. */
-export interface ManagerNeeds {
+export interface ManagerNeeds extends RotationNeeds {
   homeFolder(): string;
   /** For a worker that follows a new address. */
   findLinks(): Link[];
@@ -23,16 +24,15 @@ export interface ManagerNeeds {
   findRoutePings(): Promise<boolean | undefined>;
   demandManagerPrograms(): void;
   demandFreePorts(host: HostDescription): void;
-  /** The newest that another manager has. */
-  fetchSecrets(setup: HostSetup, list: readonly ManagerEntry[]): Promise<ManagerSecrets>;
   untilReady(): Promise<void>;
 }
 
 export async function matchRole(
-  list: readonly ManagerEntry[],
+  saved: Omit<ManagerList, 'revision'>,
   needs: ManagerNeeds,
   machine = thisMachine,
 ): Promise<void> {
+  const list = saved.managers;
   const known = readSetup(machine.root);
   if (readUnfinished(machine.root) !== undefined) return;
   // An `init` that was killed after its last file has left it, with a copy of the secrets.
@@ -45,20 +45,20 @@ export async function matchRole(
   if (host.role === 'worker') {
     // The agent of an adopted host follows the list itself, so it need not restart.
     if (own === undefined && known === undefined) return writeHost({ host, access }, machine);
-    if (own === undefined)
-      return refreshHost({ host: followAddress(host, needs.findLinks()), access }, machine);
+    if (own === undefined) {
+      const moved = { host: followAddress(host, needs.findLinks()), access };
+      // A new address must not wait for a gateway.
+      await refreshHost(moved, machine);
+      const fresh = await withAccessDue(moved, saved, needs);
+      return fresh && refreshHost(fresh, machine);
+    }
     await ensureHost({ host, access }, machine);
     return deleteManagerData(machine);
   }
   const mayFetch = own?.publicKey !== undefined;
   if (before.manager !== undefined) {
     const { manager } = before;
-    const newest = mayFetch
-      ? await needs.fetchSecrets(before, list).catch(() => undefined)
-      : undefined;
-    const isNewer =
-      newest !== undefined && (newest.generation ?? 0) > (manager.secrets.generation ?? 0);
-    const secrets = isNewer ? newest : manager.secrets;
+    const secrets = await secretsDue(before, manager.secrets, saved, needs);
     const setup = await renewed({ host, access, manager: { ...manager, secrets } }, Date.now());
     if (own?.state !== 'joining') return refreshHost(setup, machine);
     await ensureHost(setup, machine);

@@ -1,6 +1,6 @@
 // Renews what a manager can sign without the root keys: its certificate, and the credentials of its services.
 
-import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { userCredentials, userNames } from '@skein/authority';
 import { managerCertificate, type ManagerSecrets } from './cluster-keys';
 import { certifiedAs } from './host-description';
@@ -14,8 +14,9 @@ const expiryOf = (certificate: string): number =>
 
 /** Keeps what is still right, so that no service restarts without a reason. */
 export async function renewed(setup: HostSetup, nowMs: number): Promise<HostSetup> {
-  const { host, access, manager } = setup;
+  const { host, manager } = setup;
   if (manager === undefined) return setup;
+  const { access = setup.access } = manager.secrets;
   const secrets = await signedAgain(manager.secrets);
   const own = new X509Certificate(manager.certificate.certificate);
   const isRight =
@@ -27,13 +28,7 @@ export async function renewed(setup: HostSetup, nowMs: number): Promise<HostSetu
   const certificate = isRight
     ? manager.certificate
     : await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);
-  return { ...setup, manager: { secrets, certificate } };
-}
-
-/** With a new admin token. The time keeps rotations on different managers in order. */
-export function rotated(secrets: ManagerSecrets, nowMs: number): ManagerSecrets {
-  const keys = { ...secrets.keys, adminToken: randomBytes(32).toString('base64url') };
-  return { ...secrets, keys, generation: Math.max(nowMs, (secrets.generation ?? 0) + 1) };
+  return { host, access, manager: { secrets, certificate } };
 }
 
 /** A new release may give a service other permissions. */

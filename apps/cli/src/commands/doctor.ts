@@ -19,7 +19,7 @@ import { checkEngines } from './engine-checks';
 import { isProgrammingError, stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
-import { backupFindings, managerFindings } from './manager-checks';
+import { backupFindings, managerFindings, rolloutFindings } from './manager-checks';
 import { natsFindings } from './nats-checks';
 import { spoofingRemedy } from '@skein/errors';
 import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
@@ -140,6 +140,7 @@ async function hosts(api: Api): Promise<Finding[]> {
     const known = await api.list('/v1/hosts', 'hosts');
     if (known.length === 0) return [finding('hosts', 'warning', 'no host has registered')];
     const down = known.filter((each) => each.state !== 'up');
+    const { managers, rollout } = await managersOf(api);
     return [
       finding('hosts', 'ok', upText(known.length - down.length, known.length)),
       ...down.map((each) =>
@@ -152,7 +153,8 @@ async function hosts(api: Api): Promise<Finding[]> {
         const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port for UDP`;
         return from === undefined ? [] : [finding(`host ${name}`, 'warning', detail)];
       }),
-      ...managerFindings(await managersOf(api), known),
+      ...managerFindings(managers, known),
+      ...rolloutFindings(rollout),
       ...bigTcpFindings(known),
       // Dropped frames caused no harm, and their sender may no longer exist.
       ...known.flatMap(({ name, dropped }) => {
@@ -167,7 +169,7 @@ async function hosts(api: Api): Promise<Finding[]> {
 }
 
 async function backups(api: Api): Promise<Finding[]> {
-  const managers = await managersOf(api);
+  const { managers } = await managersOf(api);
   if (managers.every(({ backupAt }) => backupAt === undefined)) return [];
   return examined('backups', async () =>
     backupFindings(managers, await api.get('/v1/cluster/backup-schedule'), Date.now()),
@@ -176,10 +178,7 @@ async function backups(api: Api): Promise<Finding[]> {
 
 /** None with a release that keeps no list of them. */
 const managersOf = (api: Api) =>
-  api.get('/v1/managers').then(
-    ({ managers }) => managers,
-    () => [],
-  );
+  api.get('/v1/managers').catch(() => ({ managers: [], rollout: undefined }));
 
 function upText(up: number, of: number): string {
   if (up === of) return all(of, { one: 'is up', many: 'are up' });

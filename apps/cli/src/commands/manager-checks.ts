@@ -1,6 +1,6 @@
 // What `skein doctor` says about the hosts that are managers. Pure.
 
-import type { BackupSchedule, HostView, ManagerView } from '@skein/contracts';
+import type { BackupSchedule, HostView, ManagerView, Rollout } from '@skein/contracts';
 import type { Finding } from './finding';
 
 export const advice = {
@@ -28,6 +28,12 @@ export function managerFindings(
   const remedy = commands.join('; ') || 'skein host token create --manager';
   const detail = `${count === 1 ? advice.one : advice.two}: ${remedy}`;
   return [...findings, { check: 'managers', state: 'warning', detail }];
+}
+
+export function rolloutFindings(rollout: Rollout | undefined): Finding[] {
+  if (rollout?.isFinished !== false) return [];
+  const detail = 'their replacement is not finished, so the old ones may still work: skein cluster rotate-secrets --all';
+  return [{ check: 'secrets', state: 'warning', detail }];
 }
 
 const dayMs = 86_400_000;

@@ -1,18 +1,29 @@
 // skein cluster rotate-secrets: replaces the admin token that root uses on managers. The other managers fetch it from this one.
+// With --all, replace-secrets.ts does the work.
 
 import { Output } from '@skein/cli-output';
 import type { ManagerView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { hostAndPort, readSetup, refreshHost, rotated } from '@skein/install';
+import { hostAndPort, isInterrupted, readSetup, refreshHost, withNewAdminToken } from '@skein/install';
 import { managerFile, managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { promoteAndWait } from '../commands/host-role';
+import { invalidField } from '../invalid-field';
 import { managerNeeds } from '../upkeep/manager-needs';
+import { savedList } from '../upkeep/upkeep';
 import { demandRootAndSystemd } from './machine-checks';
+import { replaceAllSecrets } from './replace-secrets';
 import { Steps } from './steps';
 import { untilAnswered } from './until-answered';
 
-export async function rotateSecrets(options: { readonly json?: boolean }): Promise<void> {
+export interface RotateOptions {
+  readonly json?: boolean;
+  readonly all?: boolean;
+  readonly without?: readonly string[];
+}
+
+export async function rotateSecrets(options: RotateOptions): Promise<void> {
+  if (options.without !== undefined && options.all !== true) throw invalidField('without', 'needs --all');
   const out = new Output(options.json === true);
   const steps = new Steps(out);
   demandRootAndSystemd();
@@ -24,7 +35,13 @@ export async function rotateSecrets(options: { readonly json?: boolean }): Promi
       },
     });
   }
-  const secrets = rotated(setup.manager.secrets, Date.now());
+  if (options.all === true) return replaceAllSecrets(steps, options.without ?? []);
+  if (isInterrupted(setup.manager.secrets, savedList().rollout)) {
+    throw new SkeinError('change_in_progress', 'The replacement of all secrets is not finished', {
+      facts: { hint: 'Run this command with --all.' },
+    });
+  }
+  const secrets = withNewAdminToken(setup.manager.secrets, Date.now());
   await refreshHost({ ...setup, manager: { ...setup.manager, secrets } });
   await managerNeeds.untilReady();
   const own = { ...managerGateway(), token: secrets.keys.adminToken };

@@ -1,9 +1,15 @@
-// Fetches the managers' secrets from the gateways of the other managers. The host proves itself with its own key, and each gateway with a
-// certificate of the cluster.
+// Fetches secrets from the gateways of the managers. The host proves itself with its own key, and each gateway with a certificate of the
+// cluster.
 
 import { join } from 'node:path';
 import { signText } from '@skein/authority';
-import { secretsRequestText, SkeinError, type ManagerEntry } from '@skein/contracts';
+import {
+  accessRequestText,
+  secretsRequestText,
+  SkeinError,
+  type ManagerEntry,
+  type SecretsRequest,
+} from '@skein/contracts';
 import { GatewayClient } from '@skein/gateway-client';
 import { hostAndPort, stateDir, type HostSetup, type ManagerSecrets } from '@skein/install';
 import { readValue } from '@skein/machine';
@@ -12,14 +18,34 @@ import { sendWithNode } from '../client/send-http';
 /** A manager that is down must not delay a promotion for long. */
 const timeoutMs = 3_000;
 
-/** The newest that any of them has. */
-export async function fetchSecrets(
-  { host, access }: HostSetup,
+function signed(host: string, textOf: typeof secretsRequestText): SecretsRequest {
+  const asked = { host, at: Date.now() };
+  return { ...asked, signature: signText(readValue(join(stateDir, 'host.nk')), textOf(asked)) };
+}
+
+export const accessFrom = (gateway: GatewayClient, hostId: string) =>
+  gateway.post('/v1/managers:access', signed(hostId, accessRequestText));
+
+export const fetchAccess = (setup: HostSetup, list: readonly ManagerEntry[]) =>
+  newestOf(setup, list, (gateway) => accessFrom(gateway, setup.host.hostId));
+
+export function fetchSecrets(
+  setup: HostSetup,
   list: readonly ManagerEntry[],
 ): Promise<ManagerSecrets> {
-  const asked = { host: host.hostId, at: Date.now() };
-  const signature = signText(readValue(join(stateDir, 'host.nk')), secretsRequestText(asked));
-  const found: ManagerSecrets[] = [];
+  return newestOf(setup, list, async (gateway) => {
+    const request = signed(setup.host.hostId, secretsRequestText);
+    return (await gateway.post('/v1/managers:secrets', request)).secrets as ManagerSecrets;
+  });
+}
+
+/** Asks all other managers. */
+async function newestOf<Reply extends { readonly generation?: number }>(
+  { host, access }: HostSetup,
+  list: readonly ManagerEntry[],
+  fetch: (gateway: GatewayClient) => Promise<Reply>,
+): Promise<Reply> {
+  const found: Reply[] = [];
   const faults: string[] = [];
   const ask = async ({ id, address }: ManagerEntry): Promise<void> => {
     const signal = AbortSignal.timeout(timeoutMs);
@@ -31,8 +57,7 @@ export async function fetchSecrets(
       send: (url, request) => sendWithNode(url, { ...request, signal }, { ca: access.ca }),
     });
     try {
-      const { secrets } = await gateway.post('/v1/managers:secrets', { ...asked, signature });
-      found.push(secrets as ManagerSecrets);
+      found.push(await fetch(gateway));
     } catch (thrown) {
       faults.push(`${id}: ${SkeinError.from(thrown).message}`);
     }

@@ -8,7 +8,7 @@ import { ownAddresses } from '../setup/choices';
 import { demandFreePorts } from '../setup/machine-checks';
 import { demandManagerPrograms, findNatsServer, findRoutePings } from '../setup/manager-programs';
 import { untilAnswered } from '../setup/until-answered';
-import { fetchSecrets } from './fetch-secrets';
+import { fetchAccess, fetchSecrets } from './fetch-secrets';
 
 export const managerNeeds: ManagerNeeds = {
   homeFolder,
@@ -18,6 +18,7 @@ export const managerNeeds: ManagerNeeds = {
   demandManagerPrograms,
   demandFreePorts: ({ address, ports }) => demandFreePorts(address, ports, true),
   fetchSecrets,
+  fetchAccess,
   // The gateway is ready when it reaches the leader through NATS.
   async untilReady() {
     const api = new Api(managerGateway(), 1);

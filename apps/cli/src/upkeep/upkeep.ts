@@ -12,14 +12,16 @@ import {
 } from '@skein/contracts';
 import {
   configFolder,
+  generationOf,
   matchRole,
   putFile,
   readSetup,
   rootKeysName,
+  settingsPath,
   stateDir,
   type HostSetup,
 } from '@skein/install';
-import { readJson, stderr } from '@skein/machine';
+import { readJson, readText, settingsIn, stderr } from '@skein/machine';
 import { managerNeeds } from './manager-needs';
 import { backUpOnSchedule, lastBackupMs, rejoinStore } from './store-tasks';
 
@@ -33,22 +35,28 @@ export function savedList(folder = stateDir): ManagerList {
   return existsSync(path) ? managerListSchema.parse(readJson(path)) : { managers: [], revision: 0 };
 }
 
+/** Undefined if the agent takes its gossip keys from an operator's file, which Skein does not replace. */
+const loadedGeneration = (setup: HostSetup): number | undefined =>
+  settingsIn(readText(settingsPath))['SKEIN_GOSSIP_KEYS_FILE'] ? undefined : generationOf(setup);
+
 export async function upkeep(): Promise<void> {
-  const { managers, revision } = savedList();
+  const saved = savedList();
+  const { revision } = saved;
   const faults: string[] = [];
   const attempt = (work: Promise<void>) =>
     work.catch((thrown: unknown) => void faults.push(SkeinError.from(thrown).message));
-  await attempt(matchRole(managers, managerNeeds));
+  await attempt(matchRole(saved, managerNeeds));
   const isDone = faults.length === 0;
   const hasRootKeys = existsSync(join(configFolder, rootKeysName));
+  const setup = readSetup();
+  const generation = setup && loadedGeneration(setup);
   const report = (backupAt?: number): void => {
     const fault = faults.join('; ').slice(0, maxFaultLength) || undefined;
-    const text = `${JSON.stringify({ revision, isDone, fault, hasRootKeys, backupAt } satisfies UpkeepResult)}\n`;
+    const text = `${JSON.stringify({ revision, isDone, fault, hasRootKeys, backupAt, generation } satisfies UpkeepResult)}\n`;
     if (revision > 0) putFile('/', { path: join(stateDir, upkeepFiles.result), mode: 0o600, text });
   };
   // A promotion must not wait for the tasks.
   report();
-  const setup = readSetup();
   if (setup !== undefined) for (const task of tasks) await attempt(task(setup));
   report(setup && lastBackupMs(setup));
   if (faults.length === 0) return;

@@ -2,12 +2,14 @@
 
 import { Controller, Inject } from '@nestjs/common';
 import {
+  accessReplySchema,
   changeRoleContract,
   hostIdentityRecordSchema,
   keys,
   listManagersContract,
   managersRecordSchema,
   recordManagersContract,
+  rollOutSecretsContract,
   secretsRequestSchema,
   SkeinError,
 } from '@skein/contracts';
@@ -16,9 +18,10 @@ import { CONFIG, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import * as z from 'zod';
 import type { GatewayConfig } from '../gateway.config';
+import { EnrolmentFile } from '../http/enrolment-file';
 import type { Body, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
-import { demandManager } from '../http/secrets-rule';
+import { demandHost, demandManager } from '../http/secrets-rule';
 import { emptyBody } from '../http/shapes';
 import { hostParams, type OfHost } from './hosts.controller';
 
@@ -45,6 +48,7 @@ export class ManagersController {
   constructor(
     @Inject(CONFIG) private readonly config: GatewayConfig,
     @Inject(STORE) private readonly store: Store,
+    @Inject(EnrolmentFile) private readonly enrolment: EnrolmentFile,
   ) {}
 
   @Route('GET', '/v1/managers', {
@@ -116,6 +120,42 @@ export class ManagersController {
     ]);
     demandManager(body, list?.managers ?? [], identity, Date.now());
     return { secrets: readJson(path, 'SKEIN_MANAGER_SECRETS_FILE') };
+  }
+
+  @Route('POST', '/v1/managers:access', {
+    summary: 'Gives the current keys that all hosts have to a host, which signs the request with its key.',
+    role: 'none',
+    body: secretsRequestSchema,
+    bodyExample: { host: 'h4', at: 1_795_000_000_000, signature: 'q0FZ…' },
+    returns: 'The certificate of the cluster, the credentials to join, and the gossip keys.',
+    reply: accessReplySchema,
+    example: {
+      access: { ca: '-----BEGIN CERTIFICATE-----…', joinCredentials: '-----BEGIN NATS USER JWT-----…', gossipKeys: ['…'] },
+      generation: 0,
+    },
+    errors: ['forbidden', 'joining_disabled'],
+    isUnkeyed: true,
+  })
+  async clusterAccess({ body }: Body<typeof secretsRequestSchema>) {
+    const { ca, joinCredentials, gossipKeys, generation = 0 } = this.enrolment.read();
+    const identity = await this.#read(keys.hostIdentity(body.host), hostIdentityRecordSchema);
+    demandHost(body, identity, Date.now());
+    return { access: { ca, joinCredentials, gossipKeys }, generation };
+  }
+
+  @Route('POST', '/v1/managers:roll-out', {
+    summary: 'Tells the hosts which generation of the secrets they must load. `skein cluster rotate-secrets --all` uses it.',
+    role: 'admin',
+    body: rollOutSecretsContract.request,
+    bodyExample: { generation: 1_795_000_000_001, waiting: ['h2', 'h3'], isFinished: false },
+    returns: 'Nothing. `GET /v1/managers` shows the progress.',
+    reply: rollOutSecretsContract.reply,
+    example: {},
+    errors: ['joining_disabled'],
+    isUnkeyed: true,
+  })
+  rollOutSecrets({ body }: Body<typeof rollOutSecretsContract.request>, { ask }: RouteContext) {
+    return ask(rollOutSecretsContract, body);
   }
 
   async #read<Schema extends z.ZodType>(key: string, schema: Schema) {

@@ -115,6 +115,8 @@ describe('route table', () => {
       'POST /v1/leases',
       'POST /v1/leases/{lease}:keepalive',
       'POST /v1/managers',
+      'POST /v1/managers:access',
+      'POST /v1/managers:roll-out',
       'POST /v1/managers:secrets',
       'POST /v1/networks',
       'POST /v1/networks/{network}/endpoints',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { createHostKey, signText } from '@skein/authority';
-import { secretsRequestText, type ManagerEntry } from '@skein/contracts';
-import { demandManager } from './secrets-rule';
+import { accessRequestText, secretsRequestText, type ManagerEntry } from '@skein/contracts';
+import { demandHost, demandManager } from './secrets-rule';
 
 const nowMs = 1_800_000_000_000;
 const [own, other] = [createHostKey(), createHostKey()];
@@ -12,11 +12,11 @@ const h2: ManagerEntry = {
   publicKey: own.publicKey,
 };
 
-function signed({ seed }: typeof own, host = 'h2', at = nowMs) {
+function signed({ seed }: typeof own, host = 'h2', at = nowMs, textOf = secretsRequestText) {
   return {
     host,
     at,
-    signature: signText(Buffer.from(seed).toString(), secretsRequestText({ host, at })),
+    signature: signText(Buffer.from(seed).toString(), textOf({ host, at })),
   };
 }
 
@@ -39,6 +39,25 @@ describe("the managers' secrets", () => {
     ['an old request with a new time', { ...signed(own, 'h2', 1), at: nowMs }, h2, own],
   ] as const)('are refused to %s', (_, request, entry, identity) => {
     expect(() => demandManager(request, [entry], identity, nowMs)).toThrow(
+      expect.objectContaining({ code: 'forbidden' }) as never,
+    );
+  });
+});
+
+describe("the cluster's access", () => {
+  const asked = (key: typeof own, at = nowMs) => signed(key, 'h2', at, accessRequestText);
+
+  it('goes to a host that has joined', () => {
+    expect(() => demandHost(asked(own), own, nowMs)).not.toThrow();
+  });
+
+  it.each([
+    ['another key', asked(other), own],
+    ['a removed host', asked(own), undefined],
+    ['an old request', asked(own, nowMs - 600_000), own],
+    ['a signature for another purpose', signed(own), own],
+  ])('is refused to %s', (_, request, identity) => {
+    expect(() => demandHost(request, identity, nowMs)).toThrow(
       expect.objectContaining({ code: 'forbidden' }) as never,
     );
   });

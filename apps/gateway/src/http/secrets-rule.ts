@@ -1,7 +1,9 @@
-// Decides who gets the managers' secrets: only a host that the store names as a manager, with the key that it had at its promotion.
+// Decides who gets secrets. Every host that has joined gets the cluster's access. The managers' secrets go only to a host that the store
+// names as a manager, with the key that it had at its promotion.
 
 import { isSignedBy } from '@skein/authority';
 import {
+  accessRequestText,
   secretsRequestText,
   SkeinError,
   type HostIdentityRecord,
@@ -19,7 +21,7 @@ export function demandManager(
   identity: Pick<HostIdentityRecord, 'publicKey'> | undefined,
   nowMs: number,
 ): void {
-  const { host, at, signature } = request;
+  const { host, signature } = request;
   const entry = managers.find(({ id }) => id === host);
   const isManager = entry?.state === 'joining' || entry?.state === 'active';
   // A worker's token for this id would replace the identity, but not the key in the list.
@@ -31,6 +33,22 @@ export function demandManager(
   ) {
     throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`);
   }
+  demandRecent(request, nowMs);
+}
+
+/** Throws `forbidden`. A removed host has no identity. */
+export function demandHost(
+  request: SecretsRequest,
+  identity: Pick<HostIdentityRecord, 'publicKey'> | undefined,
+  nowMs: number,
+): void {
+  const { host, signature } = request;
+  if (!isSignedBy(identity?.publicKey ?? '', accessRequestText(request), signature))
+    throw new SkeinError('forbidden', `Host ${host} has not joined with this key`);
+  demandRecent(request, nowMs);
+}
+
+function demandRecent({ host, at }: SecretsRequest, nowMs: number): void {
   if (Math.abs(nowMs - at) > maxAgeMs) {
     throw new SkeinError('forbidden', `The clock of ${host} is wrong by more than five minutes`);
   }

@@ -77,7 +77,8 @@ export class ManagerFollower {
     if (list.revision === 0) return void (this.#list = undefined);
     const isChanged = list.revision !== this.#list?.revision;
     const isDone = upkeep?.revision === list.revision && upkeep.isDone;
-    this.#isWaiting = !isDone && list.managers.some(({ id }) => id === host);
+    const isAwaited = list.rollout?.isFinished === false || list.managers.some(({ id }) => id === host);
+    this.#isWaiting = !isDone && isAwaited;
     if (!isChanged && !isDue) return;
     this.#nextLookMs = time.monotonicMs() + againMs;
     const given = list;

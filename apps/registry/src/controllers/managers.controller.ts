@@ -6,6 +6,7 @@ import {
   followManagersContract,
   listManagersContract,
   recordManagersContract,
+  rollOutSecretsContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
@@ -30,6 +31,12 @@ export class RegistryManagersController {
   @Serve(changeRoleContract, { role: 'active' })
   changeRole(request: ParsedRequestOf<typeof changeRoleContract>, context: RequestContext) {
     return this.current.managers.changeRole(request, context);
+  }
+
+  @Serve(rollOutSecretsContract, { role: 'active' })
+  async rollOut(rollout: ParsedRequestOf<typeof rollOutSecretsContract>) {
+    await this.current.managers.rollOut(rollout);
+    return {};
   }
 
   @Serve(followManagersContract, { role: 'active' })

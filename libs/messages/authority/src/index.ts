@@ -25,7 +25,9 @@ export {
   type UserName,
 } from './permissions';
 export {
+  accountIdOf,
   hostSigningOf,
+  replacedConfiguration,
   serverConfiguration,
   signHost,
   userCredentials,

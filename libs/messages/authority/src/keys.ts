@@ -20,6 +20,11 @@ export interface AuthorityKeys {
   readonly operator: string;
   /** Signs services and people. Not needed while the cluster runs. */
   readonly account: string;
+  /**
+   * The public key that names the account, once `account` has been replaced. The name must stay, because a client hears only those of its
+   * own account.
+   */
+  readonly accountId?: string;
   /** Used by the registry. It can sign only hosts, which get a host's permissions. */
   readonly hosts: string;
   readonly users: Readonly<Record<UserName, string>>;

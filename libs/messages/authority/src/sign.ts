@@ -9,7 +9,7 @@ import {
   newScopedSigner,
   type UserPermissionsLimits,
 } from '@nats-io/jwt';
-import { createUser, fromPublic } from '@nats-io/nkeys';
+import { createAccount, createOperator, createUser, fromPublic, type KeyPair } from '@nats-io/nkeys';
 import { pairOf, systemAccountOf, userKeyOf, type AuthorityKeys } from './keys';
 import {
   hostPermissions,
@@ -38,11 +38,62 @@ function limitsOf(permissions: Permissions): Partial<UserPermissionsLimits> {
   };
 }
 
+type SigningKeys = Pick<AuthorityKeys, 'account' | 'accountId'>;
+
+export const accountIdOf = ({ account, accountId }: SigningKeys): string =>
+  accountId ?? pairOf(account).getPublicKey();
+
+const hostSignerOf = ({ hosts }: Pick<AuthorityKeys, 'hosts'>) =>
+  newScopedSigner(pairOf(hosts), 'host', limitsOf(hostPermissions));
+
 /** The part of a nats-server's configuration with which it accepts credentials signed by these keys. */
 export async function serverConfiguration(keys: AuthorityKeys): Promise<string> {
-  const operator = pairOf(keys.operator);
-  const account = pairOf(keys.account);
-  const hosts = newScopedSigner(pairOf(keys.hosts), 'host', limitsOf(hostPermissions));
+  const signer = pairOf(keys.operator);
+  return configuration({
+    operator: await encodeOperator('skein', signer),
+    signer,
+    accountId: accountIdOf(keys),
+    systemId: systemAccountOf(keys.operator).getPublicKey(),
+    userSigners: [hostSignerOf(keys)],
+  });
+}
+
+/**
+ * Replaces the configuration `before`, and accepts only credentials signed by the `accepted` keys. Its operator is a new one, whose key
+ * is thrown away. That operator is strict: the key that names an account can't sign for it unless it is listed.
+ */
+export async function replacedConfiguration(
+  before: string,
+  accountId: string,
+  accepted: readonly Pick<AuthorityKeys, 'account' | 'hosts'>[],
+): Promise<string> {
+  const signer = createOperator();
+  const strict = { signing_keys: [signer.getPublicKey()], strict_signing_key_usage: true };
+  return configuration({
+    operator: await encodeOperator('skein', createOperator(), strict),
+    signer,
+    accountId,
+    // Servers with different system accounts keep closing their routes.
+    systemId: /^system_account: (\w+)/m.exec(before)?.[1] ?? createAccount().getPublicKey(),
+    userSigners: accepted.flatMap((keys) => [
+      pairOf(keys.account).getPublicKey(),
+      hostSignerOf(keys),
+    ]),
+  });
+}
+
+interface Trust {
+  /** Its JWT. */
+  readonly operator: string;
+  /** Signs the accounts. */
+  readonly signer: KeyPair;
+  readonly accountId: string;
+  readonly systemId: string;
+  readonly userSigners: (string | ReturnType<typeof hostSignerOf>)[];
+}
+
+async function configuration(trust: Trust): Promise<string> {
+  const { operator, signer, accountId, systemId, userSigners } = trust;
   const limits = {
     subs: unlimited,
     conn: unlimited,
@@ -53,50 +104,53 @@ export async function serverConfiguration(keys: AuthorityKeys): Promise<string> 
     payload: unlimited,
     wildcards: true,
   };
-  const signed = { signer: operator };
-  const claims = { limits, signing_keys: [hosts] };
-  // Without one, a server forgets its built-in system account at a reload, and 2.10 keeps closing that account's routes.
-  const system = systemAccountOf(keys.operator);
+  const claims = { limits, signing_keys: userSigners };
   const preloaded = [
-    `${account.getPublicKey()}: ${await encodeAccount('skein', account, claims, signed)}`,
-    `${system.getPublicKey()}: ${await encodeAccount('system', system, {}, signed)}`,
+    `${accountId}: ${await encodeAccount('skein', fromPublic(accountId), claims, { signer })}`,
+    // Without one, a server forgets its built-in system account at a reload, and 2.10 keeps closing that account's routes.
+    `${systemId}: ${await encodeAccount('system', fromPublic(systemId), {}, { signer })}`,
   ];
   return [
-    `operator: ${await encodeOperator('skein', operator)}`,
+    `operator: ${operator}`,
     'resolver: MEMORY',
-    `system_account: ${system.getPublicKey()}`,
+    `system_account: ${systemId}`,
     `resolver_preload: { ${preloaded.join(', ')} }`,
     '',
   ].join('\n');
 }
 
-/** The credentials file for a service, for people or for joining hosts. Never expires. */
-export async function userCredentials(
-  keys: Pick<AuthorityKeys, 'users' | 'account'>,
-  name: UserName,
+async function credentialsFile(
+  keys: SigningKeys,
+  user: { readonly name: string; readonly key: KeyPair; readonly permissions: Permissions },
+  validity: { readonly exp?: number } = {},
 ): Promise<string> {
-  const user = pairOf(keys.users[name]);
-  const limits = limitsOf(userPermissions[name]);
-  const jwt = await encodeUser(name, user, pairOf(keys.account), limits);
-  return new TextDecoder().decode(fmtCreds(jwt, user));
+  const { name, key, permissions } = user;
+  const signer = pairOf(keys.account);
+  const limits = limitsOf(permissions);
+  const jwt = await (keys.accountId === undefined
+    ? encodeUser(name, key, signer, limits, validity)
+    : encodeUser(name, key, fromPublic(keys.accountId), limits, { ...validity, signer }));
+  return new TextDecoder().decode(fmtCreds(jwt, key));
 }
 
+/** The credentials file for a service, for people or for joining hosts. Never expires. */
+export const userCredentials = (
+  keys: SigningKeys & Pick<AuthorityKeys, 'users'>,
+  name: UserName,
+): Promise<string> =>
+  credentialsFile(keys, {
+    name,
+    key: pairOf(keys.users[name]),
+    permissions: userPermissions[name],
+  });
+
 /** A credentials file with a new key, for a person who only reads. It can't be revoked, so it ends at `expiresAt` (wall clock). */
-export async function viewerCredentials(
-  { account }: Pick<AuthorityKeys, 'account'>,
-  expiresAt: number,
-): Promise<string> {
-  const user = createUser();
-  const options = { exp: Math.ceil(expiresAt / 1_000) };
-  const jwt = await encodeUser(
-    'viewer',
-    user,
-    pairOf(account),
-    limitsOf(viewerPermissions),
-    options,
+export const viewerCredentials = (keys: SigningKeys, expiresAt: number): Promise<string> =>
+  credentialsFile(
+    keys,
+    { name: 'viewer', key: createUser(), permissions: viewerPermissions },
+    { exp: Math.ceil(expiresAt / 1_000) },
   );
-  return new TextDecoder().decode(fmtCreds(jwt, user));
-}
 
 export interface HostSigning {
   /** Seed of the key that signs hosts. */
@@ -107,11 +161,11 @@ export interface HostSigning {
 }
 
 export const hostSigningOf = (
-  keys: Pick<AuthorityKeys, 'hosts' | 'account'>,
+  keys: SigningKeys & Pick<AuthorityKeys, 'hosts'>,
   ttlMs: number,
 ): HostSigning => ({
   seed: keys.hosts,
-  account: pairOf(keys.account).getPublicKey(),
+  account: accountIdOf(keys),
   ttlMs,
 });
 

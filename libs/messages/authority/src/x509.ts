@@ -2,7 +2,7 @@
 // authority's certificate; servers identify clients by their JWT.
 
 import 'reflect-metadata';
-import { webcrypto } from 'node:crypto';
+import { randomBytes, webcrypto } from 'node:crypto';
 import {
   BasicConstraintsExtension,
   ExtendedKeyUsage,
@@ -44,7 +44,8 @@ const validity = (nowMs: number, days: number) => ({
 export async function createCertificateAuthority(nowMs: number): Promise<CertificateAndKey> {
   const keys = await newKeys();
   const certificate = await X509CertificateGenerator.createSelfSigned({
-    name: 'CN=skein authority',
+    // A client that trusts two roots finds the right one by its name.
+    name: `CN=skein authority ${randomBytes(4).toString('hex')}`,
     ...validity(nowMs, authorityDays),
     signingAlgorithm: algorithm,
     keys,

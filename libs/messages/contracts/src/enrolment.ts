@@ -17,6 +17,15 @@ export const clusterPortsSchema = z.object({
   vxlan: portSchema,
 });
 
+/** What every host needs to reach the cluster. */
+export const clusterAccessSchema = z.object({
+  /** The cluster's root certificate, in PEM. While it is being replaced, the other root follows the one in use. */
+  ca: z.string(),
+  /** NATS credentials that only allow a request to join. */
+  joinCredentials: z.string(),
+  gossipKeys: z.array(z.string()),
+});
+
 /** The file SKEIN_ENROLMENT_FILE of a gateway. It has no secret of managers. */
 export const enrolmentSchema = z.object({
   clusterId: z.string(),
@@ -28,11 +37,9 @@ export const enrolmentSchema = z.object({
   isWide: z.literal(true).optional(),
   /** SKEIN_IPAM_FIRST_POOL of its managers. */
   firstPool: z.string().optional(),
-  /** The cluster's root certificate, in PEM. */
-  ca: z.string(),
-  /** NATS credentials that only allow a request to join. */
-  joinCredentials: z.string(),
-  gossipKeys: z.array(z.string()),
+  ...clusterAccessSchema.shape,
+  /** Of the secrets that the access belongs to. Absent until they are first replaced. */
+  generation: z.int().optional(),
 });
 export type Enrolment = z.output<typeof enrolmentSchema>;
 

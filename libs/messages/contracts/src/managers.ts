@@ -3,7 +3,7 @@
 
 import * as z from 'zod';
 import { defineContract } from './contract';
-import { managerAddressSchema } from './enrolment';
+import { clusterAccessSchema, managerAddressSchema } from './enrolment';
 import { idSchema, referenceSchema, revisionSchema, timeSchema } from './names';
 
 const service = 'registry';
@@ -19,7 +19,20 @@ export const managerEntrySchema = managerAddressSchema.extend({
 });
 export type ManagerEntry = z.output<typeof managerEntrySchema>;
 
-export const managersRecordSchema = z.object({ managers: z.array(managerEntrySchema) });
+/** Which secrets the hosts must load. The secrets themselves are never in the store. */
+export const rolloutSchema = z.object({
+  generation: z.int().min(0),
+  /** Managers that have yet to load them. It is the turn of the first, and that of the workers when there are none. */
+  waiting: z.array(idSchema).max(maxManagers),
+  /** The old secrets are refused now. */
+  isFinished: z.boolean(),
+});
+export type Rollout = z.output<typeof rolloutSchema>;
+
+export const managersRecordSchema = z.object({
+  managers: z.array(managerEntrySchema),
+  rollout: rolloutSchema.optional(),
+});
 /** With the revision of the record. 0: the cluster has none. */
 export const managerListSchema = managersRecordSchema.extend({ revision: revisionSchema });
 export type ManagerList = z.output<typeof managerListSchema>;
@@ -33,6 +46,8 @@ export const upkeepResultSchema = z.object({
   fault: z.string().max(1_000).optional(),
   hasRootKeys: z.boolean().optional(),
   backupAt: timeSchema.optional(),
+  /** Of the secrets that the host has. Absent if it can't replace them. */
+  generation: z.int().optional(),
 });
 export type UpkeepResult = z.output<typeof upkeepResultSchema>;
 
@@ -64,12 +79,18 @@ export const managerViewSchema = managerEntrySchema.omit({ publicKey: true }).ex
 export type ManagerView = z.output<typeof managerViewSchema>;
 const managersReply = z.object({ managers: z.array(managerViewSchema), revision: revisionSchema });
 
+export const rolloutViewSchema = rolloutSchema.extend({
+  /** The hosts that have not confirmed this generation. `fault`: why their upkeep has failed. */
+  behind: z.array(z.object({ id: idSchema, fault: z.string().optional() })),
+});
+export type RolloutView = z.output<typeof rolloutViewSchema>;
+
 export const listManagersContract = defineContract({
   service,
   verb: 'list-managers',
   description: 'Lists the managers. Empty in a cluster that was set up by hand.',
   request: z.strictObject({}),
-  reply: managersReply,
+  reply: managersReply.extend({ rollout: rolloutViewSchema.optional() }),
   idempotent: true,
 });
 export const recordManagersContract = defineContract({
@@ -86,6 +107,14 @@ export const changeRoleContract = defineContract({
   description: 'Starts to make a host a manager or a worker.',
   request: z.strictObject({ host: referenceSchema, role: z.enum(['manager', 'worker']) }),
   reply: managersReply.extend({ host: idSchema }),
+  idempotent: true,
+});
+export const rollOutSecretsContract = defineContract({
+  service,
+  verb: 'roll-out-secrets',
+  description: 'Tells the hosts which generation of the secrets they must load.',
+  request: z.strictObject(rolloutSchema.shape),
+  reply: z.object({}),
   idempotent: true,
 });
 export const followManagersContract = defineContract({
@@ -114,3 +143,10 @@ export type SecretsRequest = z.output<typeof secretsRequestSchema>;
 
 export const secretsRequestText = ({ host, at }: Omit<SecretsRequest, 'signature'>): string =>
   `skein manager secrets for ${host} at ${at}`;
+
+export const accessReplySchema = z.object({ access: clusterAccessSchema, generation: z.int() });
+export type AccessReply = z.output<typeof accessReplySchema>;
+
+/** Another text, so that the signature of one request is of no use for the other. */
+export const accessRequestText = ({ host, at }: Omit<SecretsRequest, 'signature'>): string =>
+  `skein cluster access for ${host} at ${at}`;

@@ -2,6 +2,7 @@
 // command line or the page uses are listed.
 
 import type {
+  AccessReply,
   AccessView,
   addressHistoryContract,
   alarmsContract,
@@ -156,6 +157,8 @@ export interface PostReplies {
   '/v1/leases': ReplyOf<typeof grantLeaseContract>;
   '/v1/leases/{lease}:keepalive': ReplyOf<typeof keepAliveContract>;
   '/v1/managers': ReplyOf<typeof listManagersContract>;
+  '/v1/managers:access': AccessReply;
+  '/v1/managers:roll-out': Record<string, never>;
   '/v1/managers:secrets': { readonly secrets: unknown };
   '/v1/networks': NetworkView;
   '/v1/networks/{network}/endpoints': AttachedEndpoint;

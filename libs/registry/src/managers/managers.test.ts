@@ -227,3 +227,25 @@ describe('a restored list', () => {
     expect([await states(), calls]).toEqual(['h2 active, h1 active', ['add h2', 'promote h2']]);
   });
 });
+
+it('names the hosts that lack the announced secrets, also after other changes of the list', async () => {
+  await managers.rollOut({ generation: 5, waiting: [], isFinished: false });
+  await change('h2', 'manager');
+  activate();
+  const { revision } = await managers.list();
+  const done = { revision, isDone: true, generation: 5 };
+  const others: Record<string, object> = {
+    h2: { generation: 4 },
+    h3: { generation: undefined },
+    h4: { isDone: false, fault: 'restart failed' },
+    h5: { revision: revision - 1 },
+  };
+  for (const host of hosts)
+    await managers.follow({ host, known: revision, upkeep: { ...done, ...others[host] } });
+  expect((await managers.list()).rollout?.behind).toEqual([
+    { id: 'h2', fault: 'it has not got the new secrets' },
+    { id: 'h3', fault: expect.stringContaining('earlier release') },
+    { id: 'h4', fault: 'restart failed' },
+    { id: 'h5' },
+  ]);
+});

@@ -18,6 +18,8 @@ import {
   type ManagerView,
   type Operation,
   type ParsedRequestOf,
+  type Rollout,
+  type RolloutView,
 } from '@skein/contracts';
 import type { Logger, Messenger, RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
@@ -100,8 +102,8 @@ export class Managers {
     return list;
   }
 
-  async list(): Promise<{ managers: ManagerView[]; revision: number }> {
-    const { managers, revision } = this.#list ?? (await this.#mutex.pass(() => this.#read()));
+  async list(): Promise<{ managers: ManagerView[]; revision: number; rollout?: RolloutView }> {
+    const { managers, revision, rollout } = this.#list ?? (await this.#mutex.pass(() => this.#read()));
     const viewOf = ({ id, address, state }: ManagerEntry): ManagerView => ({
       id,
       address,
@@ -113,7 +115,24 @@ export class Managers {
       hasRootKeys: this.#reports.get(id)?.upkeep?.hasRootKeys,
       backupAt: this.#reports.get(id)?.upkeep?.backupAt,
     });
-    return { managers: managers.map(viewOf), revision };
+    const ofSecrets = rollout && { rollout: { ...rollout, behind: this.#behind(rollout) } };
+    return { managers: managers.map(viewOf), revision, ...ofSecrets };
+  }
+
+  rollOut(rollout: Rollout): Promise<void> {
+    return this.#mutex.pass(async () => {
+      await this.#write(await this.#readManaged(), [], rollout);
+    });
+  }
+
+  #behind({ generation }: Rollout): RolloutView['behind'] {
+    return this.#options.view.state.hosts().flatMap(({ id }) => {
+      const upkeep = this.#upkeepOf(id);
+      if (upkeep?.isDone !== true) return { id, fault: upkeep?.fault };
+      if (upkeep.generation === undefined)
+        return { id, fault: 'it runs an earlier release, or sets SKEIN_GOSSIP_KEYS_FILE' };
+      return upkeep.generation < generation ? { id, fault: 'it has not got the new secrets' } : [];
+    });
   }
 
   async record(first: readonly Pick<ManagerEntry, 'id' | 'address'>[]) {
@@ -316,18 +335,19 @@ export class Managers {
     return (this.#list = { ...record, revision: kv?.modRevision ?? 0 });
   }
 
-  async #write(managers: ManagerEntry[], further: Operation[] = []): Promise<void> {
+  async #write(managers: ManagerEntry[], further: Operation[] = [], rollout?: Rollout): Promise<void> {
     const { store, fence, time } = this.#options;
     const key = keys.managers;
-    const value = (await this.#read()).revision;
+    const before = await this.#read();
+    const record = { managers, rollout: rollout ?? before.rollout };
     this.#list = undefined;
     this.#isSettled = false;
     const { succeeded, revision } = await store.txn({
-      compare: [fence(), unchanged(key, value)],
-      success: [{ type: 'put', key, value: JSON.stringify({ managers }) }, ...further],
+      compare: [fence(), unchanged(key, before.revision)],
+      success: [{ type: 'put', key, value: JSON.stringify(record) }, ...further],
     });
     if (!succeeded) throw new SkeinError('unavailable', 'The list of managers has just changed');
-    this.#list = { managers, revision };
+    this.#list = { ...record, revision };
     this.#changedAtMs = time.monotonicMs();
   }
 }
