@@ -5,7 +5,6 @@ import {
   createAuthorityKeys,
   createCertificateAuthority,
   createIssuer,
-  createServerCertificate,
   serverConfiguration,
   userCredentials,
   userNames,
@@ -13,7 +12,8 @@ import {
   type CertificateAndKey,
 } from '@skein/authority';
 import type { Enrolment } from '@skein/contracts';
-import type { Manager } from './host-description';
+
+export { managerCertificate } from './manager-certificate';
 
 /** All secrets of an authority. */
 export interface Keys extends AuthorityKeys {
@@ -99,18 +99,6 @@ export async function createCluster(nowMs: number) {
     gossipKeys: [keys.gossipKey],
   };
   return { rootKeys, secrets, access };
-}
-
-/** For NATS and the gateway of a manager. With the whole chain, since a host that joins knows only the fingerprint of the root. */
-export async function managerCertificate(
-  { issuer }: Pick<ManagerSecrets, 'issuer'>,
-  ca: string,
-  { id, address, publicAddress }: Manager & { readonly publicAddress?: string | undefined },
-  nowMs: number,
-): Promise<CertificateAndKey> {
-  const names = [id, address, publicAddress ?? [], 'localhost', '127.0.0.1'].flat();
-  const { certificate, key } = await createServerCertificate(issuer, { names, nowMs });
-  return { certificate: [...new Set([certificate, issuer.certificate, ca])].join(''), key };
 }
 
 /** The beginning of the root certificate's fingerprint. */
