@@ -11,7 +11,7 @@ import type { Logger } from '@skein/messaging';
 export interface StatusSources {
   readonly hostId: string;
   readonly programmer: Pick<Programmer, 'share' | 'programmed' | 'faults'>;
-  readonly heartbeats: { readonly trouble: string | undefined };
+  readonly heartbeats: { readonly trouble: string | undefined; readonly awaitsRestore: boolean };
   readonly prober: { report(): Reachability[] };
 }
 
@@ -38,10 +38,15 @@ export async function serveStatus(
 function statusOf({ hostId, programmer, heartbeats, prober }: StatusSources): LocalStatus {
   const { share, programmed, faults } = programmer;
   const nameOf = (id: string): string => share.networks.find((each) => each.id === id)?.name ?? id;
-  const withoutShare = programmed.revision > 0 ? undefined : 'the registry has sent no state yet';
+  const { awaitsRestore } = heartbeats;
+  const reason = awaitsRestore
+    ? "the cluster was restored, and waits for other hosts: 'skein doctor' on a manager names them"
+    : 'the registry has sent no state yet';
+  const withoutShare = programmed.revision > 0 ? undefined : reason;
   return {
     host: hostId,
     trouble: heartbeats.trouble ?? withoutShare,
+    ...(awaitsRestore && { awaitsRestore }),
     faults: faults.map(({ endpointId, vni, code, message }) => {
       const endpoint = share.endpoints.find(({ id }) => id === endpointId);
       const network = share.networks.find(

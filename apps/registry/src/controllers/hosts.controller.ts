@@ -76,12 +76,13 @@ export class RegistryHostsController {
 
   @Serve(heartbeatContract, { role: 'active' })
   heartbeat(request: ParsedRequestOf<typeof heartbeatContract>, context: RequestContext) {
-    const { registry, enrolments, sites } = this.current.domain;
+    const { registry, enrolments, sites, view } = this.current.domain;
     sites.heard(request, context);
     return {
       ...registry.heartbeat(request),
       ...(enrolments.isNew(request) && { isEnrolmentNew: true as const }),
       ...(this.current.managers.isNewFor(request.host) && { areManagersNew: true as const }),
+      ...(view.isRestored && { isRestored: true as const }),
     };
   }
 

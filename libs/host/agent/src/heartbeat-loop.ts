@@ -53,6 +53,7 @@ export class HeartbeatLoop {
   #isStopped = false;
   #isRegistered = false;
   #wasDismissed = false;
+  #isRestored = false;
   /** Number of failed attempts in a row. */
   #failures = 0;
   #lastFailure = 'not registered yet';
@@ -66,6 +67,11 @@ export class HeartbeatLoop {
   /** Why the registry does not count this host. One lost heartbeat is no trouble. */
   get trouble(): string | undefined {
     return this.#isRegistered && this.#failures < 2 ? undefined : this.#lastFailure;
+  }
+
+  /** The registry answers, but waits for other hosts after a restore. */
+  get awaitsRestore(): boolean {
+    return this.#isRestored && this.trouble === undefined;
   }
 
   start(): void {
@@ -172,6 +178,7 @@ export class HeartbeatLoop {
     const reply = await withFeaturesIfKnown(heartbeat(), (request) =>
       messenger.request(heartbeatContract, request, { timeoutMs: heartbeatTimeoutMs }),
     );
+    this.#isRestored = reply.isRestored === true;
     if (reply.isEnrolmentNew === true && !this.#isStopped) onEnrolment?.();
     if (!this.#isStopped) this.#options.onManagers?.(reply.areManagersNew === true);
     if (reply.registerAgain) this.#isRegistered = false;

@@ -156,6 +156,8 @@ export const heartbeatContract = defineContract({
     isEnrolmentNew: z.literal(true).optional(),
     /** The host has not confirmed the current list of managers. */
     areManagersNew: z.literal(true).optional(),
+    /** The store was restored, so no host gets its share until all have reported their endpoints. */
+    isRestored: z.literal(true).optional(),
   }),
   idempotent: true,
 });

@@ -7,6 +7,8 @@ export interface LocalStatus {
   readonly host: string;
   /** Why the host is not up. Absent: the registry answers it, and has sent its share. */
   readonly trouble?: string | undefined;
+  /** The registry answers it, but sends no share until all hosts have reported their endpoints. */
+  readonly awaitsRestore?: true;
   readonly faults: readonly HostFault[];
   /** The worst path to each host, with the name of its network. */
   readonly paths: readonly Reachability[];
