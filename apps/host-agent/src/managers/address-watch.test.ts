@@ -2,13 +2,17 @@ import { expect, it } from '@jest/globals';
 import { watchAddress } from './address-watch';
 
 const list = {
-  managers: [{ id: 'h1', address: '192.0.2.1', state: 'active' as const }],
+  managers: [
+    { id: 'h1', address: '192.0.2.1', state: 'active' as const },
+    { id: 'h3', address: 'm3.example.com', state: 'active' as const },
+  ],
   revision: 1,
 };
 
 it.each([
   ['a worker', 'h2', list, [1, 1, 2]],
   ['a manager', 'h1', list, [0, 0, 0]],
+  ['a manager with a DNS name', 'h3', list, [1, 1, 2]],
   ['a host that was set up by hand', 'h2', undefined, [0, 0, 0]],
 ])(
   'counts the upkeeps of %s whose address is gone, back, and gone again',

@@ -1,5 +1,6 @@
-// Starts `skein upkeep` while the address of a worker is gone. The upkeep decides whether it has a new one, and restarts the agent.
+// Starts `skein upkeep` while the address of this host is gone. The upkeep decides whether it has a new one, and restarts the agent.
 
+import { isIP } from 'node:net';
 import type { ManagerFolder } from './manager-folder';
 
 /** Leaves most of a minute for the upkeep and the restart. */
@@ -16,8 +17,9 @@ export interface AddressWatchOptions {
 /** Looks at once, since an agent that starts without its address ends soon. */
 export function watchAddress(options: AddressWatchOptions): void {
   const { hostId, folder, isAddressGone, save, after } = options;
-  // A host without a list was set up by hand, and a manager can't move.
-  if (isAddressGone() && folder.list?.managers.every(({ id }) => id !== hostId) === true)
-    save(() => folder.startUpkeep());
+  // A host without a list was set up by hand. A manager follows an address only if it has a DNS name.
+  const mayFollow = (): boolean =>
+    folder.list?.managers.every(({ id, address }) => id !== hostId || isIP(address) === 0) === true;
+  if (isAddressGone() && mayFollow()) save(() => folder.startUpkeep());
   after(lookEveryMs, () => watchAddress(options));
 }

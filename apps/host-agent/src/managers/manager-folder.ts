@@ -15,7 +15,7 @@ import { readJson } from '@skein/machine';
 import type * as z from 'zod';
 import type { HostAgentConfig } from '../host-agent.config';
 
-export type OwnPlace = Pick<HostAgentConfig, 'hostId' | 'vtep' | 'publicAddress'>;
+export type OwnPlace = Pick<HostAgentConfig, 'hostId' | 'vtep'>;
 
 export class ManagerFolder {
   constructor(private readonly folder: string) {}
@@ -74,9 +74,8 @@ export function natsServerOf(
   own: OwnPlace,
   configured: readonly string[],
 ): string {
-  // The list has the address outside a manager's NAT, which may not lead back.
-  const address =
-    manager.id === own.hostId && own.publicAddress !== undefined ? own.vtep : manager.address;
+  // For this host, the list may have a former address, or one outside its NAT, which may not lead back.
+  const address = manager.id === own.hostId ? own.vtep : manager.address;
   const port = /:(\d+)$/.exec(configured[0] ?? '')?.[1] ?? '4222';
   return `nats://${isIPv6(address) ? `[${address}]` : address}:${port}`;
 }

@@ -30,11 +30,24 @@ export type BackupHeader = z.output<typeof backupHeaderSchema>;
 export const backupFileHeaderSchema = backupHeaderSchema.extend({
   skeinBackup: z.literal(backupFormat),
 });
+
+/** The keys of a cluster, which only its recovery key decrypts. */
+export const sealedKeysSchema = z.object({
+  recoveryKeyId: z.string(),
+  /** The public half of a key that was used only for this, in base64url. */
+  sender: z.string(),
+  /** In base64url. */
+  data: z.string(),
+});
+export type SealedKeys = z.output<typeof sealedKeysSchema>;
+
 export const backupTrailerSchema = z.object({
   /** Size of the state in bytes, without frames. */
   size: z.int(),
   /** In hexadecimal. */
   sha256: z.string().regex(/^[0-9a-f]{64}$/),
+  /** Added by the command line of a manager. Older releases ignore it. */
+  sealedKeys: sealedKeysSchema.optional(),
 });
 export type BackupTrailer = z.output<typeof backupTrailerSchema>;
 

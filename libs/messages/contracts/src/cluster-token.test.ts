@@ -18,6 +18,12 @@ describe('the token of skein join', () => {
     expect(parseClusterToken(formatClusterToken(made))).toEqual(made);
   });
 
+  it('keeps DNS names of any length, also that of an address', () => {
+    const longest = `${'a.'.repeat(126)}a`;
+    const made = { ...token, addresses: ['m1.x', 'm2.example.local', longest, '192.0.2.1', 'm'] };
+    expect(parseClusterToken(formatClusterToken(made))).toEqual(made);
+  });
+
   it.each([
     ['as it is', text],
     ['in capitals', text.toUpperCase()],

@@ -3,10 +3,12 @@
 
 import { crc32, plainValue } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
-import { address, addressBytes, addressFromBytes, formatAddress } from '@skein/ip';
+import { addressBytes, addressFromBytes, formatAddress, parseAddress } from '@skein/ip';
+import { dnsNameSchema } from './enrolment';
 import { joinTokenPattern } from './joining';
 
 export interface ClusterToken {
+  /** IP addresses or DNS names. */
   readonly addresses: readonly string[];
   /** Of the gateways. */
   readonly port: number;
@@ -21,8 +23,10 @@ const alphabet = 'abcdefghijklmnopqrstuvwxyz234567';
 const checksumBytes = 4;
 /** One manager that answers is enough. */
 const maxAddresses = 5;
-/** Twice as long as a token with that many IPv6 addresses. */
-const maxLetters = 600;
+/** More than a token with that many DNS names has. */
+const maxLetters = 2_400;
+/** Of IPv4 and IPv6 addresses. */
+const addressLengths = [4, 16];
 
 /** Each field follows its length: port, fingerprint, id, secret, then the addresses. A checksum is last. */
 export function formatClusterToken(token: ClusterToken): string {
@@ -32,7 +36,7 @@ export function formatClusterToken(token: ClusterToken): string {
     (token.fingerprint.match(/../g) ?? []).map((pair) => parseInt(pair, 16)),
     codesOf(id),
     codesOf(atob(secret.replaceAll('-', '+').replaceAll('_', '/'))),
-    ...token.addresses.slice(0, maxAddresses).map((each) => [...addressBytes(address(each))]),
+    ...token.addresses.slice(0, maxAddresses).map(bytesOf),
   ];
   const body = fields.flatMap((field) => [field.length, ...field]);
   const digits = regroup([...body, ...checksumOf(body)], 8, 5);
@@ -58,16 +62,17 @@ export function parseClusterToken(given: string): ClusterToken {
   for (let at = 0; at < body.length; at += 1 + (body[at] ?? 0)) {
     fields.push(body.slice(at + 1, at + 1 + (body[at] ?? 0)));
   }
-  const [[high = 0, low = 0] = [], fingerprint = [], id = [], secret = [], ...addresses] = fields;
+  const [[high = 0, low = 0] = [], fingerprint = [], id = [], secret = [], ...places] = fields;
+  const addresses = places.flatMap((each) => addressIn(each) ?? []);
   const isWhole =
     checksumOf(body).join() === bytes.slice(-checksumBytes).join() &&
     addresses.length > 0 &&
-    addresses.every(({ length }) => length === 4 || length === 16);
+    addresses.length === places.length;
   if (!isWhole) throw damaged();
   const base64 = btoa(String.fromCharCode(...secret));
   const base64url = base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
   return {
-    addresses: addresses.map((each) => formatAddress(addressFromBytes(Uint8Array.from(each)))),
+    addresses,
     port: (high << 8) | low,
     fingerprint: fingerprint.map((byte) => byte.toString(16).padStart(2, '0')).join(''),
     joinToken: `skein-join-${String.fromCharCode(...id)}-${base64url}`,
@@ -75,6 +80,19 @@ export function parseClusterToken(given: string): ClusterToken {
 }
 
 const codesOf = (text: string): number[] => [...text].map((letter) => letter.charCodeAt(0));
+
+/** A name that is as long as an address gets a dot at its end. */
+function bytesOf(address: string): number[] {
+  const parsed = parseAddress(address);
+  if (parsed.ok) return [...addressBytes(parsed.value)];
+  return codesOf(addressLengths.includes(address.length) ? `${address}.` : address);
+}
+
+function addressIn(bytes: readonly number[]): string | undefined {
+  if (addressLengths.includes(bytes.length))
+    return formatAddress(addressFromBytes(Uint8Array.from(bytes)));
+  return dnsNameSchema.safeParse(String.fromCharCode(...bytes).replace(/\.$/, '')).data;
+}
 
 function checksumOf(bytes: readonly number[]): number[] {
   const sum = crc32(Uint8Array.from(bytes));

@@ -6,6 +6,13 @@ import { idSchema } from './names';
 
 const portSchema = z.int().min(1).max(65_535);
 
+/** In lower case. Its last label begins with a letter, so that nothing reads it as an address. */
+export const dnsNameSchema = z
+  .string()
+  .max(253)
+  .regex(/^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*[a-z]([a-z0-9-]{0,61}[a-z0-9])?$/);
+
+/** `address`: an IP address or a DNS name. */
 export const managerAddressSchema = z.object({ id: idSchema, address: z.string() });
 
 export const clusterPortsSchema = z.object({

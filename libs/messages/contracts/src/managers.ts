@@ -3,7 +3,7 @@
 
 import * as z from 'zod';
 import { defineContract } from './contract';
-import { managerAddressSchema } from './enrolment';
+import { dnsNameSchema, managerAddressSchema } from './enrolment';
 import { idSchema, referenceSchema, revisionSchema, timeSchema } from './names';
 
 const service = 'registry';
@@ -33,6 +33,8 @@ export const upkeepResultSchema = z.object({
   fault: z.string().max(1_000).optional(),
   hasRootKeys: z.boolean().optional(),
   backupAt: timeSchema.optional(),
+  /** Of a manager: where other hosts reach it now. The registry puts it into the list. */
+  address: z.union([z.ipv4(), z.ipv6(), dnsNameSchema]).optional(),
 });
 export type UpkeepResult = z.output<typeof upkeepResultSchema>;
 

@@ -60,6 +60,8 @@ export const keys = {
   restored: `${stateRoot}restored`,
   managers: `${stateRoot}managers`,
   backupSchedule: `${stateRoot}backup-schedule`,
+  /** The public half, to which managers encrypt the cluster's keys in backups. */
+  recoveryKey: `${stateRoot}recovery-key`,
   /** The ids of the networks of Compose that a host's engine has. */
   usedNetworks: (hostId: string, engine?: 'podman') =>
     `${stateRoot}used-networks/${hostId}${engine === undefined ? '' : `/${engine}`}`,

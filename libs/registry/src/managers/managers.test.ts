@@ -210,6 +210,29 @@ describe('an agent', () => {
   });
 });
 
+describe('a new address of a manager', () => {
+  async function report(host: string, address: string): Promise<string[]> {
+    const upkeep = { revision: 1, isDone: true, address };
+    return (await managers.follow({ host, known: 0, upkeep })).managers.map((each) => each.address);
+  }
+
+  it('enters the list once, and all agents are told', async () => {
+    await three();
+    expect(await report('h2', 'm2.example.com')).toContain('m2.example.com');
+    expect(hosts.filter((host) => managers.isNewFor(host))).toEqual(hosts);
+    const { revision } = await managers.list();
+    await report('h2', 'm2.example.com');
+    expect((await managers.list()).revision).toBe(revision);
+  });
+
+  it('is not taken from a worker, or from a host that has joined again with its id', async () => {
+    await three();
+    await joined('h2', { publicKey: 'another' });
+    for (const host of ['h2', 'h4'])
+      expect(await report(host, '192.0.2.99')).not.toContain('192.0.2.99');
+  });
+});
+
 describe('a restored list', () => {
   it('never tells the only voter to delete its data', async () => {
     await stored([

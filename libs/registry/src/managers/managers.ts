@@ -13,6 +13,7 @@ import {
   transferLeadershipContract,
   type changeRoleContract,
   type followManagersContract,
+  type HostIdentityRecord,
   type ManagerEntry,
   type ManagerList,
   type ManagerView,
@@ -91,6 +92,8 @@ export class Managers {
     if (report.wantsPromotion === true && host !== undefined) {
       await this.#mutex.pass(() => this.#promote(host, 'token'));
     }
+    const { address } = report.upkeep ?? {};
+    if (address !== undefined) await this.#mutex.pass(() => this.#move(report.host, address));
     const list = this.#list ?? (await this.#mutex.pass(() => this.#read()));
     // A host that has left deletes its copy of the store, so a restored list must be checked first.
     if (!this.#isChecked && list.managers.some(({ state }) => state === 'left')) {
@@ -214,14 +217,28 @@ export class Managers {
     }
   }
 
+  /** Only for the key that was promoted: a worker's token for this id must not redirect the cluster. */
+  async #move(id: string, address: string): Promise<void> {
+    const { managers } = await this.#read();
+    const entry = managers.find((each) => each.id === id);
+    if (entry?.publicKey === undefined || entry.address === address) return;
+    if ((await this.#identity(id))?.publicKey !== entry.publicKey) return;
+    await this.#write(managers.map((each) => (each === entry ? { ...each, address } : each)));
+    this.#options.logger.info({ manager: id, address }, 'a manager has moved');
+  }
+
+  async #identity(id: string): Promise<HostIdentityRecord | undefined> {
+    const kv = await this.#options.store.get(keys.hostIdentity(id));
+    return kv && hostIdentityRecordSchema.parse(JSON.parse(kv.value));
+  }
+
   /** Promoting a manager again makes it fetch the secrets again. */
   async #promote(host: HostEntry, by: 'admin' | 'token'): Promise<void> {
     const { id, state } = host;
     const address = addressOf(host);
-    const { store, time } = this.#options;
+    const { view, time } = this.#options;
     const key = keys.hostIdentity(id);
-    const kv = await store.get(key);
-    const identity = kv && hostIdentityRecordSchema.parse(JSON.parse(kv.value));
+    const identity = await this.#identity(id);
     const isAllowed =
       identity?.manager === true && time.wallMs() < identity.joined.at + promotionWithinMs;
     if (by === 'token' && !isAllowed) return;
@@ -238,7 +255,10 @@ export class Managers {
     if (entry === undefined && managers.length >= maxManagers) {
       throw new SkeinError('limit_reached', `A cluster can have ${maxManagers} managers at most`);
     }
-    const twin = managers.find((each) => each.id !== id && each.address === address);
+    // The list may have a manager's name in place of its address.
+    const twin = managers
+      .flatMap((each) => view.state.host(each.id) ?? [])
+      .find((each) => each.id !== id && addressOf(each) === address);
     if (entry === undefined && twin !== undefined) {
       const message = `Host ${id} is behind the same NAT as manager ${twin.id}: each manager needs a public address of its own`;
       throw new SkeinError('invalid_configuration', message, { facts });
