@@ -145,6 +145,13 @@ function backups(group: SkeinCommand): void {
     .examples('skein cluster backup-schedule --every 6h --keep 28')
     .runs(() => import('./commands/backup'), 'schedule');
   group
+    .command('recovery-key')
+    .description("show which key decrypts the cluster's keys in backups, or make a new one")
+    .option('--new', 'make a new key, and print it once')
+    .yesOption()
+    .examples('skein cluster recovery-key', 'skein cluster recovery-key --new')
+    .runs(() => import('./commands/recovery-key'), 'recoveryKey');
+  group
     .command('restore <file>')
     .description(
       'restore a backup: on one manager for the whole cluster, into a stopped local cluster, or into the --data-dir of one replica',

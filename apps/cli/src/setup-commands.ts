@@ -1,6 +1,6 @@
 // Commands that make this machine a host of a cluster, change a host's role, and undo that.
 
-import { count, seconds } from './command-options';
+import { count, repeat, seconds } from './command-options';
 import type { InitOptions } from './setup/init';
 import type { JoinOptions } from './setup/join';
 import type { LeaveOptions } from './setup/leave';
@@ -8,7 +8,12 @@ import type { SkeinCommand } from './skein-command';
 
 const withHostOptions = (command: SkeinCommand): SkeinCommand =>
   command
-    .option('--address <address|interface>', 'address at which other hosts reach this one')
+    .option(
+      '--address <address|interface>',
+      'address at which other hosts reach this one; a new one moves the host',
+    )
+    .option('--dns-name <name>', 'name by which other hosts reach this one while it is a manager')
+    .option('--no-dns-name', 'let them use its address again')
     .option(
       '--host-id <id>',
       'id of this host, which cannot be changed later; default: its hostname',
@@ -19,18 +24,34 @@ const withHostOptions = (command: SkeinCommand): SkeinCommand =>
 
 export function registerSetupCommands(program: SkeinCommand): void {
   withHostOptions(program.command('init'))
-    .description('create a cluster with this machine as its first manager')
+    .description('create or restore a cluster with this machine as its first manager')
     .option('--store <url>', 'keep the state in an external etcd: etcd://HOST:2379,HOST:2379')
     .option('--public-address <address>', 'behind 1:1 NAT or forwarded ports: the address outside')
     .option('--encrypted', 'encrypt new networks; default: if the address is public')
     .option('--no-encrypted', 'do not encrypt new networks')
-    .examples('skein init', 'skein init --address 192.0.2.1')
+    .option('--manager <id=address>', 'another manager that has moved too; repeatable', repeat)
+    .option('--restore <file>', 'bring back the cluster of this backup, whose managers are lost')
+    .option('--recovery-key-file <file>', 'for --restore; - is standard input; default: ask')
+    .option(
+      '--bump <n>',
+      'for --restore: how much to increase the revision; default 1000000',
+      count,
+    )
+    .examples(
+      'skein init',
+      'skein init --address 192.0.2.1 --dns-name m1.example.com',
+      'skein init --restore monday.skein-backup',
+    )
     .action(async (options: InitOptions) => (await import('./setup/init')).init(options));
   withHostOptions(program.command('join [token]'))
     .description('add this machine to a cluster; the token - is read from standard input')
     .option('--token-file <file>', 'read the token from this file')
     .option('--manager', 'join as a manager; needs a token that was created with --manager')
-    .examples('skein join skein1-…', 'skein join --token-file /run/secrets/skein')
+    .examples(
+      'skein join skein1-…',
+      'skein join --token-file /run/secrets/skein',
+      'skein join --address 192.0.2.12',
+    )
     .action(async (token: string | undefined, options: JoinOptions) =>
       (await import('./setup/join')).join(token, options),
     );

@@ -1,4 +1,4 @@
-// When a worker follows a new address, as after DHCP. Pure.
+// When a worker, or a manager with a DNS name, follows a new address, as after DHCP. Pure.
 //
 // Only on the interface that had the old one. Another interface may lead to the internet, and another MAC address may be that of a clone,
 // which would take over the identity of its original.

@@ -25,6 +25,7 @@ import {
 import { thisMachine, type Machine } from './machine';
 import type { Files } from './manager-files';
 import { settingsFile, settingsIn } from './settings';
+import { natsAddress } from './units';
 
 /** Only a start reads them, and a process that runs does not need their new values. */
 const startSettings = [
@@ -44,7 +45,7 @@ export function readDescription(root = '/'): HostDescription | undefined {
   throw fileError(path, undefined, `has an invalid field '${error.issues[0]?.path.join('.')}'`);
 }
 
-/** An operator moves a worker by changing the agent's setting. A manager's address is also in its certificate and in the cluster's list. */
+/** An operator may move a worker by changing the agent's setting. A manager's address is also in its certificate and in the cluster's list. */
 function withAgentAddress(host: HostDescription, root: string): HostDescription {
   const path = join(root, settingsPath);
   const address = existsSync(path) ? settingsIn(readText(path))['SKEIN_VTEP'] : undefined;
@@ -93,9 +94,11 @@ export function writeHost(
     const found = existsSync(full) ? read(full) : undefined;
     const text = textOf(content, found);
     if (text === found) return [];
-    return { name, text, mustLoad: typeof content === 'string' || matters(found ?? '', text) };
+    const mustLoad = typeof content === 'string' || matters(found ?? '', text);
+    const hasMoved = name === 'nats.conf' && listenIn(found ?? text) !== listenIn(text);
+    return { name, text, toLoad: hasMoved ? [name, natsAddress] : mustLoad ? [name] : [] };
   });
-  before?.(changes.filter(({ mustLoad }) => mustLoad).map(({ name }) => name));
+  before?.(changes.flatMap(({ toLoad }) => toLoad));
   for (const { name, text } of changes)
     machine.put({ path: join(configFolder, name), text, mode: name === 'ca.pem' ? 0o644 : 0o600 });
   // Services read ca.pem, and do not run as root.
@@ -139,6 +142,8 @@ function removeFiles(all: Files, machine: Machine): void {
     else machine.put({ path, text, mode: 0o600 });
   }
 }
+
+const listenIn = (natsConf: string): string | undefined => /^listen: .*/m.exec(natsConf)?.[0];
 
 function matters(before: string, after: string): boolean {
   const [old, fresh] = [settingsIn(before), settingsIn(after)];

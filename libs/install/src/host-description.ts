@@ -1,6 +1,6 @@
 // /etc/skein/host.json: what this machine is in its cluster. It exists if `skein init` or `skein join` has set the machine up.
 
-import { isIPv6 } from 'node:net';
+import { isIP, isIPv6 } from 'node:net';
 import { clusterPortsSchema, idSchema, managerAddressSchema } from '@skein/contracts';
 import * as z from 'zod';
 
@@ -14,6 +14,10 @@ export const hostDescriptionSchema = z.object({
   address: z.string(),
   /** The cluster saw another address when it joined. */
   isBehindNat: z.literal(true).optional(),
+  /** Of a manager behind NAT. Absent: its address in `managers`. */
+  publicAddress: z.string().optional(),
+  /** Other hosts reach it by this name while it is a manager. */
+  dnsName: z.string().optional(),
   role: z.enum(['manager', 'worker']),
   clusterId: z.string(),
   managers: z.array(managerAddressSchema).min(1),
@@ -31,8 +35,10 @@ export const hostDescriptionSchema = z.object({
   isVoter: z.literal(true).optional(),
   /** Its nats-server can wait longer for clients than for other servers. The upkeep looks at the version. */
   hasRoutePings: z.literal(true).optional(),
-  /** The interface on which a worker had this address, and no other of its family. It follows a new address only there. */
+  /** The interface on which the host had this address, and no other of its family. It follows a new address only there. */
   link: z.object({ device: z.string(), mac: z.string(), address: z.string() }).optional(),
+  /** The checksum of the backup from which `skein init --restore` has made this host. */
+  restoredFrom: z.string().optional(),
 });
 export type HostDescription = z.output<typeof hostDescriptionSchema>;
 export type Ports = HostDescription['ports'];
@@ -50,28 +56,41 @@ export const defaultPorts: Ports = {
 export const hostAndPort = (address: string, port: number): string =>
   isIPv6(address) ? `[${address}]:${port}` : `${address}:${port}`;
 
-type Place = Pick<HostDescription, 'hostId' | 'address' | 'managers' | 'isBehindNat'>;
+type Place = Pick<
+  HostDescription,
+  'hostId' | 'address' | 'managers' | 'isBehindNat' | 'publicAddress' | 'dnsName'
+>;
 
-/** Of a manager behind NAT. The list of managers has the addresses at which others reach them. */
-export function publicAddressOf({
-  hostId,
-  address,
-  managers,
-  isBehindNat,
-}: Place): string | undefined {
-  const listed = managers.find(({ id }) => id === hostId)?.address;
-  return isBehindNat && listed !== address ? listed : undefined;
+/** Of a manager behind NAT. */
+export function publicAddressOf(host: Place): string | undefined {
+  const outside = host.publicAddress ?? host.managers.find(({ id }) => id === host.hostId)?.address;
+  return host.isBehindNat && isIP(outside ?? '') !== 0 && outside !== host.address
+    ? outside
+    : undefined;
+}
+
+/** Where other hosts reach this manager. The list of managers follows it. */
+export const listedAddressOf = (host: Place): string =>
+  host.dnsName ?? publicAddressOf(host) ?? host.address;
+
+/** With the host's own entry in `managers` as it must be. */
+export function withOwnEntry(host: HostDescription): HostDescription {
+  const publicAddress = publicAddressOf(host);
+  const own = { id: host.hostId, address: listedAddressOf(host) };
+  const managers = host.managers.map((each) => (each.id === own.id ? own : each));
+  return { ...host, ...(publicAddress !== undefined && { publicAddress }), managers };
 }
 
 export const certifiedAs = (host: Place) => ({
   id: host.hostId,
   address: host.address,
   publicAddress: publicAddressOf(host),
+  dnsName: host.dnsName,
 });
 
-/** A manager reaches its own server without its NAT. */
+/** A manager reaches its own server without its NAT, and without DNS. */
 export const natsUrlsOf = (host: Place & Pick<HostDescription, 'ports'>) =>
   host.managers
-    .map(({ id, address }) => (id === host.hostId && host.isBehindNat ? host.address : address))
+    .map(({ id, address }) => (id === host.hostId ? host.address : address))
     .map((address) => `nats://${hostAndPort(address, host.ports.nats)}`)
     .join(',');

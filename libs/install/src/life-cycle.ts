@@ -85,10 +85,17 @@ export async function removeUnfinished(needs: HostNeeds, machine = thisMachine) 
   return setup && { setup, left: await stopAndWipe(setup, needs, machine) };
 }
 
+interface Given {
+  readonly rootKeys?: RootKeys;
+  readonly joinToken?: string;
+  /** Writes the data of a backup. Only for a new host, and before it exists, so that a repeated command never replaces newer data. */
+  readonly restoreStore?: () => Promise<unknown>;
+}
+
 /** Creates the host, or starts what an existing one lacks. A new host that fails is removed again, unless it is only late. */
 export async function setUpHost(
   setup: HostSetup,
-  { rootKeys, joinToken }: { readonly rootKeys?: RootKeys; readonly joinToken?: string },
+  { rootKeys, joinToken, restoreStore }: Given,
   needs: HostNeeds,
   machine = thisMachine,
 ): Promise<void> {
@@ -98,6 +105,7 @@ export async function setUpHost(
     machine.put({ path, mode: 0o600, text: `${line}\n` });
   try {
     if (isNew) noteUnfinished(setup, machine);
+    if (isNew) await restoreStore?.();
     if (rootKeys !== undefined)
       putSecret(join(configFolder, rootKeysName), JSON.stringify(rootKeys, null, 2));
     if (joinToken !== undefined) putSecret(joinTokenPath, joinToken);

@@ -1,4 +1,4 @@
-// Gives this host the files and services of its role, renews a manager's certificate, and moves a worker to a new address.
+// Gives this host the files and services of its role, renews a manager's certificate, and follows a new address.
 
 import type { ManagerEntry } from '@skein/contracts';
 import { followAddress, type Link } from './address-change';
@@ -8,6 +8,7 @@ import { ensureHost, readSetup, refreshHost, writeHost } from './ensure-host';
 import { certifiedAs, type HostDescription } from './host-description';
 import type { HostSetup } from './host-files';
 import { thisMachine } from './machine';
+import { certified } from './manager-certificate';
 import { renewed } from './renewal';
 import { describedBy } from './role-change';
 import { ensureUnits, stopUnwanted } from './units';
@@ -16,7 +17,7 @@ import { deleteManagerData, readUnfinished, unfinishedPath } from './wipe';
 /** What a manager needs besides its files and units. */
 export interface ManagerNeeds {
   homeFolder(): string;
-  /** For a worker that follows a new address. */
+  /** For a host that follows a new address. */
   findLinks(): Link[];
   findNatsServer(): string | undefined;
   /** Whether nats-server accepts `ping_max` for routes. Undefined if it does not tell. */
@@ -59,7 +60,10 @@ export async function matchRole(
     const isNewer =
       newest !== undefined && (newest.generation ?? 0) > (manager.secrets.generation ?? 0);
     const secrets = isNewer ? newest : manager.secrets;
-    const setup = await renewed({ host, access, manager: { ...manager, secrets } }, Date.now());
+    // Without a name, other hosts might not find it at a new address.
+    const placed = host.dnsName === undefined ? host : followAddress(host, needs.findLinks());
+    const wanted = { host: placed, access, manager: { ...manager, secrets } };
+    const setup = await renewed(await certified(wanted, Date.now()), Date.now());
     if (own?.state !== 'joining') return refreshHost(setup, machine);
     await ensureHost(setup, machine);
     return needs.untilReady();

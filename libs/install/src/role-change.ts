@@ -1,7 +1,7 @@
 // What a host must be according to the cluster's list of managers. Pure.
 
 import type { ManagerEntry } from '@skein/contracts';
-import type { HostDescription } from './host-description';
+import { withOwnEntry, type HostDescription } from './host-description';
 
 export function describedBy(host: HostDescription, list: readonly ManagerEntry[]): HostDescription {
   // Its agent has not reached the cluster yet.
@@ -19,8 +19,12 @@ export function describedBy(host: HostDescription, list: readonly ManagerEntry[]
   const managers = list
     .filter((each) => (each === own ? role === 'manager' : each.state !== 'joining'))
     .map(({ id, address }) => ({ id, address }));
-  const { voters, isVoter: _, ...rest } = host;
-  const described: HostDescription = { ...rest, role, managers };
+  const { voters, isVoter: _, publicAddress, ...rest } = host;
+  // A manager knows its own address better than the list, which follows it after a move.
+  const described: HostDescription =
+    role === 'manager'
+      ? withOwnEntry({ ...rest, ...(publicAddress && { publicAddress }), role, managers })
+      : { ...rest, role, managers };
   if (own?.state !== 'active' && own?.state !== 'leaving') return described;
   // With an empty folder, the only voter in its settings would start a second cluster.
   if (managers.length > 1) return role === 'manager' ? { ...described, isVoter: true } : described;

@@ -16,11 +16,22 @@ interface Unit {
   readonly reloadFor?: readonly string[];
 }
 
+/** Stands for a file in a list of changes. NATS cannot reload the address at which it listens, and services would stay at the old one. */
+export const natsAddress = 'the address of NATS';
+
 const isManager = ({ role }: HostDescription): boolean => role === 'manager';
 const service = (name: string, ...files: string[]): Unit => ({
   name: `skein@${name}.service`,
   runsOn: isManager,
-  restartFor: [`${name}.env`, `${name}.creds`, 'common.env', 'store.env', 'ca.pem', ...files],
+  restartFor: [
+    `${name}.env`,
+    `${name}.creds`,
+    'common.env',
+    'store.env',
+    'ca.pem',
+    natsAddress,
+    ...files,
+  ],
 });
 
 /** Each uses those before it. */
@@ -28,7 +39,7 @@ const units: readonly Unit[] = [
   {
     name: 'skein@nats.service',
     runsOn: isManager,
-    restartFor: ['nats-authority.conf'],
+    restartFor: ['nats-authority.conf', natsAddress],
     reloadFor: ['nats.conf', 'nats.pem', 'nats.key', 'ca.pem'],
   },
   { ...service('consensus'), runsOn: (host) => isManager(host) && host.store === undefined },

@@ -47,6 +47,8 @@ const read: Record<string, string[]> = {
 const startOnly = /^SKEIN_(NATS_URL|VOTERS|JOIN|JOIN_TOKENS?)$/;
 /** In memory if possible, since each write waits for the disk. */
 const parent = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
+const listenIn = (files: Record<string, string>) =>
+  /^listen.*/m.exec(files['nats.conf'] ?? '')?.[0];
 let runs = 0;
 
 export class FakeMachine implements Machine {
@@ -85,8 +87,10 @@ export class FakeMachine implements Machine {
         const found = this.running.get(unit);
         if (verb === 'stop') this.running.delete(unit);
         if (verb === (found === undefined ? 'start' : 'try-restart')) this.#start(unit);
-        if (verb === 'try-reload-or-restart' && found !== undefined)
-          Object.assign(found.loaded, this.#load(reloaded[unit]!));
+        if (verb !== 'try-reload-or-restart' || found === undefined) continue;
+        // NATS refuses a reload that changes its address.
+        const fresh = this.#load(reloaded[unit]!);
+        if (listenIn(fresh) === listenIn(found.loaded)) Object.assign(found.loaded, fresh);
       }
       return '';
     });

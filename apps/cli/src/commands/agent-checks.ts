@@ -5,7 +5,7 @@ import type { LocalStatus } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent, loggedError } from '../client/local-agent';
 import { readDescription, settingsPath, stateDir } from '@skein/install';
-import { addressFault } from '../setup/choices';
+import { addressFault, movedManagersHint } from '../setup/choices';
 import { connectionFault } from '../setup/gateway-contact';
 import { outputOf } from '../setup/programs';
 import { stateOfFault, type Finding } from './finding';
@@ -43,12 +43,14 @@ export async function checkManagers(): Promise<Finding[] | undefined> {
     managers.map(({ address }) => connectionFault({ address, port: ports.nats }, host.address)),
   );
   const state = faults.includes(undefined) ? 'warning' : 'broken';
-  return managers.map(({ id, address }, at) => {
+  const findings = managers.map(({ id, address }, at): Finding => {
     const [check, fault] = [`manager ${id}`, faults[at]];
     return fault === undefined
       ? { check, state: 'ok', detail: 'answers; run doctor there to check the whole cluster' }
       : { check, state, detail: `cannot reach port ${ports.nats}/tcp of ${address}: ${fault}` };
   });
+  if (state === 'warning' || addressFault(host) !== undefined) return findings;
+  return [...findings, { check: 'managers', state, detail: `none answers: ${movedManagersHint}` }];
 }
 
 /** On a host of `init` or `join`. Without its address, most other checks fail too. */

@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { LocalStatus } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { NotUpYet } from '@skein/install';
 import { address, formatAddress } from '@skein/ip';
@@ -89,6 +90,10 @@ export function agentPid(): number {
   }
 }
 
+/** After a restore, a host can do no more than report: the others may be told only after its command has ended. */
+export const isInCluster = (status: LocalStatus | null): boolean =>
+  status !== null && (status.trouble === undefined || status.awaitsRestore === true);
+
 /** Throws with the cause if the host does not come up. The agent keeps trying. */
 export async function waitUntilUp(
   stateDir: string,
@@ -98,7 +103,7 @@ export async function waitUntilUp(
   const endMs = performance.now() + timeoutMs;
   for (;;) {
     const status = await askAgent(stateDir);
-    if (status !== null && status.trouble === undefined) return;
+    if (isInCluster(status)) return;
     const error = await logged();
     if (error?.isFinal === true) throw notUp(error.text);
     if (performance.now() > endMs) {

@@ -1,15 +1,22 @@
-// skein cluster backup: writes the whole store to a temporary file, and renames it after verification. Also its schedule.
+// skein cluster backup: writes the whole store to a temporary file, and renames it after verification. On a manager, it adds the
+// cluster's keys. Also its schedule.
 
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
+import { backupEnding, backupFrameHead, backupOpening, type SealedKeys } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import type { HttpReply } from '@skein/gateway-client';
-import { backupFolder } from '@skein/install';
+import { backupFolder, readSetup, sealKeys } from '@skein/install';
 import { stdout } from '@skein/machine';
 import { formatBytes, formatDuration, parseDuration } from '@skein/cli-output';
+import { managerFile } from '../client/address';
+import type { Api } from '../client/api';
 import { BackupReader, type Backup } from '../client/backup-reader';
 import type { Session } from '../session';
+import { demandOwnBackups, storedRecoveryKey } from './recovery-key';
 
 const stallLimitMs = 60_000;
+
+type Seal = (checksum: string) => SealedKeys | undefined;
 
 export async function backup(
   session: Session,
@@ -17,26 +24,33 @@ export async function backup(
   options: { replica?: string },
 ) {
   const { api, out } = session;
+  const seal = await sealFor(api, options.replica);
   const control = new AbortController();
   const query = { replica: options.replica };
   const reply = await api.open('/v1/cluster/backup', query, control.signal, '*/*');
   process.once('SIGINT', () => control.abort(new SkeinError('unavailable', 'Canceled')));
   if (file === '-') {
-    await receive(session, reply.parts, control, (bytes) => stdout.data(bytes));
+    await receive(session, reply.parts, control, seal, (bytes) => stdout.data(bytes));
     return;
   }
   const path = file ?? nameOf(reply);
   const partial = `${path}.partial`;
   try {
     const target = await opened(partial);
-    const taken = await receive(session, reply.parts, control, (bytes) => target.writeFile(bytes))
+    const taken = await receive(session, reply.parts, control, seal, (bytes) =>
+      target.writeFile(bytes),
+    )
       .then(async (whole) => {
         await target.sync();
         return whole;
       })
       .finally(() => target.close());
     await rename(partial, path);
-    out.show({ file: path, ...taken.header, ...taken.trailer }, () => described(path, taken));
+    const { sealedKeys, ...trailer } = taken.trailer;
+    const { recoveryKeyId } = sealedKeys ?? {};
+    out.show({ file: path, ...taken.header, ...trailer, recoveryKeyId }, () =>
+      described(path, taken),
+    );
   } catch (thrown) {
     control.abort(thrown);
     await rm(partial, { force: true });
@@ -45,12 +59,7 @@ export async function backup(
 }
 
 export async function schedule({ api, out }: Session, options: { every?: string; keep?: number }) {
-  const { managers } = await api.get('/v1/managers');
-  if (managers.length === 0 || (await api.get('/v1/cluster')).store === 'etcd') {
-    const message = "Only managers of 'skein init' with a store of their own write backups";
-    const hint = "Run 'skein cluster backup' from a timer, or back up the external etcd.";
-    throw new SkeinError('invalid_configuration', message, { facts: { hint } });
-  }
+  await demandOwnBackups(api);
   const place = '/v1/cluster/backup-schedule';
   const everyMs = options.every === undefined ? undefined : parseDuration(options.every, 'every');
   const isChange = (everyMs ?? options.keep) !== undefined;
@@ -60,6 +69,15 @@ export async function schedule({ api, out }: Session, options: { every?: string;
       ? 'Scheduled backups are off.'
       : `Each manager writes a backup every ${formatDuration(now.everyMs)} to ${backupFolder}, and keeps ${now.keep}.`,
   );
+}
+
+/** Only root on a manager has the keys, and only its own gateway is certainly of the same cluster. */
+async function sealFor(api: Api, replica: string | undefined): Promise<Seal> {
+  const setup = api.address.source === managerFile ? readSetup() : undefined;
+  if (setup?.manager === undefined) return () => undefined;
+  const keys = { host: setup.host, access: setup.access, secrets: setup.manager.secrets };
+  const publicKey = await storedRecoveryKey(api, replica);
+  return (checksum) => (publicKey === undefined ? undefined : sealKeys(keys, publicKey, checksum));
 }
 
 async function opened(path: string): Promise<FileHandle> {
@@ -76,9 +94,11 @@ async function receive(
   { out }: Session,
   body: AsyncIterable<Uint8Array>,
   control: AbortController,
+  seal: Seal,
   write: (bytes: Uint8Array) => Promise<void>,
 ): Promise<Backup> {
-  const reader = new BackupReader();
+  const frames: Uint8Array[] = [];
+  const reader = new BackupReader((frame) => frames.push(backupFrameHead(frame.length), frame));
   const bar = out.bar('backing up');
   const stalled = setTimeout(
     () =>
@@ -88,11 +108,16 @@ async function receive(
   try {
     for await (const bytes of body) {
       stalled.refresh();
+      const isOpened = reader.header !== undefined;
       reader.push(bytes);
-      await write(bytes);
+      if (!isOpened && reader.header !== undefined) await write(backupOpening(reader.header));
+      for (const piece of frames.splice(0)) await write(piece);
       bar.at(0, 0, formatBytes(reader.size));
     }
-    return reader.finish();
+    const { header, trailer: received } = reader.finish();
+    const trailer = { ...received, sealedKeys: seal(received.sha256) };
+    await write(backupEnding(trailer));
+    return { header, trailer };
   } catch (thrown) {
     if (thrown instanceof SkeinError) throw thrown;
     if (control.signal.reason instanceof SkeinError) throw control.signal.reason;
@@ -115,5 +140,10 @@ function nameOf(reply: HttpReply): string {
 
 export function described(path: string, { header, trailer }: Backup): string {
   const { clusterId, replicaId, revision, index } = header;
-  return `${path}: ${formatBytes(trailer.size)}, revision ${revision} of ${clusterId} (from ${replicaId}, log index ${index}), checksum verified`;
+  const id = trailer.sealedKeys?.recoveryKeyId;
+  const keys =
+    id === undefined
+      ? "without the cluster's keys"
+      : `with the cluster's keys for recovery key ${id}`;
+  return `${path}: ${formatBytes(trailer.size)}, revision ${revision} of ${clusterId} (from ${replicaId}, log index ${index}), ${keys}, checksum verified`;
 }

@@ -21,6 +21,7 @@ import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
 import { backupFindings, managerFindings } from './manager-checks';
 import { natsFindings } from './nats-checks';
+import { storedRecoveryKey, withoutRecoveryKey } from './recovery-key';
 import { spoofingRemedy } from '@skein/errors';
 import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 
@@ -169,9 +170,10 @@ async function hosts(api: Api): Promise<Finding[]> {
 async function backups(api: Api): Promise<Finding[]> {
   const managers = await managersOf(api);
   if (managers.every(({ backupAt }) => backupAt === undefined)) return [];
-  return examined('backups', async () =>
-    backupFindings(managers, await api.get('/v1/cluster/backup-schedule'), Date.now()),
-  );
+  return examined('backups', async () => [
+    ...backupFindings(managers, await api.get('/v1/cluster/backup-schedule'), Date.now()),
+    ...((await storedRecoveryKey(api)) ? [] : [finding('backups', 'warning', withoutRecoveryKey)]),
+  ]);
 }
 
 /** None with a release that keeps no list of them. */

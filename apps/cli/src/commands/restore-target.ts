@@ -35,10 +35,11 @@ export function writeTarget(
   key?: Uint8Array,
 ): void {
   // The data must be readable only by the replica's user, in any folder.
-  process.umask(0o077);
+  const umask = process.umask(0o077);
   for (const { replicaId, directory } of places) {
     writeReplica({ clusterId, replicaId, directory }, { header, store, members, epoch, key });
   }
+  process.umask(umask);
 }
 
 /** Higher than all epochs in the backup and the directories, so that replicas with older data are ignored. */

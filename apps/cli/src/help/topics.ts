@@ -123,9 +123,14 @@ export const helpTopics: readonly HelpTopic[] = [
     name: 'backup',
     summary: 'back up a cluster, and restore it',
     text: [
-      'A backup contains the whole state of the store at one revision. The cluster stays available meanwhile. Backups are not encrypted.',
+      'A backup contains the whole state of the store at one revision. The cluster stays available meanwhile. The state is not encrypted.',
+      "A manager adds the cluster's secrets, encrypted to the recovery key that init has printed. With that key and one backup, a new machine brings back a cluster whose managers are all lost.",
     ],
-    commands: ['cluster backup monday.skein-backup'],
+    commands: [
+      'cluster backup monday.skein-backup',
+      'cluster recovery-key',
+      'init --restore monday.skein-backup',
+    ],
     page: 'docs/runbooks/restore.md',
   },
   {

@@ -1,5 +1,12 @@
 import { describe, expect, it } from '@jest/globals';
-import { addressFault, candidatesOf, givenAddress, givenPublicAddress, hostIdOf } from './choices';
+import {
+  addressFault,
+  candidatesOf,
+  givenAddress,
+  givenDnsName,
+  givenPublicAddress,
+  hostIdOf,
+} from './choices';
 import { firewallAdvice } from './machine-checks';
 
 const own = [
@@ -75,9 +82,25 @@ describe('the advice on a firewall', () => {
 
 it.each([
   ['192.0.2.9', 'worker', /^none$/],
-  ['192.0.2.1', 'worker', /192\.0\.2\.1; this machine has 192\.0\.2\.9 \(eth0\).*SKEIN_VTEP/],
-  ['192.0.2.1', 'manager', /restore it, since a manager/],
+  [
+    '192.0.2.1',
+    'worker',
+    /192\.0\.2\.1; this machine has 192\.0\.2\.9 \(eth0\).*join --address 192\.0\.2\.9$/,
+  ],
+  ['192.0.2.1', 'manager', /skein init --address 192\.0\.2\.9$/],
 ] as const)('tells whether the address %s of a %s is gone', (address, role, expected) => {
   const own = [{ device: 'eth0', address: '192.0.2.9' }];
   expect(addressFault({ address, role }, own) ?? 'none').toMatch(expected);
+});
+
+describe('a DNS name', () => {
+  it.each([
+    [' M1.Example.COM. ', 'm1.example.com'],
+    ['m1', 'm1'],
+  ])('%j is read as %s', (given, name) => expect(givenDnsName(given)).toBe(name));
+
+  it.each(['', '192.0.2.1', '2001:db8::1', 'localhost', 'm1:8480', 'https://m1', 'a"b', 'a..b'])(
+    'is not %j',
+    (given) => expect(() => givenDnsName(given)).toThrow('is not a name'),
+  );
 });

@@ -2,9 +2,9 @@
 
 import { hostname, networkInterfaces } from 'node:os';
 import { plainValue } from '@skein/basics';
-import { nameSchema } from '@skein/contracts';
+import { dnsNameSchema, nameSchema } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { publicAddressOf, type HostDescription } from '@skein/install';
+import type { HostDescription } from '@skein/install';
 import { formatAddress, parseAddress } from '@skein/ip';
 import { stderr } from '@skein/machine';
 import { invalidField } from '../invalid-field';
@@ -13,6 +13,8 @@ export interface HostOptions {
   readonly json?: boolean;
   readonly dryRun?: boolean;
   readonly address?: string;
+  /** False: none. */
+  readonly dnsName?: string | false;
   readonly hostId?: string;
   readonly gossipPort?: number;
 }
@@ -40,12 +42,15 @@ export function addressFault(
   own: readonly OwnAddress[] = ownAddresses(),
 ): string | undefined {
   if (own.some((each) => each.address === address)) return undefined;
-  const remedy =
-    role === 'worker'
-      ? 'restore it, or set SKEIN_VTEP in /etc/skein/agent.env to the new one and run: systemctl restart skein-agent'
-      : 'restore it, since a manager cannot change its address';
-  return `no interface that is up has the address ${address}; this machine has ${listed(candidatesOf(own))}: ${remedy}`;
+  const candidates = candidatesOf(own);
+  const next = candidates.length === 1 ? candidates[0]?.address : 'ADDRESS';
+  const command = `skein ${role === 'manager' ? 'init' : 'join'} --address ${next}`;
+  return `no interface that is up has the address ${address}; this machine has ${listed(candidates)}: restore it, or run: ${command}`;
 }
+
+/** For a worker that reaches no manager. */
+export const movedManagersHint =
+  "if the managers have new addresses, run 'skein host token create' on one, and here the 'skein join' that it prints";
 
 export function hostIdOf(given: string | undefined, machine = hostname()): string {
   const [short = ''] = machine.split('.');
@@ -88,6 +93,12 @@ export function givenPublicAddress(given: string): string {
   throw invalidField('public-address', problem);
 }
 
+export function givenDnsName(given: string): string {
+  const name = plainValue(given).toLowerCase().replace(/\.$/, '');
+  if (dnsNameSchema.safeParse(name).success && !/(^|\.)localhost$/.test(name)) return name;
+  throw invalidField('dns-name', `'${given}' is not a name such as m1.example.com`);
+}
+
 /** `usual`: the address that this machine already uses in another cluster. */
 export async function chooseAddress(usual: string | undefined, mayAsk: boolean): Promise<string> {
   const own = ownAddresses();
@@ -105,17 +116,15 @@ export async function chooseAddress(usual: string | undefined, mayAsk: boolean):
   return numbered?.address ?? givenAddress(answer, own);
 }
 
-/** For a repeated command: it changes no choice of the first. */
+/** For a repeated command: only the addresses of a host can change. */
 export function demandSameChoices(
   host: HostDescription,
-  options: HostOptions & { readonly [Field in 'store' | 'publicAddress']?: string | undefined },
+  options: HostOptions & { readonly store?: string | undefined },
 ): void {
-  const { address, hostId, gossipPort, store, publicAddress } = options;
+  const { hostId, gossipPort, store } = options;
   const choices = [
-    ['address', address === undefined ? undefined : givenAddress(address), host.address],
     ['host-id', hostId === undefined ? undefined : hostIdOf(hostId), host.hostId],
     ['gossip-port', gossipPort, host.ports.gossip],
-    ['public-address', publicAddress, publicAddressOf(host) ?? host.address],
     ['store', store, host.store ?? 'its own'],
   ] as const;
   for (const [field, given, kept] of choices) {

@@ -6,16 +6,23 @@ import { createSocket } from 'node:dgram';
 import { request } from 'node:https';
 import { createConnection } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import {
+  checkServerIdentity,
+  connect,
+  type DetailedPeerCertificate,
+  type TLSSocket,
+} from 'node:tls';
 import { portProbeText, type ClusterToken } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { hostAndPort } from '@skein/install';
+import { hostAndPort, type Manager } from '@skein/install';
 import { Api } from '../client/api';
 import { checkFailed } from './machine-checks';
 
 const connectTimeoutMs = 5_000;
 /** Credentials of hosts last an hour, and certificates are valid from an hour before they were made. */
 const maxClockErrorMs = 300_000;
+/** Short, because no answer is the usual case. TCP has repeated a lost packet by then. */
+const lostManagerMs = 2_000;
 const probeRounds = 3;
 const probeWaitMs = 500;
 
@@ -143,6 +150,21 @@ export function connectionFault(
   return new Promise<string | undefined>((resolve) => {
     socket.on('connect', () => resolve(undefined)).on('timeout', () => resolve('no answer'));
     socket.on('error', (error) => resolve(reasonOf(error)));
+  }).finally(() => socket.destroy());
+}
+
+/** Whether a gateway at this address has the certificate of this manager. */
+export function isManagerAt({ id, address }: Manager, port: number, ca: string): Promise<boolean> {
+  const socket = connect({
+    host: address,
+    port,
+    ca,
+    timeout: lostManagerMs,
+    checkServerIdentity: (_, certificate) => checkServerIdentity(id, certificate),
+  });
+  return new Promise<boolean>((resolve) => {
+    socket.on('secureConnect', () => resolve(true));
+    socket.on('timeout', () => resolve(false)).on('error', () => resolve(false));
   }).finally(() => socket.destroy());
 }
 

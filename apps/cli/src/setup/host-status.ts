@@ -4,7 +4,7 @@ import { colors, Output } from '@skein/cli-output';
 import { readDescription, stateDir, unitsOf } from '@skein/install';
 import { askAgent } from '../client/local-agent';
 import { hostFaultText } from '../commands/host';
-import { addressFault } from './choices';
+import { addressFault, movedManagersHint } from './choices';
 import { demandRootAndSystemd } from './machine-checks';
 import { outputOf } from './programs';
 
@@ -18,8 +18,9 @@ export async function hostStatus(json: boolean): Promise<void> {
       return { unit, state: state?.trim() ?? 'unknown' };
     }),
   );
-  const trouble =
-    addressFault(host) ?? (agent === null ? 'the agent does not answer' : agent.trouble);
+  const fault = addressFault(host);
+  const trouble = fault ?? (agent === null ? 'the agent does not answer' : agent.trouble);
+  const isCutOff = host.role === 'worker' && trouble !== fault && agent?.awaitsRestore !== true;
   const { faults = [], paths = [] } = agent ?? {};
   const { hostId, address, role, clusterId, managers } = host;
   const status = { hostId, address, role, clusterId, managers, isUp: trouble === undefined };
@@ -28,6 +29,7 @@ export async function hostStatus(json: boolean): Promise<void> {
     ['host', `${hostId} at ${address}, a ${role} of cluster ${clusterId}`],
     ['state', trouble === undefined ? colors.green('up') : colors.red(`not up: ${trouble}`)],
     ['managers', managers.map((each) => `${each.id} (${each.address})`).join(', ')],
+    ...(isCutOff ? [['', movedManagersHint]] : []),
     [
       'units',
       units

@@ -1,31 +1,40 @@
-// skein init: creates a cluster with this machine as its first manager. If it is repeated, it starts what is missing and prints a new token.
+// skein init: creates a cluster with this machine as its first manager. It can also restore one from a backup. If it is repeated, it
+// moves the manager to the given address, starts what is missing, and prints a new token.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEtcdAddress, plainValue } from '@skein/basics';
 import { colors, Output } from '@skein/cli-output';
+import { dnsNameSchema } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import {
+  backupFolder,
   certifiedAs,
   clusterIdOf,
   configFolder,
   createCluster,
   defaultPorts,
   demandUnused,
+  hasMoved,
   managerCertificate,
+  movedTo,
+  moveHost,
+  readDescription,
   readSetup,
   removeUnfinished,
   rootKeysName,
   setUpHost,
+  type HostDescription,
   type HostSetup,
+  type Ports,
 } from '@skein/install';
 import { cidr, containsCidr } from '@skein/ip';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
+import { recoveryKeyLines, replaceRecoveryKey, storedRecoveryKey } from '../commands/recovery-key';
 import { invalidField } from '../invalid-field';
 import {
   chooseAddress,
-  demandSameChoices,
   dryRunText,
   givenAddress,
   givenPublicAddress,
@@ -44,12 +53,18 @@ import {
   routedPrefixes,
 } from './machine-checks';
 import { checkManagerPrograms } from './manager-programs';
+import { checkDnsName, checkMove, dnsNameOf, untilListed } from './move';
 import { isPublic, setDefaults } from './network-defaults';
+import type { RestoreHostOptions } from './restore-host';
 import { connectRuntimes, findDocker, type Docker } from './runtimes';
 import { Steps } from './steps';
 import { untilAnswered } from './until-answered';
 
-export interface InitOptions extends HostOptions {
+export interface InitOptions extends HostOptions, RestoreHostOptions {
+  /** `ID=ADDRESS` of other managers that have moved. */
+  readonly manager?: readonly string[] | undefined;
+  /** A backup file. */
+  readonly restore?: string | undefined;
   readonly store?: string | undefined;
   readonly encrypted?: boolean | undefined;
   readonly publicAddress?: string | undefined;
@@ -71,6 +86,7 @@ export async function init(given: InitOptions): Promise<void> {
     publicAddress:
       given.publicAddress === undefined ? undefined : givenPublicAddress(given.publicAddress),
   };
+  demandFittingOptions(options);
   const steps = new Steps(new Output(options.json === true));
   demandRootAndSystemd();
   const docker = await findDocker();
@@ -78,49 +94,138 @@ export async function init(given: InitOptions): Promise<void> {
   const existing = readSetup();
   if (existing?.host.role === 'worker') {
     const message = `This machine is already a worker of the cluster ${existing.host.clusterId}`;
-    throw new SkeinError('already_set_up', message);
+    const hint = 'To give it another address, run: skein join --address ADDRESS';
+    const isMove = options.address !== undefined && options.restore === undefined;
+    throw new SkeinError('already_set_up', message, isMove ? { facts: { hint } } : {});
   }
-  if (existing !== undefined) demandSameChoices(existing.host, options);
-  const place = existing?.host ?? (await check(steps, options, docker));
-  const { hostId, address, ports } = place;
+  const plan =
+    existing === undefined
+      ? await planNew(steps, options, docker)
+      : await planAgain(steps, existing, options);
+  const { hostId, address, ports } = plan.place;
   if (options.dryRun === true) {
     const { warnings } = steps;
-    return steps.out.show({ hostId, address, ports, warnings }, () => dryRunText(place));
+    return steps.out.show({ hostId, address, ports, warnings }, () => dryRunText(plan.place));
   }
-  if (existing === undefined) await create(steps, place, options);
-  else await setUpHost(existing, {}, hostNeeds(steps));
+  await plan.carryOut();
 
-  const api = new Api(managerGateway()!);
-  await untilAnswered(() => setDefaults(api, steps, { ...options, hostId, address }));
-  await api.post('/v1/managers', {
-    managers: existing?.host.managers ?? [
-      { id: hostId, address: options.publicAddress ?? address },
-    ],
-  });
-  // Records its key, with which it fetches rotated secrets.
-  await api.post('/v1/hosts/{host}:promote', {}, { host: hostId });
+  const host = readDescription()!;
+  const api = new Api(managerGateway());
+  if (plan.setsDefaults || options.encrypted !== undefined)
+    await untilAnswered(() => setDefaults(api, steps, { ...options, hostId, address }));
+  // Before the list of managers, which starts the first backup.
+  const lacksKey = host.store === undefined && !(await untilAnswered(() => storedRecoveryKey(api)));
+  const recoveryKey = lacksKey ? await replaceRecoveryKey(api) : undefined;
+  await untilAnswered(() => api.post('/v1/managers', { managers: host.managers }));
+  await untilListed(steps, api, host, existing !== undefined && hasMoved(existing.host, host));
   const runtimes = await connectRuntimes(steps, docker);
   const { clusterToken: token, id, expiresAt } = await api.post('/v1/join-tokens', firstToken);
+  const awaited = (await api.list('/v1/hosts', 'hosts'))
+    .filter(
+      (each) => each.id !== hostId && each.faults?.some(({ code }) => code === 'report_missing'),
+    )
+    .map((each) => each.id);
   const isNew = existing === undefined;
   const result = { isNew, hostId, address, ports, runtimes, token, tokenId: id, expiresAt };
-  steps.out.show({ ...result, warnings: steps.warnings }, () =>
+  const more = { recoveryKey: recoveryKey?.text, awaited, warnings: steps.warnings };
+  steps.out.show({ ...result, ...more }, () =>
     [
       '',
-      `${isNew ? 'Cluster created' : 'The cluster already exists'}. To add a host, run there:`,
+      `${plan.outcome}, run there:`,
       '',
       `  ${colors.bold(`skein join ${token}`)}`,
       '',
       `The token is valid for 24 hours and ${firstToken.uses} hosts. For another: skein host token create`,
-      'Test the hosts and the paths between them with: skein cluster test',
-      'Create a network with: skein network create web',
-      ...((existing?.host.managers.length ?? 1) < 3
-        ? [
-            'With three hosts, make all of them managers, so that one may fail: skein host promote HOST',
-          ]
-        : []),
-      ...(isNew ? [`The cluster's root key is in ${rootKeysPath}: keep a copy elsewhere.`] : []),
+      ...(awaited.length > 0 ? awaitedLines(awaited) : nextLines(host, plan.setsDefaults)),
+      ...(recoveryKey === undefined ? [] : ['', ...recoveryKeyLines(recoveryKey)]),
+      ...keepLines(host, recoveryKey === undefined),
     ].join('\n'),
   );
+}
+
+const awaitedLines = (hosts: readonly string[]): string[] => [
+  `No container can be attached until these hosts are back: ${hosts.join(', ')}`,
+  'For each that is lost for good, run: skein host remove HOST',
+];
+
+const nextLines = ({ managers }: HostDescription, isFirstDay: boolean): string[] => [
+  'Test the hosts and the paths between them with: skein cluster test',
+  ...(isFirstDay ? ['Create a network with: skein network create web'] : []),
+  ...(managers.length < 3
+    ? ['With three hosts, make all of them managers, so that one may fail: skein host promote HOST']
+    : []),
+];
+
+/** What an operator must keep elsewhere. An earlier run may have failed before it showed the recovery key. */
+const keepLines = ({ store }: HostDescription, hadKey: boolean): string[] => [
+  ...(store === undefined
+    ? [`Managers write a backup each day to ${backupFolder}: copy those to another machine.`]
+    : []),
+  ...(store === undefined && hadKey
+    ? ['If you do not have the recovery key for them: skein cluster recovery-key --new']
+    : []),
+  ...(existsSync(rootKeysPath)
+    ? [`The cluster's root key is in ${rootKeysPath}: keep a copy elsewhere.`]
+    : []),
+];
+
+function demandFittingOptions({ restore, store, recoveryKeyFile, bump }: InitOptions): void {
+  if (restore !== undefined && store !== undefined)
+    throw invalidField('store', 'not with --restore: restore an external etcd with etcdutl');
+  if (restore === undefined && (recoveryKeyFile ?? bump) !== undefined)
+    throw invalidField(bump === undefined ? 'recovery-key-file' : 'bump', 'only with --restore');
+}
+
+interface Plan {
+  readonly place: Place;
+  /** The beginning of the sentence before the command to join. */
+  readonly outcome: string;
+  readonly setsDefaults: boolean;
+  carryOut(): Promise<void>;
+}
+
+const toReturn = 'To add a host, or to bring back one that finds no manager';
+
+async function planNew(steps: Steps, options: InitOptions, docker?: Docker): Promise<Plan> {
+  demandUnused(true);
+  if (options.manager !== undefined)
+    throw invalidField('manager', 'only on a manager; add others with: skein host promote HOST');
+  if (options.restore === undefined) {
+    const place = await check(steps, options, defaultPorts, docker);
+    await checkDnsName(steps, { ...place, managers: [], isBehindNat: true }, true);
+    const carryOut = () => create(steps, place, options);
+    return { place, outcome: 'Cluster created. To add a host', setsDefaults: true, carryOut };
+  }
+  const restore = await import('./restore-host');
+  const loaded = await restore.readBackup(steps, options.restore, options);
+  const backup = await restore.openBackup(steps, loaded, options);
+  const found = await check(steps, options, backup.keys.host.ports, docker);
+  await steps.out.progress('looking for managers', restore.demandLost(backup, found));
+  // A manager keeps its name, so that workers need no command.
+  const listed = backup.managers.find(({ id }) => id === found.hostId)?.address;
+  const kept = options.dnsName === undefined ? dnsNameSchema.safeParse(listed).data : undefined;
+  const place = { ...found, dnsName: found.dnsName ?? kept };
+  await checkDnsName(steps, { ...place, managers: [], isBehindNat: true }, false);
+  const carryOut = () => restore.restoreHost(steps, backup, place);
+  return { place, outcome: `Cluster restored. ${toReturn}`, setsDefaults: false, carryOut };
+}
+
+async function planAgain(steps: Steps, existing: HostSetup, options: InitOptions): Promise<Plan> {
+  if (options.restore !== undefined) {
+    const { demandRestoredFrom, readBackup } = await import('./restore-host');
+    demandRestoredFrom(existing.host, await readBackup(steps, options.restore, options));
+  }
+  const host = await checkMove(steps, existing, options, options.manager);
+  const isMove = hasMoved(existing.host, host);
+  const state = isMove
+    ? `Manager ${host.hostId} has moved`
+    : `The cluster ${options.restore === undefined ? 'already exists' : 'was already restored from this file'}`;
+  return {
+    place: host,
+    outcome: `${state}. ${toReturn}`,
+    setsDefaults: !isMove && options.restore === undefined,
+    carryOut: async () => setUpHost(await moveHost(existing, host), {}, hostNeeds(steps)),
+  };
 }
 
 function storeOf(text: string): string {
@@ -133,10 +238,14 @@ function storeOf(text: string): string {
   }
 }
 
-type Place = Pick<HostSetup['host'], 'hostId' | 'address' | 'ports'>;
+type Place = Pick<HostDescription, 'hostId' | 'address' | 'ports' | 'publicAddress' | 'dnsName'>;
 
-async function check(steps: Steps, options: InitOptions, docker?: Docker): Promise<Place> {
-  demandUnused(true);
+async function check(
+  steps: Steps,
+  options: InitOptions,
+  ofCluster: Ports,
+  docker?: Docker,
+): Promise<Place> {
   // While that file exists, systemd starts no consensus.
   if (options.store === undefined && existsSync(join(configFolder, 'store.env'))) {
     throw invalidField('store', `required while ${configFolder}/store.env exists`);
@@ -148,8 +257,11 @@ async function check(steps: Steps, options: InitOptions, docker?: Docker): Promi
       : givenAddress(options.address);
   await steps.out.progress('checking the kernel', checkKernel(steps));
   checkManagerPrograms(steps, true);
-  const gossip = chooseGossipPort(address, { given: options.gossipPort });
-  const ports = { ...defaultPorts, gossip };
+  const gossip = chooseGossipPort(address, {
+    given: options.gossipPort,
+    ofCluster: ofCluster.gossip,
+  });
+  const ports = { ...ofCluster, gossip };
   demandFreePorts(address, ports, true);
   if (options.store !== undefined) {
     const { checkEtcd } = await import('./etcd-check');
@@ -168,25 +280,27 @@ async function check(steps: Steps, options: InitOptions, docker?: Docker): Promi
   steps.done(
     `Checked kernel, clock, firewall, routes and ports: ${portsToOpen(ports, true).join(' ')}`,
   );
-  return { hostId, address, ports };
+  const { publicAddress } = options;
+  return { hostId, address, ports, publicAddress, dnsName: dnsNameOf(options) || undefined };
 }
 
-async function create(steps: Steps, place: Place, options: InitOptions): Promise<void> {
-  const { store, publicAddress: address = place.address } = options;
-  const id = place.hostId;
+async function create(steps: Steps, place: Place, { store }: InitOptions): Promise<void> {
+  const { hostId, address, ports, publicAddress, dnsName } = place;
   const { rootKeys, secrets, access } = await createCluster(Date.now());
-  const host: HostSetup['host'] = {
+  const first: HostDescription = {
     format: 1,
-    ...place,
+    hostId,
+    address,
+    ports,
     role: 'manager',
     clusterId: clusterIdOf(access.ca),
-    managers: [{ id, address }],
-    voters: [id],
+    managers: [{ id: hostId, address }],
+    voters: [hostId],
     store,
     firstPool,
-    ...((options.publicAddress !== undefined || isPublic(address)) && { isWide: true }),
-    ...(address !== place.address && { isBehindNat: true }),
+    ...((publicAddress !== undefined || isPublic(address)) && { isWide: true }),
   };
+  const host = movedTo(first, { publicAddress, dnsName });
   const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), Date.now());
   const setup: HostSetup = { host, access, manager: { secrets, certificate } };
   steps.done(`Created the keys of cluster ${host.clusterId}`);

@@ -1,9 +1,14 @@
 // skein join: adds this machine to the cluster of a token. Nothing changes before all checks have passed, and a failure undoes the rest.
 
+import { existsSync } from 'node:fs';
 import { Output } from '@skein/cli-output';
 import { parseClusterToken, SkeinError, type ClusterToken } from '@skein/contracts';
 import {
+  configFolder,
   demandUnused,
+  descriptionName,
+  hasMoved,
+  moveHost,
   readSetup,
   removeUnfinished,
   setUpHost,
@@ -12,9 +17,12 @@ import {
   type HostSetup,
 } from '@skein/install';
 import { readText } from '@skein/machine';
+import { managerGateway } from '../client/address';
+import { Api } from '../client/api';
 import { agentUnit, askAgent } from '../client/local-agent';
+import { isInCluster } from '../commands/agent-start';
 import { invalidField } from '../invalid-field';
-import { demandSameChoices, dryRunText, givenAddress, hostIdOf, type HostOptions } from './choices';
+import { dryRunText, givenAddress, hostIdOf, type HostOptions } from './choices';
 import { bootId } from './departure';
 import { contactCluster, demandDatagrams, demandReachable, listenerAt } from './gateway-contact';
 import { hostNeeds } from './host-needs';
@@ -29,6 +37,7 @@ import {
   routedPrefixes,
 } from './machine-checks';
 import { checkManagerPrograms } from './manager-programs';
+import { checkDnsName, checkMove, dnsNameOf, untilListed } from './move';
 import { promoteOwnHost } from './own-promotion';
 import { connectRuntimes, findDocker } from './runtimes';
 import { Steps } from './steps';
@@ -39,29 +48,37 @@ export interface JoinOptions extends HostOptions {
 }
 
 export async function join(given: string | undefined, options: JoinOptions): Promise<void> {
-  const token = parseClusterToken(tokenText(given, options.tokenFile));
+  const mayMove = options.address !== undefined || options.dnsName !== undefined;
+  // A host of a cluster needs no token to move.
+  const isBare = given === undefined && options.tokenFile === undefined;
+  const needsToken = !(isBare && mayMove && existsSync(`${configFolder}/${descriptionName}`));
+  const token = needsToken ? parseClusterToken(tokenText(given, options.tokenFile)) : undefined;
   const steps = new Steps(new Output(options.json === true));
   demandRootAndSystemd();
   if (options.dryRun !== true) await removeUnfinished(hostNeeds(steps));
   const existing = readSetup();
-  if (existing !== undefined) demandSameCluster(existing, token, options);
-  const status = existing === undefined ? null : await askAgent(stateDir);
-  const isUp = status !== null && status.trouble === undefined;
-  const setup =
-    existing === undefined
-      ? await check(steps, token, options)
-      : isUp
-        ? existing
-        : await refreshed(existing, token);
+  if (existing !== undefined && token !== undefined) demandSameCluster(existing, token);
+  const placed = existing && { ...existing, host: await checkMove(steps, existing, options) };
+  const isMove = placed !== undefined && hasMoved(existing!.host, placed.host);
+  const isUp = existing !== undefined && isInCluster(await askAgent(stateDir));
+  let setup = placed ?? (await check(steps, token!, options));
+  if (placed !== undefined && token !== undefined && !isUp) setup = await refreshed(placed, token);
   const { hostId, address, ports, clusterId } = setup.host;
   const result = { isNew: existing === undefined, hostId, address, ports, clusterId };
   const { warnings } = steps;
   if (options.dryRun === true) {
     return steps.out.show({ ...result, warnings }, () => dryRunText(result));
   }
-  // Only a starting agent asks for a credential at once.
-  if (existing !== undefined && !isUp) await systemctl('stop', agentUnit);
-  await setUpHost(setup, { joinToken: token.joinToken }, hostNeeds(steps));
+  // Only a starting agent asks for a credential at once. An upkeep would write the former managers back.
+  if (existing !== undefined && !isUp) await systemctl('stop', 'skein-upkeep.*', agentUnit);
+  if (existing !== undefined) setup = await moveHost({ ...setup, host: existing.host }, setup.host);
+  await setUpHost(
+    setup,
+    token === undefined ? {} : { joinToken: token.joinToken },
+    hostNeeds(steps),
+  );
+  if (setup.manager !== undefined)
+    await untilListed(steps, new Api(managerGateway()), setup.host, isMove);
   const runtimes = await connectRuntimes(steps, await findDocker());
   if (options.manager === true) {
     const promotion = promoteOwnHost(hostId);
@@ -70,7 +87,9 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   steps.out.show({ ...result, runtimes, warnings }, () =>
     result.isNew
       ? `\nHost ${hostId} has joined the cluster.\nTo test it with real traffic, run on a manager: skein cluster test`
-      : `\nHost ${hostId} is already in the cluster.`,
+      : isMove && setup.manager !== undefined
+        ? `\nManager ${hostId} has moved. A worker that finds no manager needs the command that this prints: skein host token create`
+        : `\nHost ${hostId} is ${isMove ? `now at ${address}` : isUp ? 'already in the cluster' : 'back in the cluster'}.`,
   );
 }
 
@@ -85,13 +104,13 @@ function tokenText(given: string | undefined, file: string | undefined): string 
   throw invalidField('token', "missing; 'skein host token create' on a manager prints one");
 }
 
-function demandSameCluster({ host }: HostSetup, token: ClusterToken, options: JoinOptions): void {
-  if (token.fingerprint.startsWith(host.clusterId)) return demandSameChoices(host, options);
+function demandSameCluster({ host }: HostSetup, token: ClusterToken): void {
+  if (token.fingerprint.startsWith(host.clusterId)) return;
   const message = `This machine is already a ${host.role} of another cluster, ${host.clusterId}`;
   throw new SkeinError('already_set_up', message);
 }
 
-/** For a host that is not up: it may have been removed, or have missed that other hosts became the managers. */
+/** For a host that is not up: it may have been removed, or have missed that the managers have moved or been replaced. */
 async function refreshed(setup: HostSetup, token: ClusterToken): Promise<HostSetup> {
   const { host } = setup;
   if (host.role === 'manager') return setup;
@@ -142,6 +161,12 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   demandFreePorts(address, ports, isManager);
   const { seenAddress = address, hostsWithoutTunnel } = enrolment;
   const publicAddress = seenAddress === address ? undefined : seenAddress;
+  const dnsName = dnsNameOf(options) || undefined;
+  await checkDnsName(
+    steps,
+    { hostId, address, managers, dnsName, publicAddress, isBehindNat: true },
+    true,
+  );
   const neighbors = peers.filter((peer) => peer.publicAddress === publicAddress);
   if (!hasWireguard && (publicAddress !== undefined || neighbors.length < peers.length)) {
     throw checkFailed(
@@ -188,6 +213,7 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
       ...(enrolment.isWide && { isWide: true }),
       firstPool: enrolment.firstPool,
       ...(publicAddress !== undefined && { isBehindNat: true }),
+      dnsName,
     },
     access: { ca, joinCredentials, gossipKeys },
   };

@@ -10,7 +10,7 @@ import { hostIdentityRecordSchema, keys, SkeinError, type ManagerEntry } from '@
 import {
   ensureHost,
   ensureUnits,
-  publicAddressOf,
+  listedAddressOf,
   stateDir,
   systemctl,
   type HostSetup,
@@ -18,6 +18,7 @@ import {
 import { homeFolder, readValue } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
+import { storedRecoveryKey } from '../commands/recovery-key';
 import { epochFor, keyBytes, writeTarget, type RestoreOptions } from '../commands/restore-target';
 import { markRestored, type LoadedBackup } from '../local/restore-directory';
 import { demandConsent } from '../session';
@@ -31,7 +32,7 @@ import { untilAnswered } from './until-answered';
 const rejoinWithinMs = 30_000;
 const pollMs = 250;
 /** A machine without data does not know of recoveries since the backup. This is more than 16 of them add to the epoch. */
-const unknownEpochs = 17 * 2 ** 20;
+export const unknownEpochs = 17 * 2 ** 20;
 
 /** After an earlier restore, the running store is further ahead of the backup than `--bump`. 0 if it does not answer. */
 export async function reachedRevision(): Promise<number> {
@@ -74,7 +75,10 @@ export async function restoreCluster(
 
   const steps = new Steps(out);
   const list = { type: 'put', key: keys.managers, value: JSON.stringify({ managers }) } as const;
-  if (!markRestored(loaded.store, [list]))
+  // The backup may have a recovery key that was replaced because it was lost or stolen.
+  const value = await storedRecoveryKey(new Api(managerGateway(), 1)).catch(() => undefined);
+  const kept = value === undefined ? [] : [{ type: 'put', key: keys.recoveryKey, value } as const];
+  if (!markRestored(loaded.store, [list, ...kept]))
     steps.warn(
       'The store is full, so containers that started after the backup lose their addresses',
     );
@@ -112,7 +116,7 @@ function managersAfter({ host }: HostSetup, { store }: LoadedBackup) {
   };
   const saved = savedList().managers;
   const { hostId: id } = host;
-  const address = publicAddressOf(host) ?? host.address;
+  const address = listedAddressOf(host);
   const own = { ...saved.find((each) => each.id === id), id, address, state: 'active' } as const;
   if (
     !isKnown({ ...own, publicKey: publicKeyOf(Buffer.from(readValue(join(stateDir, 'host.nk')))) })

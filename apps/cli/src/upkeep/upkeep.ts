@@ -12,8 +12,10 @@ import {
 } from '@skein/contracts';
 import {
   configFolder,
+  listedAddressOf,
   matchRole,
   putFile,
+  readDescription,
   readSetup,
   rootKeysName,
   stateDir,
@@ -41,9 +43,11 @@ export async function upkeep(): Promise<void> {
   await attempt(matchRole(managers, managerNeeds));
   const isDone = faults.length === 0;
   const hasRootKeys = existsSync(join(configFolder, rootKeysName));
+  const host = isDone ? readDescription() : undefined;
+  const address = host?.role === 'manager' ? listedAddressOf(host) : undefined;
   const report = (backupAt?: number): void => {
     const fault = faults.join('; ').slice(0, maxFaultLength) || undefined;
-    const text = `${JSON.stringify({ revision, isDone, fault, hasRootKeys, backupAt } satisfies UpkeepResult)}\n`;
+    const text = `${JSON.stringify({ revision, isDone, fault, hasRootKeys, backupAt, address } satisfies UpkeepResult)}\n`;
     if (revision > 0) putFile('/', { path: join(stateDir, upkeepFiles.result), mode: 0o600, text });
   };
   // A promotion must not wait for the tasks.

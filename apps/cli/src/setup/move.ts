@@ -1,0 +1,129 @@
+// `init` and `join` with another address or DNS name for an existing host: the checks before the move, and the one after it.
+
+import { lookup } from 'node:dns/promises';
+import { setTimeout as delay } from 'node:timers/promises';
+import { plainValue } from '@skein/basics';
+import { SkeinError } from '@skein/errors';
+import {
+  listedAddressOf,
+  movedTo,
+  publicAddressOf,
+  type HostDescription,
+  type HostSetup,
+  type Manager,
+  type Move,
+} from '@skein/install';
+import { formatAddress, parseAddress } from '@skein/ip';
+import type { Api } from '../client/api';
+import { demandFreePort } from '../commands/agent-start';
+import { invalidField } from '../invalid-field';
+import {
+  demandSameChoices,
+  givenAddress,
+  givenDnsName,
+  ownAddresses,
+  type HostOptions,
+} from './choices';
+import { isManagerAt } from './gateway-contact';
+import { checkFailed } from './machine-checks';
+import type { Steps } from './steps';
+import { untilAnswered } from './until-answered';
+
+/** An upkeep that restarts nothing takes a few seconds. */
+const listedWithinMs = 60_000;
+const pollMs = 200;
+
+export const dnsNameOf = ({ dnsName }: HostOptions): Move['dnsName'] =>
+  typeof dnsName === 'string' ? givenDnsName(dnsName) : dnsName;
+
+/** Returns the host as the options want it. Changes nothing. */
+export async function checkMove(
+  steps: Steps,
+  { host, access }: HostSetup,
+  options: HostOptions & Pick<Move, 'publicAddress'>,
+  others: readonly string[] = [],
+): Promise<HostDescription> {
+  demandSameChoices(host, options);
+  const own = ownAddresses();
+  const kept = own.filter((each) => each.address === host.address);
+  // The name of an interface means the address that the host already has there.
+  const address =
+    options.address === undefined ? undefined : givenAddress(options.address, [...kept, ...own]);
+  const { publicAddress } = options;
+  const managers = others.map((each) => otherManager(host, each));
+  const moved = movedTo(host, { address, publicAddress, dnsName: dnsNameOf(options), managers });
+  await checkDnsName(steps, moved, moved.dnsName !== host.dnsName);
+  if (host.role === 'worker' || moved.address === host.address) return moved;
+  const { nats, routes, gateway } = host.ports;
+  for (const port of [nats, routes, gateway])
+    demandFreePort(moved.address, port, 'A manager needs this port: stop that program.');
+  // Two machines would vote as one member.
+  const old = { id: host.hostId, address: host.address };
+  if (kept.length === 0 && (await isManagerAt(old, gateway, access.ca))) {
+    throw checkFailed(
+      `Manager ${old.id} still runs at ${old.address}, so this machine is a clone`,
+      "Run 'skein leave --force' here, and join with another --host-id.",
+    );
+  }
+  return moved;
+}
+
+/** `given`: `h2=192.0.2.12`. */
+function otherManager({ hostId, managers }: HostDescription, given: string): Manager {
+  const [id = '', text = ''] = given.toLowerCase().split('=').map(plainValue);
+  const parsed = parseAddress(text);
+  const ids = managers.map((each) => each.id);
+  if (parsed.ok && ids.includes(id)) return { id, address: formatAddress(parsed.value) };
+  const others = ids.filter((each) => each !== hostId).join(', ') || 'none';
+  throw invalidField('manager', `expected ID=ADDRESS; the other managers are: ${others}`);
+}
+
+/** A wrong name would cut the workers off, so a new one is refused. A name that is in use may follow a move later. */
+export async function checkDnsName(
+  steps: Steps,
+  host: Parameters<typeof publicAddressOf>[0],
+  isNew: boolean,
+): Promise<void> {
+  const { dnsName, address } = host;
+  if (dnsName === undefined) return;
+  const wanted = publicAddressOf(host) ?? address;
+  const found = (await lookup(dnsName, { all: true }).catch(() => [])).map((each) => each.address);
+  if (found.includes(wanted) || found.includes(address)) return;
+  const fault = `The name ${dnsName} ${found.length === 0 ? 'is not found' : `leads to ${found.join(', ')}`}`;
+  const remedy = `Other hosts reach this manager only if it leads to ${wanted} there.`;
+  // Debian's /etc/hosts has a machine's own name at 127.0.1.1.
+  const isLocal = found.some((each) => /^(127\.|::1$)/.test(each));
+  if (isNew && !isLocal) throw checkFailed(fault, remedy);
+  steps.warn(`${fault}. ${remedy}`);
+}
+
+/** Records the manager's key, and waits until the list of managers has its address and the other managers have followed. */
+export async function untilListed(
+  steps: Steps,
+  api: Api,
+  host: HostDescription,
+  isMove: boolean,
+): Promise<void> {
+  const { hostId } = host;
+  const wanted = listedAddressOf(host);
+  // Each new revision of the list starts the upkeep, which reports the address.
+  let { managers } = await untilAnswered(() =>
+    api.post('/v1/hosts/{host}:promote', {}, { host: hostId }),
+  );
+  const own = () => managers.find(({ id }) => id === hostId);
+  if (!isMove && own()?.address === wanted) return;
+  const wait = async (): Promise<void> => {
+    const endMs = performance.now() + listedWithinMs;
+    for (; performance.now() < endMs; await delay(pollMs)) {
+      ({ managers } = await untilAnswered(() => api.get('/v1/managers')));
+      const isAwaited = managers.some((each) => each.isUp && !each.isCurrent && !each.fault);
+      if (own()?.address === wanted && !isAwaited) return;
+    }
+    if (own()?.address === wanted) return;
+    const message = `The list of managers still has ${hostId} at ${own()?.address}`;
+    const hint =
+      'Upgrade all managers, and run the command again. The log: journalctl -u skein-upkeep';
+    throw new SkeinError('unavailable', message, { facts: { hint } });
+  };
+  await steps.run('telling the cluster', wait(), () => `The cluster knows ${hostId} at ${wanted}`);
+}

@@ -1,0 +1,255 @@
+// P11 for a move and a restore, as in life-cycle.test.ts: each step fails or is killed in turn, and the next run must finish the work. For
+// another seed, set SKEIN_SEED.
+
+import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
+import { join } from 'node:path';
+import { afterEach, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import * as authority from '@skein/authority';
+import type { ManagerEntry } from '@skein/contracts';
+import type { FakeMachine } from '../test/fake-machine';
+import type { HostDescription } from './host-description';
+import type { HostSetup } from './host-files';
+import type { HostNeeds } from './life-cycle';
+import type { ManagerNeeds } from './match-role';
+import type { Move } from './move-host';
+
+// Signing would take half of the time. All machines here have the same keys, so each result is computed once.
+const signed = new Map<string, unknown>();
+const once = (name: string, compute: () => unknown): unknown =>
+  signed.get(name) ?? signed.set(name, compute()).get(name);
+jest.unstable_mockModule('@skein/authority', () => ({
+  ...authority,
+  userCredentials: (...given: Parameters<typeof authority.userCredentials>) =>
+    once(given[1], () => authority.userCredentials(...given)),
+  createServerCertificate: (...given: Parameters<typeof authority.createServerCertificate>) =>
+    once(String(given[1].names), () => authority.createServerCertificate(...given)),
+  hostSigningOf: (...given: Parameters<typeof authority.hostSigningOf>) =>
+    once('account', () => authority.hostSigningOf(...given)),
+}));
+const fake = await import('../test/fake-machine');
+const install = await import('./index');
+const { readSetup, setUpHost } = install;
+
+const seed = process.env['SKEIN_SEED'] ?? '1';
+const timeoutMs = 60_000;
+const h1 = { id: 'h1', address: '192.0.2.1' };
+const h2 = { id: 'h2', address: '192.0.2.2' };
+const list = [h1, h2].map((each): ManagerEntry => ({ ...each, state: 'active' }));
+const address = '192.0.2.11';
+const dnsName = 'm1.example.com';
+const link = { device: 'eth0', mac: '02:00:00:00:00:01', address: h1.address };
+const backupPath = '/var/lib/skein-backups/2027-01-01T0300Z.skein-backup';
+const storePath = '/var/lib/private/skein-consensus/raft-log';
+const homeFolder = (): string => join(import.meta.dirname, '../../..');
+const described: HostDescription = {
+  format: 1,
+  hostId: 'h1',
+  address: h1.address,
+  role: 'manager',
+  clusterId: 'c1',
+  managers: [h1, h2],
+  ports: install.defaultPorts,
+  isVoter: true,
+};
+
+let cluster: Awaited<ReturnType<typeof install.createCluster>>;
+const machines: FakeMachine[] = [];
+beforeAll(async () => void (cluster = await install.createCluster(Date.now())), timeoutMs);
+afterEach(() => machines.splice(0).forEach((machine) => machine.delete()));
+
+const needsOf = (machine: FakeMachine): HostNeeds => ({
+  steps: { run: (_, work) => work, warn: () => undefined },
+  homeFolder,
+  findNatsServer: () => undefined,
+  cleanUp: () => machine.step('clean up', () => []),
+  tellCluster: async () => undefined,
+  bringUp: (_, start) => start().then(() => machine.step('wait for the host', () => undefined)),
+});
+
+async function machineOf(host: HostDescription | undefined): Promise<FakeMachine> {
+  const machine = new fake.FakeMachine();
+  machines.push(machine);
+  const put = (path: string, text: string) => machine.put({ path, mode: 0o600, text });
+  put(install.packagedUnitPath, 'unit');
+  put(backupPath, 'backup');
+  if (host === undefined) return machine;
+  const { secrets, access } = cluster;
+  const own = install.certifiedAs(host);
+  const certificate = await install.managerCertificate(secrets, access.ca, own, Date.now());
+  const manager = host.role === 'manager' ? { secrets, certificate } : undefined;
+  await setUpHost({ host, access, manager }, {}, needsOf(machine), machine);
+  put(`${install.stateDir}/managers.json`, JSON.stringify({ managers: list, revision: 5 }));
+  return machine;
+}
+
+type Run = (machine: FakeMachine) => Promise<unknown>;
+
+const move =
+  (wanted: Move): Run =>
+  async (machine) => {
+    const before = readSetup(machine.root)!;
+    const setup = await install.moveHost(before, install.movedTo(before.host, wanted), machine);
+    await setUpHost(setup, {}, needsOf(machine), machine);
+  };
+
+/** With a list that still has the old address. */
+const upkeep: Run = (machine) => {
+  const needs: Partial<ManagerNeeds> = {
+    findLinks: () => [{ ...link, address }],
+    findRoutePings: async () => false,
+  };
+  return install.matchRole(list, needs as ManagerNeeds, machine);
+};
+
+const restore: Run = async (machine) => {
+  await install.removeUnfinished(needsOf(machine), machine);
+  const place = { hostId: 'h1', address, ports: described.ports };
+  const setup =
+    readSetup(machine.root) ??
+    (await install.restoredHost({ host: described, ...cluster }, list, place, Date.now())).setup;
+  const restoreStore = async (): Promise<void> => {
+    // An earlier attempt must have left nothing, or a host that the workers may use.
+    expect(machine.has(storePath)).toBe(false);
+    machine.put({ path: storePath, mode: 0o600, text: 'restored' });
+  };
+  await setUpHost(setup, { restoreStore }, needsOf(machine), machine);
+};
+
+interface Command {
+  readonly from?: HostDescription;
+  readonly run: Run;
+  /** Default: the same again. */
+  readonly next?: Run;
+  /** The addresses in the host's list of managers afterwards. */
+  readonly listed: readonly string[];
+}
+
+const commands: Record<string, Command> = {
+  'a move of a manager': { from: described, run: move({ address }), listed: [address, h2.address] },
+  'a move of a manager, and then an upkeep': {
+    from: described,
+    run: move({ address }),
+    next: (machine) =>
+      readSetup(machine.root)!.host.address === address
+        ? upkeep(machine)
+        : move({ address })(machine),
+    listed: [address, h2.address],
+  },
+  'a move of all managers': {
+    from: described,
+    run: move({ address, managers: [{ id: 'h2', address: '192.0.2.12' }] }),
+    listed: [address, '192.0.2.12'],
+  },
+  'a move of a worker': {
+    from: { ...described, role: 'worker', managers: [h2] },
+    run: move({ address }),
+    listed: [h2.address],
+  },
+  'a new address of a manager with a name': {
+    from: install.movedTo({ ...described, link }, { dnsName }),
+    run: upkeep,
+    listed: [dnsName, h2.address],
+  },
+  'a restore': { run: restore, listed: [address, h2.address] },
+};
+
+function demandEnd(command: Command, machine: FakeMachine, first: FakeMachine): void {
+  const { host, manager }: HostSetup = readSetup(machine.root)!;
+  const files = machine.files();
+  expect([host.address, ...host.managers.map((each) => each.address)]).toEqual([
+    address,
+    ...command.listed,
+  ]);
+  expect(machine.outdated()).toEqual([]);
+  // An upkeep does not start an agent that the command has stopped.
+  const stopped = install.unitsOf(host).filter((unit) => !machine.running.has(unit));
+  expect(stopped.filter((unit) => !(command.next && unit.includes('agent')))).toEqual([]);
+  // A service that has not restarted still looks for NATS at the old address.
+  const old = [...machine.running].filter(
+    ([unit, { run }]) => first.running.get(unit)?.run === run,
+  );
+  expect(old).toEqual([]);
+  const settings = Object.keys(files).filter((path) => /^\/etc\/.*\.(env|conf)$/.test(path));
+  expect(settings.filter((path) => /192\.0\.2\.1\b/.test(files[path]!))).toEqual([]);
+  expect(Object.keys(files).filter((path) => /^\/run|unfinished/.test(path))).toEqual([]);
+  expect(files[backupPath]).toBe('backup');
+  if (command.from === undefined) expect(files[storePath]).toBe('restored');
+  if (manager === undefined) return;
+  const certificate = new X509Certificate(manager.certificate.certificate);
+  expect(certificate.checkIP(address)).toBe(address);
+  expect(certificate.checkPrivateKey(createPrivateKey(manager.certificate.key))).toBe(true);
+  expect(files['/etc/skein/gateway.pem']).toBe(manager.certificate.certificate);
+}
+
+const endings = [
+  ['fails', undefined],
+  ['fails late', undefined],
+  ['is killed', undefined],
+  ['is killed', 'crashUnits'],
+  ['is killed', 'reboot'],
+] as const;
+
+it.each(Object.entries(commands))(
+  `%s: the next run finishes each step that fails (seed ${seed})`,
+  async (name, command) => {
+    const { from, run, next = run } = command;
+    const first = await machineOf(from);
+    const whole = first.clone();
+    machines.push(whole);
+    await run(whole);
+    expect(whole.steps.length).toBeGreaterThan(5);
+    for (const [at, step] of whole.steps.entries()) {
+      const drawn = createHash('sha256').update(`${seed} ${name} ${at}`).digest().readUInt32BE();
+      const [kind, event] = endings[drawn % endings.length]!;
+      const machine = first.clone();
+      machines.push(machine);
+      try {
+        machine.fault = { at, kind };
+        const hasSucceeded = await run(machine).then(
+          () => true,
+          () => false,
+        );
+        machine.fault = undefined;
+        if (hasSucceeded) demandEnd(command, machine, first);
+        if (event !== undefined) machine[event]();
+        await next(machine);
+        demandEnd(command, machine, first);
+      } catch (thrown) {
+        (thrown as Error).stack =
+          `'${step}' ${kind}, then ${event ?? 'nothing'}\n${(thrown as Error).stack}`;
+        throw thrown;
+      }
+    }
+  },
+  timeoutMs,
+);
+
+it('a new name restarts neither NATS nor consensus, and enters the certificate', async () => {
+  const machine = await machineOf(described);
+  const made = machine.steps.length;
+  await move({ dnsName })(machine);
+  const restarts = machine.steps.slice(made).filter((step) => step.startsWith('try-restart'));
+  expect(restarts).toEqual(['try-restart skein@gateway.service']);
+  const certificate = new X509Certificate(machine.files()['/etc/skein/nats.pem']!);
+  expect([certificate.checkHost(dnsName), certificate.checkIP(h1.address)]).toEqual([
+    dnsName,
+    h1.address,
+  ]);
+});
+
+describe('a manager behind NAT', () => {
+  const managers = [{ id: 'h1', address: '203.0.113.1' }];
+  const host: HostDescription = { ...described, isBehindNat: true, managers };
+
+  it.each<[Move[], string, string | undefined]>([
+    [[{ address }], '203.0.113.1', '203.0.113.1'],
+    [[{ publicAddress: '203.0.113.2' }], '203.0.113.2', '203.0.113.2'],
+    [[{ publicAddress: h1.address }], h1.address, undefined],
+    [[{ dnsName }], dnsName, '203.0.113.1'],
+    [[{ dnsName }, { dnsName: false }], '203.0.113.1', '203.0.113.1'],
+  ])('is after %j listed at %s, with the public address %s', (moves, listed, outside) => {
+    const moved = moves.reduce(install.movedTo, host);
+    const kept = install.describedBy(moved, [{ ...managers[0]!, state: 'active' }]);
+    expect([kept.managers[0]?.address, install.publicAddressOf(kept)]).toEqual([listed, outside]);
+  });
+});

@@ -1,0 +1,82 @@
+// Gives a host another address or DNS name. A manager has moved as soon as its host.json says so: after a failure or a kill, the next
+// `init`, `join` or upkeep makes its certificate, files and units match (P11). A worker has moved with its agent.env.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { managerListSchema, upkeepFiles, type UpkeepResult } from '@skein/contracts';
+import { readJson } from '@skein/machine';
+import { stateDir } from './agent-files';
+import {
+  certifiedAs,
+  configFolder,
+  descriptionName,
+  listedAddressOf,
+  publicAddressOf,
+  withOwnEntry,
+  type HostDescription,
+  type Manager,
+} from './host-description';
+import { hostFiles, textOf, type HostSetup } from './host-files';
+import { thisMachine, type Machine } from './machine';
+import { certified } from './manager-certificate';
+import { renewed } from './renewal';
+
+/** What is undefined stays as it is. */
+export interface Move {
+  readonly address?: string | undefined;
+  /** Only for a manager. */
+  readonly publicAddress?: string | undefined;
+  /** False: none. */
+  readonly dnsName?: string | false | undefined;
+  /** Other managers that have moved at the same time. Without a quorum, the cluster cannot tell their addresses. */
+  readonly managers?: readonly Manager[] | undefined;
+}
+
+const placed = <Entry extends Manager>(all: readonly Entry[], moved: readonly Manager[] = []) =>
+  all.map((each): Entry => ({ ...each, ...moved.find(({ id }) => id === each.id) }));
+
+export function movedTo(host: HostDescription, move: Move): HostDescription {
+  const { dnsName: name, ...rest } = host;
+  const { address = host.address, dnsName = name } = move;
+  const managers = placed(host.managers, move.managers);
+  const moved = { ...rest, address, managers, ...(dnsName && { dnsName }) };
+  if (host.role === 'worker') return moved;
+  const { isBehindNat: _, publicAddress: __, ...direct } = moved;
+  const { publicAddress = publicAddressOf(host) ?? address } = move;
+  return withOwnEntry(
+    publicAddress === address ? direct : { ...direct, isBehindNat: true, publicAddress },
+  );
+}
+
+export const hasMoved = (before: HostDescription, after: HostDescription): boolean =>
+  JSON.stringify(certifiedAs(before)) !== JSON.stringify(certifiedAs(after));
+
+/** Returns the set-up for `setUpHost`, which starts the agent again. */
+export async function moveHost(
+  before: HostSetup,
+  host: HostDescription,
+  machine = thisMachine,
+): Promise<HostSetup> {
+  const setup = { ...before, host };
+  if (hasMoved(before.host, host) || !isDeepStrictEqual(before.host.managers, host.managers)) {
+    // An upkeep that has read the old address would write it back, and the agent starts upkeeps.
+    await machine.systemctl('stop', 'skein-upkeep.*', 'skein-agent.service');
+    if (host.role === 'manager') tellAgent(host, machine);
+    const text = textOf(hostFiles(setup)[descriptionName] ?? '');
+    machine.put({ path: join(configFolder, descriptionName), mode: 0o600, text });
+  }
+  return renewed(await certified(setup, Date.now()), Date.now());
+}
+
+/** Its first report then has the new address, and until that is answered, no upkeep brings back the former addresses of the others. */
+function tellAgent(host: HostDescription, machine: Machine): void {
+  const put = (name: string, value: unknown): void =>
+    machine.put({ path: join(stateDir, name), mode: 0o600, text: `${JSON.stringify(value)}\n` });
+  const listPath = join(machine.root, stateDir, upkeepFiles.list);
+  if (!existsSync(listPath)) return;
+  const list = managerListSchema.parse(readJson(listPath));
+  put(upkeepFiles.list, { ...list, managers: placed(list.managers, host.managers) });
+  const result: UpkeepResult = { revision: 0, isDone: false, address: listedAddressOf(host) };
+  put(upkeepFiles.result, result);
+}

@@ -1,0 +1,50 @@
+// The first manager of a cluster that `skein init --restore` brings back on a bare machine.
+
+import { keys, type ManagerEntry, type Operation } from '@skein/contracts';
+import { certifiedAs, listedAddressOf, type HostDescription } from './host-description';
+import type { HostSetup } from './host-files';
+import { managerCertificate } from './manager-certificate';
+import { joinTokenOf } from './manager-files';
+import { movedTo, type Move } from './move-host';
+import type { BackupKeys } from './recovery-key';
+import { renewed } from './renewal';
+
+type Write = Extract<Operation, { type: 'put' | 'delete' }>;
+
+export type RestoredPlace = Move &
+  Pick<HostDescription, 'hostId' | 'address' | 'ports' | 'restoredFrom'>;
+
+/**
+ * Also returns the writes that make the restored store accept it. `list`: the managers in the backup. The others stay in it, so that one
+ * which returns follows the restored store.
+ */
+export async function restoredHost(
+  { host: writer, access, secrets }: BackupKeys,
+  list: readonly ManagerEntry[],
+  { hostId, address, ports, restoredFrom, ...move }: RestoredPlace,
+  nowMs: number,
+): Promise<{ readonly setup: HostSetup; readonly writes: Write[] }> {
+  const others = list.filter(({ id }) => id !== hostId);
+  const routed = others.filter(({ state }) => state !== 'joining');
+  const { isBehindNat: _, isVoter: __, hasRoutePings: ___, link: ____, ...ofCluster } = writer;
+  const host = movedTo(
+    {
+      ...ofCluster,
+      ...{ hostId, address, ports, restoredFrom, voters: [hostId] },
+      managers: [{ id: hostId, address }, ...routed.map(({ id, address }) => ({ id, address }))],
+    },
+    { ...move, dnsName: move.dnsName ?? false },
+  );
+  const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);
+  const own: ManagerEntry = { id: hostId, address: listedAddressOf(host), state: 'active' };
+  const token = joinTokenOf(secrets.keys.joinToken.secret, hostId).standing;
+  return {
+    // The backup may be of an earlier release, whose services had other permissions.
+    setup: await renewed({ host, access, manager: { secrets, certificate } }, nowMs),
+    writes: [
+      { type: 'put', key: keys.managers, value: JSON.stringify({ managers: [own, ...others] }) },
+      // The new agent joins with this token, which a lost manager with the same id may have used up.
+      { type: 'delete', key: keys.joinToken(token.id) },
+    ],
+  };
+}
