@@ -4,7 +4,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from '@jest/globals';
-import { createHostKey, hostSigningOf, signHost, userCredentials, viewerCredentials } from '@skein/authority';
+import {
+  createHostKey,
+  hostSigningOf,
+  signHost,
+  userCredentials,
+  viewerCredentials,
+} from '@skein/authority';
 import { createCluster, managerCertificate, withStages, type ManagerSecrets } from '@skein/install';
 import { Messenger, parseCredentials, type NatsCredentials } from '@skein/messaging';
 import { startNatsServer } from '../support/nats-server';
@@ -22,13 +28,25 @@ async function credentialsOf({ keys, signed }: ManagerSecrets): Promise<NatsCred
   const { seed, publicKey } = createHostKey();
   const nowMs = Date.now();
   const jwt = await signHost(hostSigningOf(keys, 60_000), { id: 'h1', publicKey, nowMs });
-  const files = [signed['join.creds']!, await userCredentials(keys, 'people'), await viewerCredentials(keys, nowMs + 60_000)];
+  const files = [
+    signed['join.creds']!,
+    await userCredentials(keys, 'people'),
+    await viewerCredentials(keys, nowMs + 60_000),
+  ];
   return [...files.map((text) => parseCredentials(text)), { jwt: () => jwt, seed }];
 }
 
 /** For each client, with its `ca`: whether a server with these secrets accepts each of its credentials. */
-async function outcomes(server: ManagerSecrets, clients: readonly ManagerSecrets[]): Promise<string[]> {
-  const own = await managerCertificate(server, server.access!.ca, { id: 'h1', address: '127.0.0.1' }, Date.now());
+async function outcomes(
+  server: ManagerSecrets,
+  clients: readonly ManagerSecrets[],
+): Promise<string[]> {
+  const own = await managerCertificate(
+    server,
+    server.access!.ca,
+    { id: 'h1', address: '127.0.0.1' },
+    Date.now(),
+  );
   const tls = `tls { cert_file: "${fileWith('nats.pem', own.certificate)}", key_file: "${fileWith('nats.key', own.key)}" }`;
   const nats = await startNatsServer({ config: `${tls}\n${server.signed['nats-authority.conf']}` });
   const found: string[] = [];

@@ -74,7 +74,10 @@ export const replaceSecrets: Step = {
     const first = await rotate('--all');
     demandEqual('the state of the hosts', await operator.hostStates(), before);
     await demandOpened(operator, '');
-    const gossipKey = await hosts.on('h4', "sed -n 's/^SKEIN_GOSSIP_KEYS=//p' /root/stolen/agent.env");
+    const gossipKey = await hosts.on(
+      'h4',
+      "sed -n 's/^SKEIN_GOSSIP_KEYS=//p' /root/stolen/agent.env",
+    );
     for (const host of [...hostIds, 'h4'] as const) {
       const { stdout } = await hosts.try(host, `grep -rlF '${gossipKey}' /etc/skein`);
       demandEqual(`files with the old gossip key on ${host}`, stdout, '');

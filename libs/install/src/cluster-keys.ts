@@ -5,7 +5,6 @@ import {
   createAuthorityKeys,
   createCertificateAuthority,
   createIssuer,
-  createServerCertificate,
   serverConfiguration,
   userCredentials,
   userNames,
@@ -13,7 +12,6 @@ import {
   type CertificateAndKey,
 } from '@skein/authority';
 import type { Enrolment } from '@skein/contracts';
-import type { Manager } from './host-description';
 
 /** All secrets of an authority. */
 export interface Keys extends AuthorityKeys {
@@ -92,7 +90,9 @@ export async function managerSecretsOf(
 }
 
 /** By file name. */
-export async function signedCredentials(keys: ManagerSecrets['keys']): Promise<Record<string, string>> {
+export async function signedCredentials(
+  keys: ManagerSecrets['keys'],
+): Promise<Record<string, string>> {
   const signed: Record<string, string> = {};
   for (const user of userNames) signed[`${user}.creds`] = await userCredentials(keys, user);
   return signed;
@@ -111,18 +111,9 @@ export async function createCluster(nowMs: number) {
   return { rootKeys, secrets, access };
 }
 
-/** For NATS and the gateway of a manager. With the whole chain, since a host that joins knows only the fingerprint of the root. */
-export async function managerCertificate(
-  { issuer }: Pick<ManagerSecrets, 'issuer'>,
-  ca: string,
-  { id, address, publicAddress }: Manager & { readonly publicAddress?: string | undefined },
-  nowMs: number,
-): Promise<CertificateAndKey> {
-  const names = [id, address, publicAddress ?? [], 'localhost', '127.0.0.1'].flat();
-  const { certificate, key } = await createServerCertificate(issuer, { names, nowMs });
-  return { certificate: [...new Set([certificate, issuer.certificate, ca])].join(''), key };
-}
+/** Of the first certificate. */
+export const fingerprintOf = (ca: string): string =>
+  createHash('sha256').update(new X509Certificate(ca).raw).digest('hex');
 
-/** The beginning of the root certificate's fingerprint. */
-export const clusterIdOf = (ca: string): string =>
-  createHash('sha256').update(new X509Certificate(ca).raw).digest('hex').slice(0, clusterIdLength);
+/** From the cluster's first root certificate. The id stays when that is replaced. */
+export const clusterIdOf = (ca: string): string => fingerprintOf(ca).slice(0, clusterIdLength);

@@ -3,7 +3,8 @@ import { X509Certificate } from 'node:crypto';
 import { appendFileSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { FakeMachine } from '../test/fake-machine';
-import { createCluster, managerCertificate } from './cluster-keys';
+import { createCluster } from './cluster-keys';
+import { managerCertificate } from './manager-certificate';
 import { ensureHost, readSetup, writeHost } from './ensure-host';
 import { certifiedAs, defaultPorts } from './host-description';
 import type { HostSetup } from './host-files';
@@ -214,7 +215,9 @@ describe('the role of a host', () => {
   it('stays worker if no manager gives its secrets', async () => {
     writeHost(worker, machine);
     const refusing = { ...needs, fetchSecrets: () => Promise.reject(new Error('refused')) };
-    await expect(matchRole({ managers: entry('joining') }, refusing, machine)).rejects.toThrow('refused');
+    await expect(matchRole({ managers: entry('joining') }, refusing, machine)).rejects.toThrow(
+      'refused',
+    );
     expect(readSetup(machine.root)).toEqual(worker);
   });
 });

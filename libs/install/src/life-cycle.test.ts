@@ -30,10 +30,11 @@ jest.unstable_mockModule('@skein/authority', () => ({
 }));
 const fake = await import('../test/fake-machine');
 const { joinTokenPath, packagedUnitPath } = await import('./agent-files');
-const { createCluster, managerCertificate } = await import('./cluster-keys');
+const { createCluster } = await import('./cluster-keys');
 const { readSetup, refreshHost, writeHost } = await import('./ensure-host');
 const { defaultPorts } = await import('./host-description');
 const { leaveHost, NotUpYet, removeUnfinished, setUpHost } = await import('./life-cycle');
+const { managerCertificate } = await import('./manager-certificate');
 const { matchRole } = await import('./match-role');
 const { withNewAdminToken, withStages } = await import('./rotation');
 const { unitsOf } = await import('./units');

@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it } from '@jest/globals';
 import { X509Certificate } from 'node:crypto';
-import { createCluster, managerCertificate } from './cluster-keys';
+import { createCluster } from './cluster-keys';
+import { managerCertificate } from './manager-certificate';
 import { defaultPorts } from './host-description';
 import type { HostSetup } from './host-files';
 import { renewed } from './renewal';

@@ -2,9 +2,10 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { userCredentials, userNames } from '@skein/authority';
-import { managerCertificate, type ManagerSecrets } from './cluster-keys';
+import type { ManagerSecrets } from './cluster-keys';
 import { certifiedAs } from './host-description';
 import type { HostSetup } from './host-files';
+import { managerCertificate } from './manager-certificate';
 
 /** Long enough to notice and correct a renewal that fails. */
 export const renewBeforeMs = 90 * 86_400_000;

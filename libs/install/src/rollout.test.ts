@@ -7,7 +7,13 @@ import { createCluster, type ClusterAccess, type ManagerSecrets } from './cluste
 import type { HostDescription } from './host-description';
 import type { HostSetup } from './host-files';
 import { replaceSecrets } from './rollout';
-import { generationOf, secretsDue, withAccessDue, withStages, type RotationNeeds } from './rotation';
+import {
+  generationOf,
+  secretsDue,
+  withAccessDue,
+  withStages,
+  type RotationNeeds,
+} from './rotation';
 
 const ids = ['h1', 'h2', 'h3'];
 const managers = ids.map((id) => ({ id, address: id, state: 'active', publicKey: id }) as const);
@@ -30,7 +36,11 @@ class Cluster {
   constructor() {
     for (const hostId of [...ids, 'w1', 'w2']) {
       const manager = ids.includes(hostId) ? { secrets: first.secrets, certificate } : undefined;
-      this.hosts.set(hostId, { host: { hostId } as HostDescription, access: first.access, manager });
+      this.hosts.set(hostId, {
+        host: { hostId } as HostDescription,
+        access: first.access,
+        manager,
+      });
     }
   }
 
@@ -67,7 +77,11 @@ class Cluster {
 
   #give(id: string, secrets: ManagerSecrets): void {
     const { host, access } = this.hosts.get(id)!;
-    this.hosts.set(id, { host, access: secrets.access ?? access, manager: { secrets, certificate } });
+    this.hosts.set(id, {
+      host,
+      access: secrets.access ?? access,
+      manager: { secrets, certificate },
+    });
   }
 
   /** Returns the hosts that have changed. */
@@ -81,11 +95,17 @@ class Cluster {
       };
       const needs: RotationNeeds = {
         fetchSecrets: async () => (await newest()).manager!.secrets,
-        fetchAccess: () => newest().then((each) => ({ access: each.access, generation: generationOf(each) })),
+        fetchAccess: () =>
+          newest().then((each) => ({ access: each.access, generation: generationOf(each) })),
       };
       const saved = { managers, rollout: this.rollout };
-      if (setup.manager !== undefined) this.#give(id, await secretsDue(setup, setup.manager.secrets, saved, needs));
-      else this.hosts.set(id, (await withAccessDue(setup, saved, needs).catch(() => undefined)) ?? setup);
+      if (setup.manager !== undefined)
+        this.#give(id, await secretsDue(setup, setup.manager.secrets, saved, needs));
+      else
+        this.hosts.set(
+          id,
+          (await withAccessDue(setup, saved, needs).catch(() => undefined)) ?? setup,
+        );
       if (this.hosts.get(id)!.access.ca !== setup.access.ca) changed.push(id);
       this.#demandAllWorkTogether();
     }
@@ -105,24 +125,32 @@ class Cluster {
     expect(access?.gossipKeys).toEqual([keys.gossipKey]);
     expect(access?.ca).toBe(new X509Certificate(access!.ca).toString());
     const { users, joinToken, ...others } = first.secrets.keys;
-    const old = [...Object.values({ ...users, ...others }), joinToken.secret, first.secrets.issuer.key];
+    const old = [
+      ...Object.values({ ...users, ...others }),
+      joinToken.secret,
+      first.secrets.issuer.key,
+    ];
     const now = JSON.stringify([...this.hosts.values()]);
     expect(old.filter((each) => now.includes(JSON.stringify(each)))).toEqual([]);
     expect(this.rollout?.isFinished).toBe(true);
   }
 }
 
-it.each(ids.slice(0, 2))('a killed replacement is finished on %s', async (next) => {
-  const whole = new Cluster();
-  await whole.rotateOn('h1');
-  whole.demandOnlyNewSecrets();
-  for (let killAt = 1; killAt <= whole.steps; killAt += 1) {
-    const cluster = Object.assign(new Cluster(), { killAt });
-    await expect(cluster.rotateOn('h1')).rejects.toThrow('killed');
-    await cluster.rotateOn(next);
-    cluster.demandOnlyNewSecrets();
-  }
-}, 30_000);
+it.each(ids.slice(0, 2))(
+  'a killed replacement is finished on %s',
+  async (next) => {
+    const whole = new Cluster();
+    await whole.rotateOn('h1');
+    whole.demandOnlyNewSecrets();
+    for (let killAt = 1; killAt <= whole.steps; killAt += 1) {
+      const cluster = Object.assign(new Cluster(), { killAt });
+      await expect(cluster.rotateOn('h1')).rejects.toThrow('killed');
+      await cluster.rotateOn(next);
+      cluster.demandOnlyNewSecrets();
+    }
+  },
+  30_000,
+);
 
 it.each(['h3', 'w2'])('does not go on while %s gets no new secrets', async (cutOff) => {
   const cluster = Object.assign(new Cluster(), { cutOff });

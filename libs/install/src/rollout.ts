@@ -51,7 +51,7 @@ export async function replaceSecrets(
 
   if (isInterrupted(needs.readSecrets(), last)) {
     // In its turn, this manager may fetch a later stage from another.
-    for (let loaded: number | undefined; loaded !== ownGeneration(); ) {
+    for (let loaded: number | undefined; loaded !== ownGeneration();) {
       loaded = ownGeneration();
       await loadInTurn(loaded);
     }
@@ -64,10 +64,15 @@ export async function replaceSecrets(
   }
   await needs.plan();
   if (!isInterrupted(needs.readSecrets(), undefined))
-    throw new SkeinError('change_in_progress', 'The upkeep has changed the secrets meanwhile: try again');
+    throw new SkeinError(
+      'change_in_progress',
+      'The upkeep has changed the secrets meanwhile: try again',
+    );
   await loadUpcoming();
   await needs.announce(finished());
 }
 
-export const isInterrupted = ({ upcoming = [] }: ManagerSecrets, last: Rollout | undefined): boolean =>
-  last?.isFinished === false || upcoming.length > 0;
+export const isInterrupted = (
+  { upcoming = [] }: ManagerSecrets,
+  last: Rollout | undefined,
+): boolean => last?.isFinished === false || upcoming.length > 0;

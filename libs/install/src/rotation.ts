@@ -19,10 +19,7 @@ export interface RotationNeeds {
   /** The newest that another manager has. */
   fetchSecrets(setup: HostSetup, list: readonly ManagerEntry[]): Promise<ManagerSecrets>;
   /** The newest that a manager has. */
-  fetchAccess(
-    setup: HostSetup,
-    list: readonly ManagerEntry[],
-  ): Promise<AccessReply>;
+  fetchAccess(setup: HostSetup, list: readonly ManagerEntry[]): Promise<AccessReply>;
 }
 
 type Saved = Omit<ManagerList, 'revision'>;
@@ -101,7 +98,9 @@ export async function secretsDue(
   const found = mayFetch ? await needs.fetchSecrets(setup, managers).catch(() => own) : own;
   const newest = (found.generation ?? 0) > (own.generation ?? 0) ? found : own;
   const [next, ...upcoming] = newest.upcoming ?? [];
-  return next !== undefined && next.generation === rollout?.generation ? { ...next, upcoming } : newest;
+  return next !== undefined && next.generation === rollout?.generation
+    ? { ...next, upcoming }
+    : newest;
 }
 
 /** The set-up of a worker with the access that it must have now. Undefined if it has it. */

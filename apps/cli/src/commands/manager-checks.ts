@@ -32,7 +32,8 @@ export function managerFindings(
 
 export function rolloutFindings(rollout: Rollout | undefined): Finding[] {
   if (rollout?.isFinished !== false) return [];
-  const detail = 'their replacement is not finished, so the old ones may still work: skein cluster rotate-secrets --all';
+  const detail =
+    'their replacement is not finished, so the old ones may still work: skein cluster rotate-secrets --all';
   return [{ check: 'secrets', state: 'warning', detail }];
 }
 

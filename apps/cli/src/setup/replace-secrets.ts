@@ -74,7 +74,8 @@ async function demandAllHosts(
   const isManager = (id: string): boolean => managers.some((each) => each.id === id);
   for (const id of without) {
     if (isManager(id)) throw invalidField('without', `${id} is a manager; demote or remove it`);
-    if (!hosts.some((each) => each.id === id)) throw invalidField('without', `no host has the id ${id}`);
+    if (!hosts.some((each) => each.id === id))
+      throw invalidField('without', `no host has the id ${id}`);
   }
   const changing = managers.find(({ state }) => state !== 'active');
   if (changing !== undefined)
@@ -88,7 +89,10 @@ async function demandAllHosts(
   throw new SkeinError('host_not_up', message, { facts: { hint } });
 }
 
-async function demandLoaded({ generation, waiting: [turn] }: Rollout, without: readonly string[]): Promise<void> {
+async function demandLoaded(
+  { generation, waiting: [turn] }: Rollout,
+  without: readonly string[],
+): Promise<void> {
   const { rollout } = await gateway().get('/v1/managers');
   if (rollout?.generation !== generation) throw new Error('Another command has taken over');
   const behind = rollout.behind.filter(({ id }) => id === (turn ?? id) && !without.includes(id));

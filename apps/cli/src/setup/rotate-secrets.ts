@@ -4,7 +4,13 @@
 import { Output } from '@skein/cli-output';
 import type { ManagerView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { hostAndPort, isInterrupted, readSetup, refreshHost, withNewAdminToken } from '@skein/install';
+import {
+  hostAndPort,
+  isInterrupted,
+  readSetup,
+  refreshHost,
+  withNewAdminToken,
+} from '@skein/install';
 import { managerFile, managerGateway } from '../client/address';
 import { Api } from '../client/api';
 import { promoteAndWait } from '../commands/host-role';
@@ -23,7 +29,8 @@ export interface RotateOptions {
 }
 
 export async function rotateSecrets(options: RotateOptions): Promise<void> {
-  if (options.without !== undefined && options.all !== true) throw invalidField('without', 'needs --all');
+  if (options.without !== undefined && options.all !== true)
+    throw invalidField('without', 'needs --all');
   const out = new Output(options.json === true);
   const steps = new Steps(out);
   demandRootAndSystemd();

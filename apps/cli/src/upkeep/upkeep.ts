@@ -13,6 +13,7 @@ import {
 import {
   configFolder,
   generationOf,
+  listedAddressOf,
   matchRole,
   putFile,
   readSetup,
@@ -48,15 +49,26 @@ export async function upkeep(): Promise<void> {
   await attempt(matchRole(saved, managerNeeds));
   const isDone = faults.length === 0;
   const hasRootKeys = existsSync(join(configFolder, rootKeysName));
-  const setup = readSetup();
-  const generation = setup && loadedGeneration(setup);
+  const matched = isDone ? readSetup() : undefined;
+  const address = matched?.manager && listedAddressOf(matched.host);
+  const generation = matched && loadedGeneration(matched);
   const report = (backupAt?: number): void => {
     const fault = faults.join('; ').slice(0, maxFaultLength) || undefined;
-    const text = `${JSON.stringify({ revision, isDone, fault, hasRootKeys, backupAt, generation } satisfies UpkeepResult)}\n`;
+    const result: UpkeepResult = {
+      revision,
+      isDone,
+      fault,
+      hasRootKeys,
+      backupAt,
+      address,
+      generation,
+    };
+    const text = `${JSON.stringify(result)}\n`;
     if (revision > 0) putFile('/', { path: join(stateDir, upkeepFiles.result), mode: 0o600, text });
   };
   // A promotion must not wait for the tasks.
   report();
+  const setup = readSetup();
   if (setup !== undefined) for (const task of tasks) await attempt(task(setup));
   report(setup && lastBackupMs(setup));
   if (faults.length === 0) return;

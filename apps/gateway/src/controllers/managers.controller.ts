@@ -123,14 +123,19 @@ export class ManagersController {
   }
 
   @Route('POST', '/v1/managers:access', {
-    summary: 'Gives the current keys that all hosts have to a host, which signs the request with its key.',
+    summary:
+      'Gives the current keys that all hosts have to a host, which signs the request with its key.',
     role: 'none',
     body: secretsRequestSchema,
     bodyExample: { host: 'h4', at: 1_795_000_000_000, signature: 'q0FZ…' },
     returns: 'The certificate of the cluster, the credentials to join, and the gossip keys.',
     reply: accessReplySchema,
     example: {
-      access: { ca: '-----BEGIN CERTIFICATE-----…', joinCredentials: '-----BEGIN NATS USER JWT-----…', gossipKeys: ['…'] },
+      access: {
+        ca: '-----BEGIN CERTIFICATE-----…',
+        joinCredentials: '-----BEGIN NATS USER JWT-----…',
+        gossipKeys: ['…'],
+      },
       generation: 0,
     },
     errors: ['forbidden', 'joining_disabled'],
@@ -144,7 +149,8 @@ export class ManagersController {
   }
 
   @Route('POST', '/v1/managers:roll-out', {
-    summary: 'Tells the hosts which generation of the secrets they must load. `skein cluster rotate-secrets --all` uses it.',
+    summary:
+      'Tells the hosts which generation of the secrets they must load. `skein cluster rotate-secrets --all` uses it.',
     role: 'admin',
     body: rollOutSecretsContract.request,
     bodyExample: { generation: 1_795_000_000_001, waiting: ['h2', 'h3'], isFinished: false },

@@ -9,7 +9,13 @@ import {
   newScopedSigner,
   type UserPermissionsLimits,
 } from '@nats-io/jwt';
-import { createAccount, createOperator, createUser, fromPublic, type KeyPair } from '@nats-io/nkeys';
+import {
+  createAccount,
+  createOperator,
+  createUser,
+  fromPublic,
+  type KeyPair,
+} from '@nats-io/nkeys';
 import { pairOf, systemAccountOf, userKeyOf, type AuthorityKeys } from './keys';
 import {
   hostPermissions,

@@ -3,7 +3,7 @@
 
 import * as z from 'zod';
 import { defineContract } from './contract';
-import { clusterAccessSchema, managerAddressSchema } from './enrolment';
+import { clusterAccessSchema, dnsNameSchema, managerAddressSchema } from './enrolment';
 import { idSchema, referenceSchema, revisionSchema, timeSchema } from './names';
 
 const service = 'registry';
@@ -48,6 +48,8 @@ export const upkeepResultSchema = z.object({
   backupAt: timeSchema.optional(),
   /** Of the secrets that the host has. Absent if it can't replace them. */
   generation: z.int().optional(),
+  /** Of a manager: where other hosts reach it now. The registry puts it into the list. */
+  address: z.union([z.ipv4(), z.ipv6(), dnsNameSchema]).optional(),
 });
 export type UpkeepResult = z.output<typeof upkeepResultSchema>;
 
