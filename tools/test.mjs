@@ -6,7 +6,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
+import { constants, tmpdir } from 'node:os';
 import { delimiter, dirname, join, relative } from 'node:path';
 import { found } from './setup/programs.mjs';
 
@@ -59,6 +59,11 @@ function runJest(name, flags, { env = {}, node = process.execPath } = {}) {
       env: environment,
     },
   );
+  // This process cannot handle a signal while it waits, so it would go on with the next phase.
+  if (['SIGINT', 'SIGTERM', 'SIGHUP'].includes(run.signal)) {
+    rmSync(work, { recursive: true, force: true });
+    process.exit(128 + constants.signals[run.signal]);
+  }
   if (!existsSync(outputFile)) {
     const text = `Jest ended with ${run.status ?? run.signal}`;
     return [{ path: name, seconds: 0, tests: [], failures: [text] }];

@@ -100,4 +100,14 @@ describe('tools/test.mjs', () => {
     },
     limitMs,
   );
+
+  it(
+    'starts no further phase after an interruption',
+    async () => {
+      const interrupted = `it('waits', (done) => void process.kill(process.pid, 'SIGINT'));`;
+      const { code, lines } = await run({ 'libs/a': interrupted, 'test/stack/never': never });
+      expect([code, lines]).toEqual([130, ['']]);
+    },
+    limitMs,
+  );
 });

@@ -50,8 +50,8 @@ export class Backlog {
     this.#save();
   }
 
-  /** After all files are written. */
-  async workOff(): Promise<void> {
+  /** After all files are written. `beforeAgent` runs before the agent restarts, which is last. */
+  async workOff(beforeAgent?: () => Promise<void>): Promise<void> {
     const { host, machine } = this;
     const { units } = this.#content;
     const wanted = unitsOf(host);
@@ -65,6 +65,7 @@ export class Backlog {
     for (const unit of wanted) {
       const entry = units[unit];
       if (entry === undefined) continue;
+      if (unit === wanted.at(-1)) await beforeAgent?.();
       await machine.systemctl(verbs[entry.needs], unit);
       delete units[unit];
       this.#save();

@@ -70,13 +70,21 @@ export const ensureHost = (setup: HostSetup, machine = thisMachine): Promise<voi
   applyHost(setup, true, machine);
 
 /** Starts only what an `ensureHost` has left to start: an operator may have stopped a service on purpose. */
-export const refreshHost = (setup: HostSetup, machine = thisMachine): Promise<void> =>
-  applyHost(setup, false, machine);
+export const refreshHost = (
+  setup: HostSetup,
+  machine = thisMachine,
+  beforeAgent?: () => Promise<void>,
+): Promise<void> => applyHost(setup, false, machine, beforeAgent);
 
-async function applyHost(setup: HostSetup, mustStart: boolean, machine: Machine): Promise<void> {
+async function applyHost(
+  setup: HostSetup,
+  mustStart: boolean,
+  machine: Machine,
+  beforeAgent?: () => Promise<void>,
+): Promise<void> {
   const backlog = new Backlog(setup.host, machine);
   writeHost(setup, machine, (changed) => backlog.add(changed, mustStart));
-  await backlog.workOff();
+  await backlog.workOff(beforeAgent);
 }
 
 /**

@@ -296,6 +296,17 @@ it.each(Object.entries(commands))(
   timeoutMs,
 );
 
+it("a manager's agent restarts only when the services of the manager answer again", async () => {
+  const machine = newMachine({ [packagedUnitPath]: 'unit' });
+  await setUpHost(manager, {}, needsOf(machine), machine);
+  await upkeep('active', () => planned)(machine);
+  expect(machine.steps.filter((step) => /^(try-restart|wait)/.test(step)).slice(-3)).toEqual([
+    'try-restart skein@gateway.service',
+    'wait for the gateway',
+    'try-restart skein-agent.service',
+  ]);
+});
+
 it('a host that is only late is not undone', async () => {
   const machine = newMachine({});
   const late = new NotUpYet('unavailable', 'late');

@@ -64,7 +64,11 @@ export async function matchRole(
     const placed = host.dnsName === undefined ? host : followAddress(host, needs.findLinks());
     const wanted = { host: placed, access, manager: { ...manager, secrets } };
     const setup = await renewed(await certified(wanted, Date.now()), Date.now());
-    if (own?.state !== 'joining') return refreshHost(setup, machine);
+    // A host is marked down unless the cluster hears that its agent stops. At a new address, the agent can't be heard anyway.
+    const untilHeard = async (): Promise<void> => {
+      if (placed.address === host.address) await needs.untilReady().catch(() => undefined);
+    };
+    if (own?.state !== 'joining') return refreshHost(setup, machine, untilHeard);
     await ensureHost(setup, machine);
     return needs.untilReady();
   }
