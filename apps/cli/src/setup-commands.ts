@@ -34,7 +34,7 @@ export function registerSetupCommands(program: SkeinCommand): void {
     .option('--recovery-key-file <file>', 'for --restore; - is standard input; default: ask')
     .option(
       '--bump <n>',
-      'for --restore: how much to increase the revision; default 1000000',
+      'for --restore: how much to increase the revision; default: at least 17000000',
       count,
     )
     .examples(

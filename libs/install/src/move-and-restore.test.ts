@@ -237,6 +237,12 @@ it('a new name restarts neither NATS nor consensus, and enters the certificate',
   ]);
 });
 
+it('a worker that is told other managers forgets those that its agent has saved', async () => {
+  const machine = await machineOf({ ...described, role: 'worker', managers: [h2] });
+  await move({ managers: [{ id: 'h2', address }] })(machine);
+  expect(machine.has(`${install.stateDir}/managers.json`)).toBe(false);
+});
+
 describe('a manager behind NAT', () => {
   const managers = [{ id: 'h1', address: '203.0.113.1' }];
   const host: HostDescription = { ...described, isBehindNat: true, managers };

@@ -59,10 +59,12 @@ export async function moveHost(
   machine = thisMachine,
 ): Promise<HostSetup> {
   const setup = { ...before, host };
-  if (hasMoved(before.host, host) || !isDeepStrictEqual(before.host.managers, host.managers)) {
+  const hasOtherManagers = !isDeepStrictEqual(before.host.managers, host.managers);
+  if (hasMoved(before.host, host) || hasOtherManagers) {
     // An upkeep that has read the old address would write it back, and the agent starts upkeeps.
     await machine.systemctl('stop', 'skein-upkeep.*', 'skein-agent.service');
     if (host.role === 'manager') tellAgent(host, machine);
+    else if (hasOtherManagers) forgetManagers(machine);
     const text = textOf(hostFiles(setup)[descriptionName] ?? '');
     machine.put({ path: join(configFolder, descriptionName), mode: 0o600, text });
   }
@@ -79,4 +81,9 @@ function tellAgent(host: HostDescription, machine: Machine): void {
   put(upkeepFiles.list, { ...list, managers: placed(list.managers, host.managers) });
   const result: UpkeepResult = { revision: 0, isDone: false, address: listedAddressOf(host) };
   put(upkeepFiles.result, result);
+}
+
+/** The agent would first try those that it has saved. Without the result of the upkeep, it saves the cluster's list again. */
+function forgetManagers(machine: Machine): void {
+  for (const name of [upkeepFiles.result, upkeepFiles.list]) machine.remove(join(stateDir, name));
 }

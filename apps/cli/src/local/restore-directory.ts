@@ -32,7 +32,7 @@ export interface LoadedBackup extends Backup {
  */
 export async function loadBackup(
   file: string,
-  bump: number,
+  bump: number | ((header: BackupHeader) => number),
   onProgress: (bytes: number) => void,
   reached = 0,
 ): Promise<LoadedBackup> {
@@ -44,7 +44,8 @@ export async function loadBackup(
       onProgress(reader.size);
     }
     const { header, trailer } = reader.finish();
-    const bumpRevisionBy = bump + Math.max(0, reached - header.revision);
+    const least = typeof bump === 'number' ? bump : bump(header);
+    const bumpRevisionBy = least + Math.max(0, reached - header.revision);
     const store = loader.finish({ bumpRevisionBy, markCompacted: true });
     if (store.status.appliedIndex !== header.index) {
       throw new SkeinError(

@@ -69,8 +69,8 @@ export async function join(given: string | undefined, options: JoinOptions): Pro
   if (options.dryRun === true) {
     return steps.out.show({ ...result, warnings }, () => dryRunText(result));
   }
-  // Only a starting agent asks for a credential at once. An upkeep would write the former managers back.
-  if (existing !== undefined && !isUp) await systemctl('stop', 'skein-upkeep.*', agentUnit);
+  // Only a starting agent asks for a credential at once.
+  if (existing !== undefined && !isUp) await systemctl('stop', agentUnit);
   if (existing !== undefined) setup = await moveHost({ ...setup, host: existing.host }, setup.host);
   await setUpHost(
     setup,

@@ -48,7 +48,9 @@ export async function checkMove(
   const kept = own.filter((each) => each.address === host.address);
   // The name of an interface means the address that the host already has there.
   const address =
-    options.address === undefined ? undefined : givenAddress(options.address, [...kept, ...own]);
+    options.address === undefined
+      ? undefined
+      : givenAddress(options.address, [...new Set([...kept, ...own])]);
   const { publicAddress } = options;
   const managers = others.map((each) => otherManager(host, each));
   const moved = movedTo(host, { address, publicAddress, dnsName: dnsNameOf(options), managers });

@@ -3,7 +3,7 @@
 import { mkdirSync } from 'node:fs';
 import { time } from '@skein/cli-output';
 import { hostRecordSchema, keys, managersRecordSchema, SkeinError } from '@skein/contracts';
-import type { ManagerEntry } from '@skein/contracts';
+import type { BackupHeader, ManagerEntry } from '@skein/contracts';
 import {
   openKeys,
   restoredHost,
@@ -34,7 +34,16 @@ export interface OpenedBackup {
   readonly managers: readonly ManagerEntry[];
 }
 
-const defaultBump = 1_000_000;
+/**
+ * A running agent refuses revisions below one that it has seen, and a bare machine does not know that one. `least` is more than 16 runs of
+ * `cluster restore` add. The rest grows with the age of the backup, so that a second restore of the same file is above the first.
+ */
+const bumps = { least: 17_000_000, eachSecond: 10, most: 500_000_000 };
+
+function defaultBump({ takenAt }: BackupHeader): number {
+  const ageSeconds = Math.max(0, Math.round((Date.now() - takenAt) / 1_000));
+  return Math.min(bumps.least + ageSeconds * bumps.eachSecond, bumps.most);
+}
 
 export function readBackup(steps: Steps, file: string, options: RestoreHostOptions) {
   return steps.run(
