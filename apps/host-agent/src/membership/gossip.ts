@@ -114,8 +114,15 @@ export class Gossip {
       if (!live && id !== hostId) suspects.set(id, formatAddress({ host, port }));
     }
     for (const { id, gossip } of peers) if (gossip && suspects.has(id)) suspects.set(id, gossip);
+    const vteps = new Map(hosts.map(({ id, vtep }) => [id, vtep]));
+    // These gossip through a tunnel.
+    for (const { id, gossip } of peers) if (gossip) vteps.delete(id);
     for (const { name, address, state } of this.members()) {
-      if (state !== 'alive' || suspects.has(name)) suspects.set(name, address);
+      const host = vteps.get(name);
+      // It has moved or been replaced, and frames go to its old address until the next share.
+      if (host !== undefined && host !== parseAddress(address)?.host)
+        suspects.set(name, formatAddress({ host, port }));
+      else if (state !== 'alive' || suspects.has(name)) suspects.set(name, address);
     }
     return suspects;
   }
