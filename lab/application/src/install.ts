@@ -69,10 +69,13 @@ async function initAndJoin(operator: Operator): Promise<Installation> {
   const before = await engines();
   const startedAt = performance.now();
   const elapsed = (): number => Math.round((performance.now() - startedAt) / 100) / 10;
-  const join = joinCommandIn(
-    await hosts.on('h1', `skein init ${operator.variant.sites ? atPublicAddress : ''}`),
+  const printed = await hosts.on(
+    'h1',
+    `skein init ${operator.variant.sites ? atPublicAddress : ''}`,
   );
+  const join = joinCommandIn(printed);
   const created = elapsed();
+  await hosts.outside('echo "$1" | grep skein-recovery- >"$world/recovery-key"', printed);
   if (operator.variant.sites) await operator.skein('host relay h1');
   await hosts.on('h2', join);
   await hosts.on('h3', join);

@@ -67,6 +67,14 @@ export const adopt: Step = {
   },
 };
 
+/** From h2 to a new h1. Its requests must not be counted: nginx has no health check, so it gets connections before it listens. */
+export async function returnNginx(operator: Operator): Promise<void> {
+  await startFirstHost(operator);
+  await untilServing(operator, 'nginx', 'h1', 'h2');
+  await operator.compose('h2', 'rm --stop --force nginx');
+  await operator.client.untilServed();
+}
+
 export const replaceFirst: Step = {
   name: 'replace',
   title: 'lose the first host for good, and replace it',
@@ -93,13 +101,7 @@ export const replaceFirst: Step = {
     await demandVoters(operator, hostIds);
     return [joined];
   },
-  // Not counted: nginx has no health check, so it gets connections before it listens.
-  tidy: async (operator) => {
-    await startFirstHost(operator);
-    await untilServing(operator, 'nginx', 'h1', 'h2');
-    await operator.compose('h2', 'rm --stop --force nginx');
-    await operator.client.untilServed();
-  },
+  tidy: returnNginx,
 };
 
 export const removeWorker: Step = {

@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
+import { lostManagers, managerAddress, oneManagerAddress, workerAddress } from './address-steps';
 import { firstPing, fullDisk, restartAgents, restartAll, stopAgent, upgrade } from './agent-steps';
 import { secondsSince } from './checks';
 import { Client, rates, type Requests } from './client';
@@ -28,10 +29,14 @@ import { Operator, type Step, type Variant } from './step';
 import { besideSwarm } from './swarm';
 import { demandMachine, system, withPackage, type RunOptions } from './systems';
 
-/** The last one leaves no cluster. */
+/** Until `promote`, h1 is the only manager. The last one leaves no cluster. */
 const steps = [
+  workerAddress,
+  managerAddress,
+  lostManagers,
   promote,
   adopt,
+  oneManagerAddress,
   clientAddress,
   replaceFirst,
   removeWorker,
@@ -150,7 +155,7 @@ async function runStep(step: Step, operator: Operator): Promise<StepReport> {
     if (step !== uninstall) {
       await operator.untilHealthy();
       // The new host has no containers yet.
-      if (step !== replaceFirst) await reachDockerPort(operator);
+      if (step !== replaceFirst && step !== lostManagers) await reachDockerPort(operator);
     }
   } catch (thrown) {
     // The run was canceled, which may have ended the client too.
