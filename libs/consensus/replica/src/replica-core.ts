@@ -406,7 +406,10 @@ export class ReplicaCore {
 
 /** Proposals that the core makes itself have negative ids. */
 const forcedId = -1;
-const takesNoPart = refused('unavailable', 'Replica has stopped');
+/** The next leader may have received the same request. */
+const takesNoPart = refused('unavailable', 'Replica has stopped', {
+  facts: { outcome: 'unknown' },
+});
 const paused = refused('overloaded', 'Changes are paused while the store is copied');
 const userChanges: ReadonlySet<StoreRequest['type']> = new Set([
   ...(['put', 'delete', 'txn', 'grantLease', 'revokeLease'] as const),

@@ -52,6 +52,7 @@ describe('a call', () => {
       'unknown_outcome',
     ],
     ['a write that an old leader has refused', true, error('not_leader'), 'unknown_outcome'],
+    ['a write that was too much for an old leader', true, error('overloaded'), 'unknown_outcome'],
     ['a write that reached no server', true, error('unavailable'), 'unavailable'],
     [
       'a write whose answer the store no longer has',
@@ -63,6 +64,13 @@ describe('a call', () => {
   ] as const)('fails after a timeout: %s', async (_what, isWrite, last, code) => {
     const { answer } = call([last], { isWrite, timeoutMs: 30 });
     await expect(answer).rejects.toMatchObject({ code });
+  });
+
+  it("fails with the store's reason, also if its last attempt has timed out", async () => {
+    const paused = new SkeinError('overloaded', 'Changes are paused');
+    const answers = [paused, error('deadline_exceeded')];
+    const { answer } = call(answers, { isWrite: true, timeoutMs: 100 });
+    await expect(answer).rejects.toThrow('Changes are paused');
   });
 
   it('is sent to a new leader at once, without waiting for the previous one', async () => {

@@ -49,11 +49,14 @@ export interface RetriedCall<Reply> {
 
 export async function callWithRetry<Reply>(call: RetriedCall<Reply>): Promise<Reply> {
   let mayHaveRun = false;
+  let overload: SkeinError | undefined;
   try {
     return await withRetry(() => attempt(call), {
       mayRepeat: (error) => {
-        // An old leader and its successor may both get a request. The refusal of the old one can arrive first.
-        mayHaveRun ||= leavesOpen(error) || error.code === 'not_leader';
+        // An old leader and its successor may both get a request, and the refusal of the old one can arrive first. So a write is
+        // certainly not executed only if no replica has received it.
+        mayHaveRun ||= leavesOpen(error) || error.code !== 'unavailable';
+        if (error.code === 'overloaded') overload = error;
         return asksForRetry(error);
       },
       pause: (ms) => pauseOrSignal(ms, call),
@@ -64,7 +67,8 @@ export async function callWithRetry<Reply>(call: RetriedCall<Reply>): Promise<Re
     const error = SkeinError.from(thrown);
     // The store has executed this write or a later one of the same client, and no longer has the answer.
     if (error.code === 'request_superseded') throw timedOut(error, call.isWrite);
-    throw asksForRetry(error) ? timedOut(error, call.isWrite && mayHaveRun) : error;
+    // The last attempt may have had too little time to hear the reason again.
+    throw asksForRetry(error) ? timedOut(overload ?? error, call.isWrite && mayHaveRun) : error;
   }
 }
 
@@ -96,7 +100,8 @@ function pauseOrSignal(
 
 function timedOut(last: SkeinError, isOutcomeUnknown: boolean): SkeinError {
   if (!isOutcomeUnknown) return last;
-  const message = 'Request to the store timed out: the outcome of the write is unknown';
+  const reason = last.code === 'overloaded' ? last.message : 'Request to the store timed out';
+  const message = `${reason}: the outcome of the write is unknown`;
   return new SkeinError('unknown_outcome', message, { cause: last });
 }
 
