@@ -1,5 +1,10 @@
 import { describe, expect, it } from '@jest/globals';
-import { rangeContract, replicaStatusContract, SkeinError } from '@skein/contracts';
+import {
+  changeMembersContract,
+  rangeContract,
+  replicaStatusContract,
+  SkeinError,
+} from '@skein/contracts';
 import { RetryingMessenger } from './retrying-messenger';
 
 /** A messenger that gets these answers in order, and then the last one every time. */
@@ -30,6 +35,19 @@ describe('the gateway’s messenger', () => {
     await expect(messenger.request(rangeContract, span)).rejects.toMatchObject({
       code: 'no_leader',
     });
+  });
+
+  const change = { action: 'remove', id: 'm3' } as const;
+  const unserved = new SkeinError('unavailable', 'No service responds');
+  const open = new SkeinError('unavailable', 'Leadership lost', { facts: { outcome: 'unknown' } });
+
+  it.each([
+    ['no replica has received', [unserved], 'no_leader'],
+    ['an old leader has refused', [notLeader, unserved], 'unknown_outcome'],
+    ['an old leader has begun', [open], 'unknown_outcome'],
+  ])('fails without a leader: a change that %s', async (_what, answers, code) => {
+    const asked = answering(...answers).messenger.request(changeMembersContract, change);
+    await expect(asked).rejects.toMatchObject({ code });
   });
 
   it('returns the error of a single replica without a retry', async () => {

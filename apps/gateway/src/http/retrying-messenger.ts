@@ -4,7 +4,9 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import {
+  changeMembersContract,
   clusterStatusContract,
+  leavesOpen,
   SkeinError,
   withRetry,
   type Contract,
@@ -14,7 +16,7 @@ import {
 import { Deadline, type Messenger, type RequestOptions } from '@skein/messaging';
 
 const servedByLeader = new Set(['store', 'consensus']);
-/** Errors during a change of leader. The request was not executed and will not be, so it can be repeated. */
+/** Errors during a change of leader. The replica that answers has not executed the request, but the next leader may have received it too. */
 const electionCodes = new Set(['not_leader', 'term_not_opened']);
 /** Longer than an election takes. */
 const electionMs = 1_500;
@@ -39,19 +41,30 @@ export class RetryingMessenger {
     const { instance } = options;
     if (instance !== undefined) return this.#askReplica(contract, body, { ...options, instance });
     const limit = Deadline.after(electionMs);
+    const isForLeader = servedByLeader.has(contract.service);
+    let mayHaveRun = false;
     try {
       return await withRetry(
         () => this.#messenger.request(contract, body, { retryUnavailable: true, ...options }),
         {
-          mayRepeat: ({ code }) => electionCodes.has(code),
+          mayRepeat: ({ code }) => {
+            mayHaveRun ||= isForLeader && code === 'not_leader';
+            return electionCodes.has(code);
+          },
           pause: (ms) => delay(ms),
           remainingMs: () => limit.remainingMs(),
         },
       );
     } catch (thrown) {
       const { code } = SkeinError.from(thrown);
-      const isLeaderGone = code === 'unavailable' && servedByLeader.has(contract.service);
-      if (!electionCodes.has(code) && (!isLeaderGone || !this.connected)) throw thrown;
+      const isLeaderGone = code === 'unavailable' && isForLeader;
+      if (!electionCodes.has(code) && !isLeaderGone) throw thrown;
+      const isChange = !contract.idempotent || contract.verb === changeMembersContract.verb;
+      if (isChange && (mayHaveRun || leavesOpen(SkeinError.from(thrown)))) {
+        const message = 'The leader has changed: the outcome of the request is unknown';
+        throw new SkeinError('unknown_outcome', message, { cause: thrown });
+      }
+      if (isLeaderGone && !this.connected) throw thrown;
       throw new SkeinError('no_leader', 'No leader', { cause: thrown });
     }
   }
