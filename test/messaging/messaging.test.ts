@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
 import { connect, headers, type NatsConnection } from '@nats-io/transport-node';
 import { SkeinError } from '@skein/contracts';
@@ -451,6 +453,31 @@ describe('connection', () => {
     const lost = Messenger.connect({ servers, name: 'lost', connectTimeoutMs: 200 });
     expect((await faultOf(lost)).code).toBe('unavailable');
     nobody.close();
+  });
+
+  it.each([
+    [1, 'connected'],
+    [2, 'unauthenticated'],
+  ])('signs in twice: %i refusals end as %s', async (count, outcome) => {
+    let refusals = count;
+    // Like a server that reloads its configuration.
+    const reloading = createServer((socket) => {
+      const answer = (refusals -= 1) >= 0 ? "-ERR 'Authorization Violation'" : 'PONG';
+      socket.on('data', (data) => data.includes('PING') && socket.write(`${answer}\r\n`));
+      socket.on('error', () => undefined).write('INFO {"version":"2.15.1","headers":true}\r\n');
+    });
+    await once(reloading.listen(0, '127.0.0.1'), 'listening');
+    const servers = [`nats://127.0.0.1:${(reloading.address() as AddressInfo).port}`];
+    const result = await Messenger.connect({
+      servers,
+      name: 'twice',
+      connectTimeoutMs: 10_000,
+    }).then(
+      (messenger) => messenger.drain().then(() => 'connected'),
+      (thrown: SkeinError) => thrown.code,
+    );
+    reloading.close();
+    expect(result).toBe(outcome);
   });
 
   it('finishes running handlers before it closes, and accepts no new requests', async () => {
