@@ -45,10 +45,10 @@ describe('skein bench store', () => {
   });
 
   it('compares with the managers of another clone', async () => {
-    const { code, stdout } = await skein(
+    const { code, stdout, stderr } = await skein(
       ...['bench', 'store', '--quick', '--only', 'transactions', '--build', home, '--json'],
     );
-    expect(code).toBe(0);
+    expect({ code, stderr }).toEqual({ code: 0, stderr: expect.any(String) });
     const { rows } = JSON.parse(stdout) as { rows: object[] };
     const compared = { peer: expect.objectContaining({ median: expect.any(Number) }) };
     expect(rows).toContainEqual(

@@ -9,10 +9,10 @@ const spread = expect.objectContaining({ median: expect.any(Number) });
 
 describeWherePossible(lacksEtcd, 'skein bench with etcd', () => {
   it("store: measures etcd, Skein, and Skein's etcd API with the client of etcd", async () => {
-    const { code, stdout } = await skein(
+    const { code, stdout, stderr } = await skein(
       ...['bench', 'store', '--vs', 'etcd', '--quick', '--only', 'watches', '--json'],
     );
-    expect(code).toBe(0);
+    expect({ code, stderr }).toEqual({ code: 0, stderr: expect.any(String) });
     expect((JSON.parse(stdout) as { rows: object[] }).rows).toContainEqual(
       expect.objectContaining({
         figure: 'watches-100',

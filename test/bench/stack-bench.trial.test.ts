@@ -25,8 +25,8 @@ describe('skein bench', () => {
     const onEtcd = lacksEtcd === null ? ['--store', 'etcd'] : [];
     const args = ['addresses', ...onEtcd, '--quick', '--only', only, '--json'];
     const command = new SkeinCommand('bench', ...args);
-    const { code, stdout } = await command.finished;
-    expect(code).toBe(0);
+    const { code, stdout, stderr } = await command.finished;
+    expect({ code, stderr }).toEqual({ code: 0, stderr: expect.any(String) });
     const report = JSON.parse(stdout) as Report;
     expect(report).toMatchObject({ what: 'addresses', failures: 0 });
     expect(report.rows).toContainEqual(
@@ -50,8 +50,8 @@ describe('skein bench', () => {
   });
 
   it('resync: measures an agent that restarts', async () => {
-    const { code, stdout } = await skein('bench', 'resync', '--quick', '--json');
-    expect(code).toBe(0);
+    const { code, stdout, stderr } = await skein('bench', 'resync', '--quick', '--json');
+    expect({ code, stderr }).toEqual({ code: 0, stderr: expect.any(String) });
     const report = JSON.parse(stdout) as Report;
     for (const figure of ['empty', 'kept']) {
       expect(report.rows).toContainEqual(
@@ -61,7 +61,13 @@ describe('skein bench', () => {
   });
 
   it('scale: grows a network, and all services know all of its endpoints', async () => {
-    const { code, stdout } = await skein('bench', 'scale', '--endpoints', '60,300', '--json');
+    const { code, stdout, stderr } = await skein(
+      'bench',
+      'scale',
+      '--endpoints',
+      '60,300',
+      '--json',
+    );
     const { rows } = JSON.parse(stdout) as { rows: { endpoints: number; counts: object }[] };
     const counts = (count: number) => ({
       store: count,
@@ -71,7 +77,7 @@ describe('skein bench', () => {
       kernel: count,
     });
     expect(rows.map((row) => row.counts)).toEqual([counts(60), counts(300)]);
-    expect(code).toBe(0);
+    expect({ code, stderr }).toEqual({ code: 0, stderr: expect.any(String) });
   });
 
   it('hosts: simulated hosts join, and their shares stay correct through restarts of the services', async () => {
