@@ -67,7 +67,10 @@ export class Traffic {
   async attach(host: string, name: string, container: string): Promise<void> {
     const { netns } = await this.control.call('addContainer', { name: container });
     const body = { host, name, sandbox: { netns } };
-    const { addresses } = await this.#must('POST', `/v1/networks/${network}/endpoints`, body);
+    const path = `/v1/networks/${network}/endpoints?wait=9000`;
+    const { addresses, behind } = await this.#must('POST', path, body);
+    // A host that is behind may lose the first pings (P6).
+    if (behind.length > 0) throw new Error(`${name} is not known to ${behind.join(', ')}`);
     const plain = addresses.map((text: string) => text.split('/')[0]);
     this.#containers.push({ host, container, addresses: plain });
   }
