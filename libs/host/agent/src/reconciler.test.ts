@@ -407,6 +407,29 @@ describe('a filter that the kernel refuses', () => {
     expect(upPorts('sk-101')).not.toContain('vxlan0');
   });
 
+  it.each([
+    ['outbound traffic', { outbound: true }, true],
+    ['service addresses', { services: 'vip' }, true],
+    ['auditing', { policy: 'audit' }, true],
+    ['a policy that denies', { policy: 'deny' }, false],
+  ] as const)('sets ports down only if they need it: %s', async (_what, option, areUp) => {
+    await program(share);
+    const before = upPorts();
+    machine.refuses = ({ object }) => object.netns === 'sk-100' && object.kind === 'chain';
+    await program({ ...share, networks: [{ ...web, ...option }] });
+    expect(reconciler.faults).toMatchObject([{ code: 'program_failed' }]);
+    expect(upPorts()).toEqual(areUp ? before : []);
+  });
+
+  it('sets ports down when an uplink that is up has lost its guards', async () => {
+    const [netns, table] = ['sk-100', 'inet skein-uplink'];
+    await program({ ...share, networks: [{ ...web, outbound: true }] });
+    machine.remove({ kind: 'table', netns, table });
+    refuse(netns, table);
+    await check();
+    expect(upPorts()).toEqual([]);
+  });
+
   it("keeps the uplink down without the host's guards", async () => {
     refuse(hostNetns, 'inet sk-uplinks');
     await program({ ...share, networks: [{ ...web, outbound: true }] });

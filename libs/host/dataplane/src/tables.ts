@@ -2,10 +2,8 @@
 
 import type { Chain, KernelObject } from '@skein/kernel';
 
-export interface TablePlace {
-  readonly netns: string;
+export interface TablePlace extends Pick<Chain, 'netns' | 'table' | 'protects'> {
   readonly purpose: string;
-  readonly table: string;
 }
 
 export type HookedRules = readonly [

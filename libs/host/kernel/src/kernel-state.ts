@@ -91,7 +91,9 @@ export class KernelState {
   closings(): Change[] {
     if (this.#gaps.size === 0) return [];
     const failures = new Failures();
-    for (const gap of [...this.#gaps.values()].flat()) failures.add(gap);
+    for (const gap of [...this.#gaps.values()].flat()) {
+      if (this.#exposesPorts(gap.object)) failures.add(gap);
+    }
     return [...this.#namespaces.values()]
       .flatMap((state) => state.upPorts())
       .filter((port) => failures.lacksFilter(port))
@@ -106,6 +108,13 @@ export class KernelState {
   /** The kernel now has this object. It is compared with the wanted one for the next changes. */
   note(found: KernelObject): void {
     this.#touch(found.netns).note(found);
+  }
+
+  /** Invariant (P4): containers stay connected if the kernel refuses a feature that is added to their network. */
+  #exposesPorts(filter: KernelObject): boolean {
+    const protects = isFirewall(filter) ? filter.protects : undefined;
+    if (protects === 'uplink') return this.#namespaces.get(filter.netns)?.isUplinkUp() === true;
+    return protects !== 'nothing';
   }
 
   #touch(netns: string): NamespaceState {

@@ -4,7 +4,7 @@ import { diff, type ObjectsByKey } from './diff';
 import { differenceOf } from './difference';
 import type { Change } from './kernel';
 import { keyOf } from './keys';
-import type { KernelObject, Port } from './objects';
+import { hostNetns, type KernelObject, type Port } from './objects';
 
 /** Decides about a found object that is not wanted. Returns its purpose if it is Skein's to remove, or null if it stays. */
 export type Ownership = (object: KernelObject, all: readonly KernelObject[]) => string | null;
@@ -88,6 +88,14 @@ export class NamespaceState {
     return [...this.#wanted].flatMap(([key, wanted]) => {
       const found = this.#found.has(key) ? this.#found.get(key) : wanted;
       return wanted.kind === 'port' && found?.kind === 'port' && found.isUp ? wanted : [];
+    });
+  }
+
+  /** Whether the kernel is believed to have a link to the host's namespace up. */
+  isUplinkUp(): boolean {
+    return [...this.#wanted].some(([key, wanted]) => {
+      const found = this.#found.has(key) ? this.#found.get(key) : wanted;
+      return found?.kind === 'interface' && found.sandbox === hostNetns && found.isUp;
     });
   }
 

@@ -307,6 +307,8 @@ export interface Translation extends Base {
 interface InTable extends Base {
   /** Family and name: `inet skein-members`. */
   readonly table: string;
+  /** What must not carry frames while this table or base chain is absent. Default: the ports. */
+  readonly protects?: 'uplink' | 'nothing';
 }
 
 /** Removing it removes its content. */

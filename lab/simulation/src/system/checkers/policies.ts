@@ -49,6 +49,17 @@ export class Policies {
     }
   }
 
+  /** Whether the network has ever denied, and this kernel lacks a chain that enforces that. */
+  isUnenforced({ kernel }: KernelPlace, netns: string, networkId: string): boolean {
+    const hasDenied = this.versions.get(networkId)?.some(({ rules }) => rules !== null) === true;
+    const chains = [
+      `${policyTable} sk-check`,
+      `${policyTable} sk-passed`,
+      'bridge skein-policy forward',
+    ];
+    return hasDenied && chains.some((name) => kernel.get(netns, 'chain', name) === undefined);
+  }
+
   answered(
     networkId: string,
     { revision, behind }: { revision: number; behind: readonly string[] },

@@ -95,7 +95,13 @@ export class SystemCheckers {
     this.oneHolder.kernelChanged(host, change);
     this.authority.kernelChanged(host, change);
     this.noClearFrames.look(host);
-    if (change !== null && isTunnelNetns(change.object.netns)) this.dataPlane.look();
+    if (change === null) return;
+    const { object } = change;
+    if (isTunnelNetns(object.netns)) this.dataPlane.look();
+    if (object.kind !== 'port' || object.isUp) return;
+    // P10 comes before P4: an agent sets ports down while its kernel refuses the chains of `deny`.
+    const networkId = this.system.committed.networkIdOf(object.netns, netnsPrefix) ?? '';
+    if (this.policies.isUnenforced(host, object.netns, networkId)) this.dataPlane.harmed(host.id);
   }
 
   harmed(host: Host): void {

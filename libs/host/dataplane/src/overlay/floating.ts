@@ -9,7 +9,7 @@ import { vxlanMatch } from './paths';
 import type { Feature, NetworkPart } from '../share';
 import { floodRows } from './overlay';
 
-const own = { purpose: 'floating', table: 'bridge skein-floating' };
+const own = { purpose: 'floating', table: 'bridge skein-floating', protects: 'nothing' } as const;
 
 export const floating: Feature = (part) => {
   if (part.type === 'host' || part.network.hasFloatingAddresses !== true) return [];

@@ -44,7 +44,7 @@ export const policy: Feature = (part) => {
     ...(hasPolicy(network) ? tidying : []),
   ];
   return [
-    ...tableWith(own, {
+    ...tableWith(isDeny ? own : { ...own, protects: 'nothing' }, {
       'sk-check': ['filter', 'forward', priorities.policy, check],
       // Not a jump from the lookups: the kernel checks every path through a table when a chain changes.
       'sk-passed': ['filter', 'forward', priorities.policy + 1, passed],

@@ -61,7 +61,7 @@ function chain(netns: string, name: string, rules: readonly string[]): Chain {
 }
 
 function firewall(netns: string): KernelObject[] {
-  const own = { netns, purpose, table };
+  const own = { netns, purpose, table, protects: 'nothing' } as const;
   const each = (rule: (header: string, family: Family) => string): string[] =>
     families.map((family) => rule(nftNames[family].header, family));
   const refused = markText(marks.refused);
@@ -132,7 +132,7 @@ export function trackingSettings(netns: string): KernelObject[] {
 }
 
 function bridge({ netns, network }: InNetwork): KernelObject[] {
-  const own = { netns, purpose, table: bridgeTable };
+  const own = { netns, purpose, table: bridgeTable, protects: 'nothing' } as const;
   // A port in hairpin mode would get its own broadcasts back.
   const rules = ['@ll,0,8 & 0x01 == 0x01 iifname . oifname @sk-hairpins drop'];
   return [

@@ -83,7 +83,7 @@ const isOutside = (mark: string): string => `${mark} & ${markText(marks.outside)
 function frameRules(part: NetworkPart, vtep: string): KernelObject[] {
   const { netns, network, hasTunnel } = part;
   const routers = hasTunnel ? [anyRouter, farRouter] : [anyRouter];
-  const place = { netns, purpose, table: frames };
+  const place = { netns, purpose, table: frames, protects: 'nothing' } as const;
   const toGateway = `ether daddr set ${gatewayMac(network.id)} meta pkttype set host`;
   return [
     { kind: 'set', ...place, name: 'sk-marks', type: 'ether_addr : mark' },
@@ -113,7 +113,7 @@ function frameRules(part: NetworkPart, vtep: string): KernelObject[] {
 }
 
 function packetRules({ netns, network }: InNetwork): KernelObject[] {
-  const place = { netns, purpose, table: packets };
+  const place = { netns, purpose, table: packets, protects: 'nothing' } as const;
   const families = familiesOf(network);
   const restore = `${isOutside('ct mark')} meta mark set ct mark`;
   return [

@@ -108,7 +108,7 @@ function firewall(
   { vxlanPort }: OverlaySettings,
 ): KernelObject[] {
   const [from, to] = [`iifname "${uplinkName}"`, `oifname "${uplinkName}"`];
-  const place = { netns, purpose, table: 'inet skein-uplink' };
+  const place = { netns, purpose, table: 'inet skein-uplink', protects: 'uplink' } as const;
   const leaving = [
     'ct direction reply accept',
     // These would not be masqueraded.
