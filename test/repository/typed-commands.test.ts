@@ -132,7 +132,10 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein cluster backup': 'lab/application/src/address-steps.ts',
     'skein cluster restore': 'lab/application/src/restore-step.ts',
   },
-  'docs/runbooks/rotate-secrets.md': { 'docker-compose': 'test/deploy/compose.trial.test.ts' },
+  'docs/runbooks/rotate-secrets.md': {
+    'skein cluster rotate-secrets': 'lab/application/src/secrets-step.ts',
+    'docker-compose': 'test/deploy/compose.trial.test.ts',
+  },
   'docs/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.trial.test.ts' },
   'docs/runbooks/replace-a-manager.md': {
     'skein host demote': 'test/deploy/debian-package.test.ts',
