@@ -1,6 +1,7 @@
 // Steps that give hosts new addresses, and that bring a cluster back from one file. Each ends with the addresses that it has found.
 
 import { demand, demandEqual, soon, within } from './checks';
+import { rates } from './client';
 import { joinCommandIn } from './host-setup';
 import { addressOf, internetAddress, type HostId } from './hosts';
 import { returnNginx } from './member-steps';
@@ -11,6 +12,8 @@ import { networks, type Operator, type Step, type Variant } from './step';
 const followSeconds = 60;
 /** For commands on several hosts, one after the other. */
 const commandSeconds = 90;
+/** Half of the connections go to the nginx of a lost host, for the five seconds in which the others must notice it. */
+const maxFailed = (5 * rates.usual) / 2;
 const workers = ['h2', 'h3'] as const;
 const managerName = 'm1.example.test';
 
@@ -130,8 +133,7 @@ export const lostManagers: Step = {
   name: 'lost-managers',
   title: 'lose the only manager, and restore the cluster from one file at a new address',
   isFor,
-  // As in the step `replace`.
-  interrupts: { outageMs: 5_000, slowestMs: 8_000 },
+  interrupts: true,
   prepare: async (operator) => {
     await operator.compose('h2', 'up -d nginx');
     await untilServing(operator, 'nginx', 'h1', 'h2');
@@ -140,8 +142,8 @@ export const lostManagers: Step = {
     await operator.run('h2', 'newer', `--network ${networks.back}`);
   },
   run: async (operator) => {
-    const { hosts } = operator;
-    const before = await identities(operator);
+    const { hosts, client } = operator;
+    const [before, from] = [await identities(operator), client.sent];
     await hosts.destroy('h1');
     await operator.addMachine('h1');
     await setAddress(operator, 'h1', otherAddressOf('h1'));
@@ -160,6 +162,8 @@ export const lostManagers: Step = {
       },
     );
     demandEqual('keys and containers', await identities(operator), before);
+    const failed = Object.values((await client.since(from)).failed).reduce((a, b) => a + b, 0);
+    demand(failed <= maxFailed, `${failed} requests failed instead of at most ${maxFailed}`);
     const needed = await operator.skein('cluster recovery-key --json');
     await hosts.on('h1', `grep ${(JSON.parse(needed) as { id: string }).id} /root/recovery-key`);
     return [restored, 'the workers kept their keys and containers'];
