@@ -165,7 +165,7 @@ export default tseslint.config(
       '**/backup-*.ts',
       '**/restore-directory.ts',
       '**/{setup,upkeep}/*.ts',
-      '**/commands/{agent,docker-swarm,engine-checks}.ts',
+      '**/commands/{agent,backup,docker-swarm,engine-checks,recovery-key}.ts',
     ],
     rules: {
       '@typescript-eslint/no-restricted-imports': [

@@ -1,23 +1,19 @@
 // The certificate of a manager.
 
-import { X509Certificate } from 'node:crypto';
-import { isIP } from 'node:net';
 import { createServerCertificate, type CertificateAndKey } from '@skein/authority';
-import type { ManagerSecrets } from './cluster-keys';
-import { certifiedAs, type Manager } from './host-description';
-import type { HostSetup } from './host-files';
+import type { Manager } from './host-description';
 
 interface Certified extends Manager {
   readonly publicAddress?: string | undefined;
   readonly dnsName?: string | undefined;
 }
 
-const addressesOf = ({ address, publicAddress, dnsName }: Certified): string[] =>
+export const addressesOf = ({ address, publicAddress, dnsName }: Certified): string[] =>
   [address, publicAddress ?? [], dnsName ?? []].flat();
 
 /** For NATS and the gateway of a manager. With the whole chain, since a host that joins knows only the fingerprint of the root. */
 export async function managerCertificate(
-  { issuer }: Pick<ManagerSecrets, 'issuer'>,
+  { issuer }: { readonly issuer: CertificateAndKey },
   ca: string,
   manager: Certified,
   nowMs: number,
@@ -25,21 +21,4 @@ export async function managerCertificate(
   const names = [manager.id, ...addressesOf(manager), 'localhost', '127.0.0.1'];
   const { certificate, key } = await createServerCertificate(issuer, { names, nowMs });
   return { certificate: [...new Set([certificate, issuer.certificate, ca])].join(''), key };
-}
-
-/** With a new certificate if the manager's own lacks its address or its name. */
-export async function certified(setup: HostSetup, nowMs: number): Promise<HostSetup> {
-  const { host, access, manager } = setup;
-  if (manager === undefined) return setup;
-  const own = new X509Certificate(manager.certificate.certificate);
-  const has = (name: string): boolean =>
-    (isIP(name) === 0 ? own.checkHost(name) : own.checkIP(name)) !== undefined;
-  if (addressesOf(certifiedAs(host)).every(has)) return setup;
-  const certificate = await managerCertificate(
-    manager.secrets,
-    access.ca,
-    certifiedAs(host),
-    nowMs,
-  );
-  return { ...setup, manager: { ...manager, certificate } };
 }

@@ -3,12 +3,12 @@
 import type { ManagerEntry } from '@skein/contracts';
 import { followAddress, type Link } from './address-change';
 import { setupByHand } from './by-hand';
+import { certified } from './certified';
 import { managerCertificate, type ManagerSecrets } from './cluster-keys';
 import { ensureHost, readSetup, refreshHost, writeHost } from './ensure-host';
 import { certifiedAs, type HostDescription } from './host-description';
 import type { HostSetup } from './host-files';
 import { thisMachine } from './machine';
-import { certified } from './manager-certificate';
 import { renewed } from './renewal';
 import { describedBy } from './role-change';
 import { ensureUnits, stopUnwanted } from './units';

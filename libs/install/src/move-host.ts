@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { managerListSchema, upkeepFiles, type UpkeepResult } from '@skein/contracts';
 import { readJson } from '@skein/machine';
 import { stateDir } from './agent-files';
+import { certified } from './certified';
 import {
   certifiedAs,
   configFolder,
@@ -19,7 +20,6 @@ import {
 } from './host-description';
 import { hostFiles, textOf, type HostSetup } from './host-files';
 import { thisMachine, type Machine } from './machine';
-import { certified } from './manager-certificate';
 import { renewed } from './renewal';
 
 /** What is undefined stays as it is. */

@@ -30,7 +30,11 @@ export async function restoredHost(
   const host = movedTo(
     {
       ...ofCluster,
-      ...{ hostId, address, ports, restoredFrom, voters: [hostId] },
+      hostId,
+      address,
+      ports,
+      restoredFrom,
+      voters: [hostId],
       managers: [{ id: hostId, address }, ...routed.map(({ id, address }) => ({ id, address }))],
     },
     { ...move, dnsName: move.dnsName ?? false },
