@@ -116,10 +116,10 @@ describe('forwarder', () => {
     'asks the next server by %s if the kernel has no route to the first ones',
     async (via, serve) => {
       const port = await serve((message, reply) => reply(answerTo(message)));
-      // Link-local addresses without an interface: the kernel refuses them immediately, whatever the host's routes are.
-      const servers = ['fe80::1', 'fe80::2', '127.0.0.1'];
+      // Loopback has no route to link-local addresses. Without an interface, newer releases of Node would choose a real one.
+      const servers = ['fe80::1%lo', 'fe80::2%lo', '127.0.0.1'];
       expect(dataOf(await forwarder(port, servers).ask(question(), via))).toEqual([7, '192.0.2.1']);
-      expect(await forwarder(port, ['fe80::1']).ask(question(), via)).toBeNull();
+      expect(await forwarder(port, ['fe80::1%lo']).ask(question(), via)).toBeNull();
     },
   );
 
