@@ -192,10 +192,8 @@ export async function followPodman(docker: DockerStack, podman: Podman): Promise
     start(docker, 'h1', 'first', '--network-alias', 'mixed'),
     output(podman.start('second', ['--network', 'web:alias=mixed', ...healthCheck], server)),
   ]);
-  // It ends with the cluster.
-  podman
-    .serveApi(enginePaths(docker.stack.cluster.record.dataDir, 'h3').podmanSocket)
-    .catch(() => undefined);
+  const { podmanSocket } = enginePaths(docker.stack.cluster.record.dataDir, 'h3');
+  const stopApi = await podman.serveApi(podmanSocket);
   await expectBackends(docker, 'mixed', { first: 'live', second: 'starting' });
   await expectAnswer(docker, 'mixed', [first]);
   await podman.run('healthcheck', 'run', 'second');
@@ -210,6 +208,7 @@ export async function followPodman(docker: DockerStack, podman: Podman): Promise
   const stopping = podman.run('stop', '--time', '60', 'third');
   await expectBackends(docker, 'mixed', { first: 'live', third: 'stopping' });
   await Promise.all([run('kill', 'third'), docker.engines.h1.run('rm', '-f', 'first'), stopping]);
+  await stopApi();
 }
 
 export async function goWithoutIpv6(docker: DockerStack, podman: Podman): Promise<void> {

@@ -1,6 +1,5 @@
 // Containers in a network with `deny` whose program connects at once, and only once.
 
-import { existsSync } from 'node:fs';
 import { expect } from '@jest/globals';
 import { imageName, type Podman } from '@skein/docker-engines';
 import { enginePaths } from '@skein/local-cluster';
@@ -31,10 +30,6 @@ export async function connectAtStart(docker: DockerStack, podman: Podman): Promi
     '/etc',
   ];
   await engines.h1.run('run', '--detach', '--network=ruled', ...serve);
-  const { podmanSocket } = enginePaths(stack.cluster.record.dataDir, 'h2');
-  // It ends with the cluster.
-  if (!existsSync(podmanSocket)) podman.serveApi(podmanSocket).catch(() => undefined);
-  await eventually(async () => expect(existsSync(podmanSocket)).toBe(true));
 
   const run = (...labels: string[]) => ['run', '--rm', '--network=ruled', ...labels];
   const ofDocker = (...labels: string[]) => engines.h2.run(...run(...labels), imageName, ...client);
@@ -43,9 +38,12 @@ export async function connectAtStart(docker: DockerStack, podman: Podman): Promi
   expect(await ofDocker('--label=com.docker.compose.service=shop')).toContain('answer');
   await expect(ofDocker('--label=tier=back')).rejects.toThrow('refused');
 
+  const { podmanSocket } = enginePaths(stack.cluster.record.dataDir, 'h2');
+  const stopApi = await podman.serveApi(podmanSocket);
   await output(podman.start('ruled-podman', ['--network=ruled', ...front], client));
   expect(await output(podman.run('wait', 'ruled-podman'))).toBe('0\n');
   await output(podman.run('rm', 'ruled-podman'));
+  await stopApi();
 
   const service = ['--name=ruled-task', '--network=ruled_swarm', '--container-label=tier=front'];
   const create = [

@@ -26,10 +26,8 @@ export async function checkBackends(docker: DockerStack, podman: Podman): Promis
     engines.h1.run('run', '-d', '--name', 'api-docker', ...options, imageName, ...server),
     output(podman.start('api-podman', ofPodman, server)),
   ]);
-  // It ends with the cluster.
-  podman
-    .serveApi(enginePaths(stack.cluster.record.dataDir, 'h2').podmanSocket)
-    .catch(() => undefined);
+  const { podmanSocket } = enginePaths(stack.cluster.record.dataDir, 'h2');
+  const stopApi = await podman.serveApi(podmanSocket);
   const expectEndpoint = (name: string, fields: Record<string, unknown>) =>
     eventually(async () => {
       const { body } = await stack.call('GET', `/v1/networks/checked/endpoints/${name}`);
@@ -47,4 +45,5 @@ export async function checkBackends(docker: DockerStack, podman: Podman): Promis
   await expectEndpoint('api-podman', failing);
   await engines.h1.run('rm', '-f', 'api-docker');
   await output(podman.run('rm', '--force', '--time', '0', 'api-podman'));
+  await stopApi();
 }

@@ -1,7 +1,8 @@
 // Podman with its CNI backend, with storage and settings of its own in one folder. Its containers share a root folder with programs.
 
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { eventually } from '@skein/waiting';
 import { cniPlugins, type CniHost, type ProgramAnswer } from './cni-host';
 import { makeRootFolder } from './image';
 
@@ -34,15 +35,7 @@ export class Podman {
   }
 
   run(...args: readonly string[]): Promise<ProgramAnswer> {
-    const { folder } = this.host;
-    const storage = ['--storage-driver', 'vfs', '--root', join(folder, 'storage')];
-    const program = ['podman', ...storage, '--runroot', join(folder, 'run')];
-    return this.host.run([
-      'env',
-      `CONTAINERS_CONF=${join(folder, 'containers.conf')}`,
-      ...program,
-      ...args,
-    ]);
+    return this.host.run(this.command(args));
   }
 
   /** Starts a container in the background, by default an idle one. */
@@ -76,12 +69,30 @@ export class Podman {
     );
   }
 
-  /** Answers on the socket until nobody has called for five seconds. */
-  serveApi(socket: string): Promise<ProgramAnswer> {
-    return this.run('system', 'service', '--time', '5', `unix://${socket}`);
+  /** Answers on the socket until the returned function is called. It must not end when it is idle: no systemd would start it again. */
+  async serveApi(socket: string): Promise<() => Promise<void>> {
+    const pidFile = join(this.host.folder, 'api.pid');
+    const service = this.command(['system', 'service', '--time', '0', `unix://${socket}`]);
+    rmSync(socket, { force: true });
+    const served = this.host
+      .run(['sh', '-c', 'echo $$ >"$0"; exec "$@"', pidFile, ...service])
+      // It also ends with the cluster.
+      .catch(() => undefined);
+    await eventually(() => existsSync(socket));
+    return async () => {
+      await this.host.run(['sh', '-c', 'kill "$(cat "$0")"', pidFile]);
+      await served;
+    };
   }
 
   removeAll(): Promise<ProgramAnswer> {
     return this.run('rm', '--force', '--all', '--time', '0');
+  }
+
+  private command(args: readonly string[]): string[] {
+    const { folder } = this.host;
+    const storage = ['--storage-driver', 'vfs', '--root', join(folder, 'storage')];
+    const program = ['podman', ...storage, '--runroot', join(folder, 'run')];
+    return ['env', `CONTAINERS_CONF=${join(folder, 'containers.conf')}`, ...program, ...args];
   }
 }
