@@ -1,4 +1,5 @@
 // Runs the bench of the store beside etcd as a user does. The measured speed is not checked.
+// Runs alone: beside another cluster, its 1,000 watchers can starve a member until the client gives up.
 
 import { expect, it } from '@jest/globals';
 import { lacksEtcd } from '../support/etcd-cluster';
