@@ -1,15 +1,8 @@
 // A cluster whose hosts have real Docker engines with an imported image. Started once per test file.
 
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  DockerClient,
-  imageName,
-  importImage,
-  makeRootFolder,
-  type DockerAnswer,
-} from '@skein/docker-engines';
+import { DockerClient, imageName, importImage, type DockerAnswer } from '@skein/docker-engines';
 import { enginePaths, hierarchies, type StartOptions } from '@skein/local-cluster';
 import { lastingProblems } from '@skein/waiting';
 import { Stack } from '../support/stack';
@@ -43,15 +36,11 @@ export class DockerStack {
     const { dataDir } = stack.cluster.record;
     const client = (host: HostId) => new DockerClient(enginePaths(dataDir, host).socket, path);
     const engines = { h1: client('h1'), h2: client('h2'), h3: client('h3') };
-    const folder = mkdtempSync(join(tmpdir(), 'skein-image-'));
     try {
-      makeRootFolder(folder, path);
-      await importImage(Object.values(engines), folder);
+      await importImage(Object.values(engines), path);
     } catch (error) {
       await stack.stop();
       throw error;
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
     }
     return new DockerStack(stack, engines);
   }

@@ -1,12 +1,12 @@
 // One table of cases for names. Each row changes containers of every runtime on h2, and says what names must then resolve to. All askers
 // must get that answer, with glibc, musl and Go's resolver: a container of every runtime on h2, and one of Docker on h1 and h3.
 
-import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { enginePaths } from '@skein/local-cluster';
-import { imageName, importImage, makeRootFolder } from '@skein/docker-engines';
+import { imageName, importImage } from '@skein/docker-engines';
 import { eventually } from '@skein/waiting';
 import type { DockerStack } from './docker-stack';
 import {
@@ -142,7 +142,7 @@ const table: readonly (readonly [title: string, step: () => Promise<Answers>])[]
     async () => {
       // The agent learns of Podman's renames from its API, which ends with the cluster.
       const { podmanSocket } = enginePaths(docker.stack.cluster.record.dataDir, 'h2');
-      runtimes.podmanClient.serveApi(podmanSocket).catch(() => undefined);
+      await runtimes.podmanClient.serveApi(podmanSocket);
       const some = ['docker', 'podman'] as const;
       await change(some, (runtime, name) => runtime.rename?.(`new-${name}`, `renamed-${name}`));
       return {
@@ -206,14 +206,11 @@ async function prepare(path: string): Promise<void> {
     useOutsideServer(docker, folder),
     startSwarm(docker),
   ]);
-  const image = join(folder, 'image');
-  mkdirSync(image);
-  makeRootFolder(image, path);
-  for (const root of [image, join(folder, 'h2/rootfs'), join(folder, 'h2/containerd/rootfs')]) {
+  for (const root of [join(folder, 'h2/rootfs'), join(folder, 'h2/containerd/rootfs')]) {
     cpSync(programs, join(root, programs), { recursive: true });
   }
   await Promise.all([
-    importImage(Object.values(docker.engines), image),
+    importImage(Object.values(docker.engines), path, programs),
     docker.network('six', '', { subnets: [{ cidr: '10.85.2.0/24' }, { cidr: 'fd00:85::/64' }] }),
     ...Object.entries(subnets).map(([name, start]) =>
       networkForServices(docker, name, `${start}0/24`),

@@ -2,7 +2,8 @@
 // the libraries that they load.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import { copyProgram } from '@skein/machine';
@@ -39,6 +40,18 @@ export function makeRootFolder(folder: string, path = process.env['PATH'] ?? '')
   if (iperf3 !== undefined) copyProgram(folder, iperf3);
 }
 
-export async function importImage(engines: readonly DockerClient[], folder: string): Promise<void> {
-  await Promise.all(engines.map((engine) => engine.importFolder(folder, imageName)));
+/** `extras`: a folder of this machine that the image gets too. */
+export async function importImage(
+  engines: readonly DockerClient[],
+  path: string,
+  extras?: string,
+): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-image-'));
+  try {
+    makeRootFolder(folder, path);
+    if (extras !== undefined) cpSync(extras, join(folder, extras), { recursive: true });
+    await Promise.all(engines.map((engine) => engine.importFolder(folder, imageName)));
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
 }

@@ -1,16 +1,7 @@
 // A whole Skein cluster with a Docker engine on each host, for benchmarks.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
-import {
-  DockerClient,
-  imageName,
-  importImage,
-  lackingForEngines,
-  makeRootFolder,
-} from '@skein/docker-engines';
+import { DockerClient, imageName, importImage, lackingForEngines } from '@skein/docker-engines';
 import { enginePaths } from '@skein/local-cluster';
 import { BenchStack, type BenchStackOptions } from '../stack/bench-stack';
 import { Places } from './places';
@@ -38,15 +29,11 @@ export class EngineStack {
     const { dataDir } = stack.cluster.record;
     const client = (host: EngineHost) => new DockerClient(enginePaths(dataDir, host).socket, path);
     const engines = { h1: client('h1'), h2: client('h2'), h3: client('h3') };
-    const folder = mkdtempSync(join(tmpdir(), 'skein-image-'));
     try {
-      makeRootFolder(folder, path);
-      await importImage(Object.values(engines), folder);
+      await importImage(Object.values(engines), path);
     } catch (error) {
       await stack.stop();
       throw error;
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
     }
     return new EngineStack(stack, new Places(stack.cluster, { home, path }), engines);
   }
