@@ -13,10 +13,10 @@
 export { EtcdState } from './etcd/etcd-state';
 export { WatchStream } from './etcd/watch-stream';
 export { checkLinearizable } from './linearizability';
-export type { LinearizabilityResult, Operation, SequentialModel } from './linearizability';
+export type { Operation, SequentialModel } from './linearizability';
 export { Random } from './random';
 export { simulators } from './simulators';
-export type { SeedOptions, SeedResult, Simulator } from './simulators';
+export type { SeedResult, Simulator } from './simulators';
 export { fullScale, lifeguardRuns, quickScale, runLifeguard } from './swim/lifeguard-paper';
 export type { LifeguardOutcome, LifeguardRun, LifeguardScale } from './swim/lifeguard-paper';
 export { lifeguardGoals, lifeguardReport } from './swim/lifeguard-report';

@@ -6,13 +6,7 @@ export { ServiceProcess } from './child-process';
 export { currentRun, demoPrefix } from './client-file';
 export { ControlClient } from './control-client';
 export type { ProcessStatus, RunResult } from './control-protocol';
-export {
-  engineAnswers,
-  engineCommand,
-  enginePaths,
-  prepareEngine,
-  type EnginePaths,
-} from './docker-engine';
+export { engineAnswers, engineCommand, enginePaths, prepareEngine } from './docker-engine';
 export { commandInWorld } from './enter';
 export { unshareFlags } from './launch';
 export {

@@ -1,7 +1,7 @@
 // A share is the part of the committed state that one host needs. This library derives shares, their changes, and
 // digests with which registry and agent check that they have the same.
 
-export { serviceNamesOf, type BackendReason, type ServiceBackend } from './services/backends';
+export { serviceNamesOf, type ServiceBackend } from './services/backends';
 export { lackedForPorts, selects } from './services/entry-hosts';
 export * from './overlay/allowed-addresses';
 export * from './facts';
@@ -17,11 +17,9 @@ export {
   type HostOptions,
 } from './host-options';
 export {
-  defaultOverlayMtu,
   mtuIn,
   networkMtu,
   overheadBytes,
-  overlayMtuOf,
   sharedNamesOf,
   tunnelMtuOf,
   usedAddressesOf,

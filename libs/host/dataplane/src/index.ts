@@ -27,7 +27,7 @@ export {
   vxlanName,
 } from './names';
 export { tunnelNetns } from '@skein/kernel';
-export { hasClearDevice, mainDevice } from './overlay/paths';
+export { mainDevice } from './overlay/paths';
 export { ownershipOf, tablePrefixIn } from './ownership';
 export { isPluggedRow, rowText } from './overlay/row-text';
 export {

@@ -18,9 +18,9 @@ export {
   ownNamespace,
   type Libc,
 } from './libc';
-export { isNamespace, NamespaceFiles, type KernelSettings } from './namespace-files';
+export { isNamespace, NamespaceFiles } from './namespace-files';
 export { NetlinkKernel } from './netlink-kernel';
 export { NETLINK, NetlinkSocket } from './netlink-socket';
 export { NFNL_SUBSYS_NFTABLES, nftRequest } from './nftables-messages';
-export { wireguardSupport, type WireguardSupport } from './wireguard/support';
+export { wireguardSupport } from './wireguard/support';
 export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';

@@ -1,6 +1,6 @@
 // IPv4 and IPv6 addresses, prefixes and MAC addresses: parsing, canonical text and arithmetic.
 
-export { required, type Parsed, type ParseReason, type Refused } from './parsed';
+export { required, type Parsed, type Refused } from './parsed';
 export {
   address,
   addressBytes,
@@ -41,7 +41,6 @@ export {
   usableCount,
   usableOffsets,
   type Cidr,
-  type PrefixedAddress,
 } from './cidr';
 export { checksum } from './checksum';
-export { mac, macFromAddress, macFromBytes, macFromIpv4, parseMac, type Mac } from './mac';
+export { mac, macFromAddress, macFromBytes, macFromIpv4, parseMac } from './mac';

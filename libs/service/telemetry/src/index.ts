@@ -2,17 +2,11 @@
 
 export { endOnCrash, withSources } from './crash-report/crash';
 export { runMain } from './crash-report/run-main';
-export {
-  catalog,
-  isServiceName,
-  type Metric,
-  type MetricEntry,
-  type ServiceName,
-} from './metrics/catalog';
-export { measureAnswer, measureAsking, type Conversation } from './metrics/conversations';
-export { listenForMetrics, type MetricsListener } from './metrics/listener';
+export { catalog, isServiceName, type ServiceName } from './metrics/catalog';
+export { measureAnswer, measureAsking } from './metrics/conversations';
+export { listenForMetrics } from './metrics/listener';
 export { silentMeter, type GaugeReading, type Labels, type Meter } from './metrics/meter';
 export { openPrometheusMeter } from './metrics/open-prometheus-meter';
 export type { PrometheusMeter } from './metrics/prometheus-meter';
 export { openTraces } from './traces/open-traces';
-export type { Traces, TracesOptions } from './traces/traces';
+export type { Traces } from './traces/traces';
