@@ -137,6 +137,8 @@ export const lostManagers: Step = {
   prepare: async (operator) => {
     await operator.compose('h2', 'up -d nginx');
     await untilServing(operator, 'nginx', 'h1', 'h2');
+    // The backup must have the secrets of its time, not those of `init`.
+    await operator.skein('cluster rotate-secrets --all');
     await operator.skein('cluster backup /root/backup');
     await operator.hosts.outside('cp "$world/h1/root/root/backup" "$world"');
     await operator.run('h2', 'newer', `--network ${networks.back}`);
