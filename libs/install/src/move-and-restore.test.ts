@@ -96,6 +96,7 @@ const move =
 const upkeep: Run = (machine) => {
   const needs: Partial<ManagerNeeds> = {
     findLinks: () => [{ ...link, address }],
+    untilReady: async () => machine.step('wait for the gateway', () => undefined),
     findRoutePings: async () => false,
   };
   return install.matchRole({ managers: list }, needs as ManagerNeeds, machine);

@@ -63,7 +63,7 @@ it('leaves out the features that the kernel lacks', () => {
 
 describe('the trials of a kernel', () => {
   it.each([
-    ['nothing', {}, 'remove'],
+    ['none of them', {}, 'remove'],
     ['meta time >=', { canFence: false }, 'remove'],
     ['gsoMaxBytes', { takesBigTcp: false }, 'remove'],
     ['bridge-nf-call', { canBalance: false, canFilter: false }, 'remove'],
