@@ -66,12 +66,17 @@ describe('a call', () => {
     await expect(answer).rejects.toMatchObject({ code });
   });
 
-  it("fails with the store's reason, also if its last attempt has timed out", async () => {
-    const paused = new SkeinError('overloaded', 'Changes are paused');
-    const answers = [paused, error('deadline_exceeded')];
-    const { answer } = call(answers, { isWrite: true, timeoutMs: 100 });
-    await expect(answer).rejects.toThrow('Changes are paused');
-  });
+  it.each([
+    ['overloaded', 'Changes are paused', true],
+    ['unavailable', 'The store is copied only in part', false],
+  ] as const)(
+    'fails with the reason of %s, also if its last attempt has timed out',
+    async (code, reason, isWrite) => {
+      const answers = [new SkeinError(code, reason), error('deadline_exceeded')];
+      const { answer } = call(answers, { isWrite, timeoutMs: 100 });
+      await expect(answer).rejects.toThrow(reason);
+    },
+  );
 
   it('is sent to a new leader at once, without waiting for the previous one', async () => {
     const signal = new LeaderSignal();

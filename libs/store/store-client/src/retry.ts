@@ -47,16 +47,24 @@ export interface RetriedCall<Reply> {
   readonly random: () => number;
 }
 
+/** An attempt with so little time may get no answer from a store that works. The call then fails with the reason that it heard before. */
+const shortAttemptMs = 100;
+
 export async function callWithRetry<Reply>(call: RetriedCall<Reply>): Promise<Reply> {
   let mayHaveRun = false;
-  let overload: SkeinError | undefined;
+  let reason: SkeinError | undefined;
+  let isShort = false;
+  const next = (): Promise<Reply> => {
+    isShort = call.deadline.remainingMs() <= shortAttemptMs;
+    return attempt(call);
+  };
   try {
-    return await withRetry(() => attempt(call), {
+    return await withRetry(next, {
       mayRepeat: (error) => {
         // An old leader and its successor may both get a request, and the refusal of the old one can arrive first. So a write is
         // certainly not executed only if no replica has received it.
         mayHaveRun ||= leavesOpen(error) || error.code !== 'unavailable';
-        if (error.code === 'overloaded') overload = error;
+        if (reason === undefined || !isShort || !leavesOpen(error)) reason = error;
         return asksForRetry(error);
       },
       pause: (ms) => pauseOrSignal(ms, call),
@@ -67,8 +75,7 @@ export async function callWithRetry<Reply>(call: RetriedCall<Reply>): Promise<Re
     const error = SkeinError.from(thrown);
     // The store has executed this write or a later one of the same client, and no longer has the answer.
     if (error.code === 'request_superseded') throw timedOut(error, call.isWrite);
-    // The last attempt may have had too little time to hear the reason again.
-    throw asksForRetry(error) ? timedOut(overload ?? error, call.isWrite && mayHaveRun) : error;
+    throw asksForRetry(error) ? timedOut(reason ?? error, call.isWrite && mayHaveRun) : error;
   }
 }
 
