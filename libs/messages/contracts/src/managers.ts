@@ -79,20 +79,24 @@ export const managerViewSchema = managerEntrySchema.omit({ publicKey: true }).ex
   backupAt: timeSchema.optional(),
 });
 export type ManagerView = z.output<typeof managerViewSchema>;
-const managersReply = z.object({ managers: z.array(managerViewSchema), revision: revisionSchema });
 
 export const rolloutViewSchema = rolloutSchema.extend({
   /** The hosts that have not confirmed this generation. `fault`: why their upkeep has failed. */
   behind: z.array(z.object({ id: idSchema, fault: z.string().optional() })),
 });
 export type RolloutView = z.output<typeof rolloutViewSchema>;
+const managersReply = z.object({
+  managers: z.array(managerViewSchema),
+  revision: revisionSchema,
+  rollout: rolloutViewSchema.optional(),
+});
 
 export const listManagersContract = defineContract({
   service,
   verb: 'list-managers',
   description: 'Lists the managers. Empty in a cluster that was set up by hand.',
   request: z.strictObject({}),
-  reply: managersReply.extend({ rollout: rolloutViewSchema.optional() }),
+  reply: managersReply,
   idempotent: true,
 });
 export const recordManagersContract = defineContract({
