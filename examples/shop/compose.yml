@@ -25,5 +25,5 @@ services:
       back:
         aliases: [cache]
 networks:
-  front: { driver: skein }
-  back: { driver: skein }
+  front: { driver: skein, ipam: { driver: skein } }
+  back: { driver: skein, ipam: { driver: skein } }

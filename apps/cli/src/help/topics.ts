@@ -80,7 +80,7 @@ export const helpTopics: readonly HelpTopic[] = [
     summary: 'Skein networks for Docker containers',
     text: [
       "Skein is a network plugin for Docker. After `skein init` or `skein join` on a host, each Skein network is available to the host's Docker engine under its name: docker run --network web …",
-      'In a Compose file, give the network `driver: skein`. Hosts that run the same project then share it.',
+      'In a Compose file, give the network `driver: skein` and `ipam: { driver: skein }`. Hosts that run the same project then share it.',
     ],
     commands: ['network create web', 'endpoint list web'],
     page: 'docs/docker.md',

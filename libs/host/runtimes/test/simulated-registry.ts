@@ -41,7 +41,6 @@ export class SimulatedRegistry {
   isPlugging = true;
   /** The agent restarts before it learns that the next endpoint is attached. */
   isEnding = false;
-  replacing: KnownNetwork | undefined;
   #ids = 0;
   #journal = new PluginStateJournal();
   #written = this.#journal.whole(this.plugin.pluginState);
@@ -66,7 +65,6 @@ export class SimulatedRegistry {
         isAttaching: () => false,
         nowMs: this.nowMs,
         isFresh,
-        replacing: this.replacing,
       });
       this.#keep();
       const answer = this.#act(action);
@@ -95,6 +93,8 @@ export class SimulatedRegistry {
         return null;
       case 'declareFor':
         return null;
+      case 'bindPool':
+        return 'unavailable: the pool must be bound first';
       case 'wait':
         return null;
       case 'plug':

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { EngineApi } from './engine-api';
-import { fixedAddressesOf } from './engine-objects';
+import { fixedAddressesOf } from './declared-objects';
 import {
   declarationFor,
   planSwarmObjects,

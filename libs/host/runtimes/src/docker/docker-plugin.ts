@@ -23,7 +23,7 @@ import {
 import { PluginStateFile } from './plugin-state-file';
 import type { JoiningEndpoint } from './early-labels';
 import { EngineLink } from './engine-link';
-import { declareNetwork } from './engine-objects';
+import { declareNetwork } from './declared-objects';
 import { Enrolment } from '../enrolment';
 import { FailedStarts } from './failed-starts';
 import { PluginServer } from './plugin-server';
@@ -164,6 +164,7 @@ export class DockerPlugin implements RuntimePlugin {
         void this.#tellSandboxes();
         this.#trySave();
       },
+      mustSave: () => this.#file.write(this.#plugin.pluginState),
     });
   }
 
@@ -221,7 +222,6 @@ export class DockerPlugin implements RuntimePlugin {
         isAttaching: (id) => this.#attaching.has(id),
         nowMs: systemTime.monotonicMs(),
         isFresh,
-        replacing: this.#cluster?.engine?.objects.replacing,
       });
       const body = await this.#act(action, deadline);
       if (body !== null) return body;
@@ -273,6 +273,9 @@ export class DockerPlugin implements RuntimePlugin {
         await (
           await this.#demandCluster()
         ).engine?.objects.demandDeclared(action.placeholder, deadline);
+        return null;
+      case 'bindPool':
+        await this.#bindPool(action.poolId, deadline);
         return null;
       case 'attach':
         return this.#act(await this.#attach(action.order, deadline), deadline);
@@ -346,6 +349,15 @@ export class DockerPlugin implements RuntimePlugin {
     const { endpoints } = this.#options;
     if (this.#cluster === undefined || endpoints.untilOutageMs === 0) this.#plugin.postpone(id);
     else if (await endpoints.tryDetach(id, network)) this.#plugin.detached(id);
+  }
+
+  async #bindPool(poolId: string, deadline: TimeLimit): Promise<void> {
+    const { engine } = await this.#demandCluster();
+    if (engine !== undefined) return engine.objects.declared.bindPool(poolId, deadline);
+    throw new SkeinError(
+      'network_not_found',
+      "The agent does not use Docker's socket, so it needs the network's name: use --ipam-opt net=NAME",
+    );
   }
 
   async #declare(network: Declaration, deadline: TimeLimit): Promise<void> {

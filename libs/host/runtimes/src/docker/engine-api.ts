@@ -285,12 +285,15 @@ export class EngineApi {
     await this.#call('DELETE', `/networks/${encodeURIComponent(id)}`, { or404: true });
   }
 
-  /** Returns the settings with which `connect` restores the connection. */
-  async disconnect(network: string, id: string): Promise<object> {
-    const found = connectionsSchema.parse(await this.#call('GET', `/containers/${id}/json`));
+  /** The settings with which `connect` restores each connection, by the network's name. Null if the container does not exist. */
+  async connections(id: string): Promise<Record<string, object> | null> {
+    const found = await this.#call('GET', `/containers/${id}/json`, { or404: true });
+    return found === null ? null : connectionsSchema.parse(found).NetworkSettings.Networks;
+  }
+
+  async disconnect(network: string, id: string): Promise<void> {
     const body = { Container: id, Force: true };
     await this.#call('POST', `/networks/${encodeURIComponent(network)}/disconnect`, { body });
-    return found.NetworkSettings.Networks[network] ?? {};
   }
 
   async connect(network: string, id: string, settings: object): Promise<void> {

@@ -107,6 +107,7 @@ beforeEach(async () => {
     hostId: 'h1',
     socket,
     pluginState,
+    mustSave: () => undefined,
     logger: silentLogger,
     ask: () => Promise.reject(new Error('unexpected')),
     former: new FormerAddresses(systemTime),

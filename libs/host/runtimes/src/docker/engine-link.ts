@@ -15,9 +15,11 @@ import type { HostEndpoints, TimeLimit } from '../host-endpoints';
 import { ContainerReporter } from './container-reporter';
 import { joiningContainer, type JoiningEndpoint } from './early-labels';
 import { EngineApi, type Container, type ContainerSummary, type EngineEvent } from './engine-api';
-import { driverName, EngineObjects, objectDrivers } from './engine-objects';
+import { EngineObjects, objectDrivers } from './engine-objects';
 import type { Enrolment } from '../enrolment';
 import {
+  driverName,
+  isLateBound,
   namedNetwork,
   OrphanWatch,
   type EngineNetwork,
@@ -40,8 +42,10 @@ export interface EngineLinkOptions {
   readonly committed: (endpointId: string) => ShareEndpoint | undefined;
   readonly isAttaching: (endpointId: string) => boolean;
   readonly release: (id: string, network: string) => Promise<void>;
-  /** Saves the plugin's state. */
+  /** Saves the plugin's state if it can. */
   readonly save: () => void;
+  /** Saves the plugin's state, or throws. */
+  readonly mustSave: () => void;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -143,7 +147,7 @@ export class EngineLink {
   /** Sends the names of all containers again. */
   describeAgain(): void {
     this.#reporter.forgetSent();
-    this.objects.reportAgain();
+    this.objects.declared.reportAgain();
     this.compare();
   }
 
@@ -193,7 +197,7 @@ export class EngineLink {
     for (const object of networks) {
       const network = enrolment.find(namedNetwork(object) ?? '');
       if (network === undefined || object.configOnly) continue;
-      if (pluginState.placeholders.has(object.id)) continue;
+      if (pluginState.placeholders.has(object.id) || isLateBound(object, driverName)) continue;
       const claims = object.addressDriver !== driverName;
       const binding = pluginState.bindings.get(object.id) ?? { network: network.id, claims };
       // Earlier releases have not saved it.

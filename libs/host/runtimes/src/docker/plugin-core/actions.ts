@@ -38,6 +38,8 @@ export type Action =
   | { readonly kind: 'declare'; readonly network: Declaration }
   /** A container starts on a placeholder: declare its network, then pass the call to the core again. */
   | { readonly kind: 'declareFor'; readonly placeholder: string }
+  /** A container asks for an address of a late-bound object: bind that to its network, then pass the call to the core again. */
+  | { readonly kind: 'bindPool'; readonly poolId: string }
   /** The network may be new: fetch the list of networks, then pass the call to the core again. */
   | { readonly kind: 'ask' }
   /** The host's kernel may not have the interface yet: wait for it, then pass the call to the core again. */

@@ -1,9 +1,11 @@
 // The address driver's calls. A pool is a subnet of a network. Gateways and reserved addresses are the same on every host and belong to
 // no endpoint. For any other address, an endpoint is attached at the registry before the engine gets the address.
 
-import { addressAt, cidrSize, formatAddress, parseCidr, parseMac } from '@skein/ip';
+import { parseMac } from '@skein/ip';
 import { reply, type Action } from './actions';
 import type { CallContext } from './call-context';
+import { latePoolOf } from './late-binding';
+import { boundPool, objectAddress, requestLatePool } from './late-pools';
 import { refuse, type Hold } from './plugin-state';
 import {
   bare,
@@ -20,12 +22,10 @@ import {
   type Pool,
   type Subnet,
 } from './networks';
-import { unusedPools } from './placeholders';
 import type { CallOf } from './protocol';
 
 const addressTypeOption = 'RequestAddressType';
 const gatewayType = 'com.docker.network.gateway';
-const placeholderPrefix = 'placeholder:';
 const macOption = 'com.docker.network.endpoint.macaddress';
 
 /** An engine that does not accept the pool that we chose requests another one immediately, without end. */
@@ -36,10 +36,11 @@ export function requestPool(body: CallOf<'IpamDriver.RequestPool'>, known: CallC
   if (unsupported !== undefined) {
     return refuse('invalid_request', `unsupported option --ipam-opt ${unsupported}`);
   }
-  const { replacing } = known;
-  const isReplacement = replacing !== undefined && subnetOf(replacing, body.Pool) !== undefined;
-  const reference = referenceIn(body.Options) ?? (isReplacement ? replacing.id : undefined);
-  if (reference === undefined) return placeholderPool(body, known);
+  const reference = referenceIn(body.Options) ?? replacedNetwork(body.Pool, known);
+  // After a restart, the agent does not know the network of a replacement yet.
+  if (reference === undefined && known.pluginState.replacements.size > 0 && !known.isFresh)
+    return { kind: 'ask' };
+  if (reference === undefined) return requestLatePool(body, known);
   const network = known.find(reference);
   if (network === undefined) return notKnown(reference, known);
   if (body.Pool !== '') {
@@ -51,7 +52,7 @@ export function requestPool(body: CallOf<'IpamDriver.RequestPool'>, known: CallC
         `network ${network.name} has the subnet ${has}, not ${body.Pool}`,
       );
     }
-    known.placeholderPools.delete(subnet.cidr);
+    known.lateSubnets.delete(subnet.cidr);
     const range = body.SubPool === '' ? undefined : rangeIn(subnet, body.SubPool);
     if (body.SubPool !== '' && range === undefined) {
       const message = `--ip-range ${body.SubPool} is outside the subnet ${subnet.cidr}`;
@@ -74,37 +75,24 @@ export function requestPool(body: CallOf<'IpamDriver.RequestPool'>, known: CallC
   return reply({ PoolID: poolIdOf({ network, subnet }), Pool: subnet.cidr, Data: {} });
 }
 
-function placeholderPool(body: CallOf<'IpamDriver.RequestPool'>, known: CallContext): Action {
-  const Pool = body.Pool || unusedPools[body.V6 ? 'ipv6' : 'ipv4'];
-  if (!parseCidr(Pool).ok) return refuse('invalid_request', `invalid subnet '${Pool}'`);
-  const before = known.poolsAskedAt.get(Pool);
-  known.poolsAskedAt.set(Pool, known.nowMs);
-  const isRepeated =
-    known.placeholderPools.has(Pool) && known.nowMs - (before ?? 0) < repeatedPoolMs;
-  if (body.Pool === '' && isRepeated)
-    return refuse('subnet_overlap', 'this Docker engine requires a subnet: add --subnet');
-  known.placeholderPools.add(Pool);
-  return reply({ PoolID: `${placeholderPrefix}${Pool}`, Pool, Data: {} });
-}
-
-/** No interface gets such an address. */
-function placeholderAddress({ PoolID, Address, Options }: CallOf<'IpamDriver.RequestAddress'>) {
-  const parsed = parseCidr(PoolID.slice(placeholderPrefix.length));
-  if (!parsed.ok || cidrSize(parsed.value) < 4n)
-    return refuse('invalid_request', 'the subnet is too small');
-  const pool = parsed.value;
-  const offset = Options[addressTypeOption] === gatewayType ? 1n : 2n;
-  const plain = bare(Address) ?? formatAddress(addressAt(pool, offset));
-  return reply({ Address: `${plain}/${pool.prefixLength}`, Data: {} });
+/** The network with this subnet whose new object the agent is creating. The options of such an object do not name it. */
+function replacedNetwork(subnet: string, { pluginState, find }: CallContext): string | undefined {
+  return [...pluginState.replacements.values()].find(({ network: id, create }) => {
+    const network = create && find(id);
+    return network !== undefined && subnetOf(network, subnet) !== undefined;
+  })?.network;
 }
 
 export function requestAddress(
   body: CallOf<'IpamDriver.RequestAddress'>,
   known: CallContext,
 ): Action {
-  if (body.PoolID.startsWith(placeholderPrefix)) return placeholderAddress(body);
-  const pool = poolOf(body.PoolID, known.find);
-  if ('kind' in pool) return known.isFresh ? pool : { kind: 'ask' };
+  const macText = body.Options[macOption];
+  const late = latePoolOf(body.PoolID);
+  if (late !== undefined && macText === undefined) return objectAddress(late, body.Address);
+  const pool =
+    late === undefined ? poolOf(body.PoolID, known.find) : boundPool(body.PoolID, late, known);
+  if ('kind' in pool) return pool.kind === 'refuse' && !known.isFresh ? { kind: 'ask' } : pool;
   const { subnet } = pool;
   const wanted = body.Address === '' ? undefined : bare(body.Address);
   if (body.Address !== '' && wanted === undefined) {
@@ -117,11 +105,10 @@ export function requestAddress(
     );
   }
   if (body.Options[addressTypeOption] === gatewayType) return gateway(subnet, wanted);
-  const macText = body.Options[macOption];
   if (macText === undefined) return reservedAddress(pool, wanted);
   const mac = parseMac(String(macText));
   if (!mac.ok) return refuse('invalid_request', `invalid MAC address '${String(macText)}'`);
-  return endpointAddress(pool, { poolId: body.PoolID, wanted, mac: mac.value }, known);
+  return endpointAddress(pool, { poolId: poolIdOf(pool), wanted, mac: mac.value }, known);
 }
 
 function gateway(subnet: Subnet, wanted: string | undefined): Action {
@@ -232,7 +219,7 @@ export function releaseAddress(
   { PoolID: poolId, Address: text }: CallOf<'IpamDriver.ReleaseAddress'>,
   { pluginState }: CallContext,
 ): Action {
-  const network = networkIdOf(poolId);
+  const network = pluginState.networkOfPool(poolId) ?? networkIdOf(poolId);
   const plain = bare(text);
   const hold =
     network === undefined || plain === undefined

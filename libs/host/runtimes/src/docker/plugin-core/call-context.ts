@@ -1,6 +1,6 @@
 // The context in which an engine's call is handled: the known networks, the plugin's state, the time.
 
-import type { FindNetwork, KnownNetwork } from './networks';
+import type { FindNetwork } from './networks';
 import type { PluginState } from './plugin-state';
 
 export interface Circumstances {
@@ -12,14 +12,14 @@ export interface Circumstances {
   readonly nowMs: number;
   /** Whether the list of networks was just fetched. A network that is unknown then does not exist. */
   readonly isFresh: boolean;
-  /** The agent is creating an object for this network in place of a placeholder. Its options do not name the network. */
-  readonly replacing?: KnownNetwork | undefined;
 }
 
 export interface CallContext extends Circumstances {
   readonly pluginState: PluginState;
   /** Time of the last request for a pool without a subnet, by network and address family. */
   readonly poolsAskedAt: Map<string, number>;
-  /** The pools that were given to placeholders which are being created. */
-  readonly placeholderPools: Set<string>;
+  /** The subnets that users have given to late-bound objects which are being created. */
+  readonly lateSubnets: Set<string>;
+  /** The neutral subnets that were offered since the engine last created an object. */
+  readonly offeredSubnets: Set<string>;
 }

@@ -38,8 +38,10 @@ export function createEndpoint(
   if (mac?.ok === false)
     return refuse('invalid_request', `invalid MAC address '${asked.MacAddress}'`);
   const same = known.pluginState.byEngineId(engineId);
-  if (same !== undefined && same.addresses.length > 0) return made(same, mac?.value);
   const binding = known.pluginState.bindings.get(engineNetwork);
+  // A late-bound object was created before it was known that its network has IPv6.
+  const lacks = { mac: mac === undefined, ipv6: !!binding?.pools && asked.AddressIPv6 === '' };
+  if (same !== undefined && same.addresses.length > 0) return made(same, lacks);
   const hold = holdFor(plain, mac?.value, binding?.network, known);
   if (hold?.engineId !== undefined) {
     return refuse('address_taken', `address ${plain.join(', ')} is used by an existing endpoint`);
@@ -51,7 +53,7 @@ export function createEndpoint(
       return refuse('invalid_request', `Docker endpoint ${engineId} was created with other values`);
     const next = { ...hold, engineId };
     known.pluginState.put(next);
-    return made(next, mac?.value);
+    return made(next, lacks);
   }
   const network = hold?.network ?? binding?.network;
   if (network === undefined) {
@@ -85,8 +87,12 @@ function holdFor(
   );
 }
 
-function made({ mac }: Hold, given: string | undefined): Action {
-  return reply({ Interface: given === undefined ? { MacAddress: mac } : {} });
+/** The engine takes only the values that it lacks. */
+function made({ mac, addresses }: Hold, lacks: { mac: boolean; ipv6: boolean }): Action {
+  const ipv6 = lacks.ipv6 && addresses.find((text) => text.includes(':'));
+  return reply({
+    Interface: { ...(lacks.mac && { MacAddress: mac }), ...(ipv6 && { AddressIPv6: ipv6 }) },
+  });
 }
 
 export function join(body: CallOf<'NetworkDriver.Join'>, known: CallContext): Action {

@@ -9,7 +9,9 @@ export { addressSpace, fixedReply } from './fixed-replies';
 export type { FindNetwork, KnownNetwork } from './networks';
 export { errorBody, isMethod, readCall, type Call, type Method, type ReadCall } from './protocol';
 export { endpointNames, type ContainerAttachment, type EndpointNames } from './container-names';
+export { isLateBound, objectsOfPool } from './late-binding';
 export {
+  driverName,
   keptLabel,
   namedNetwork,
   networkIdLabel,

@@ -1,9 +1,10 @@
-// The engine's call for a new network object, which represents an existing network, declares a new one, or is a placeholder. The engine
-// sends it only once for each object.
+// The engine's call for a new network object, which represents an existing network, declares a new one, is late-bound, or is a
+// placeholder. The engine sends it only once for each object.
 
 import { reply, type Action } from './actions';
 import { notKnown } from './address-calls';
 import type { CallContext } from './call-context';
+import { isNeutral } from './late-binding';
 import { refuse } from './plugin-state';
 import { differingOption, readOptions } from './network-options';
 import {
@@ -21,16 +22,17 @@ type Create = CallOf<'NetworkDriver.CreateNetwork'>;
 const internalOption = 'com.docker.network.internal';
 
 export function createNetwork(body: Create, known: CallContext): Action {
+  known.offeredSubnets.clear();
   const generic = genericOptions(body.Options);
   const read = readOptions(generic);
   if ('kind' in read) return read;
   const { options } = read;
   const data = [...body.IPv4Data, ...body.IPv6Data];
   const isOwn = data.length > 0 && data.every(isOwnPool);
-  if (isOwn && data.some(({ Pool }) => known.placeholderPools.has(Pool)))
-    return placeholder(body, known);
-  if (isOwn && known.replacing !== undefined && differenceOf(known.replacing, data) === null)
-    return bind(body, known.replacing, known);
+  if (isOwn && data.some(({ Pool }) => isNeutral(Pool) || known.lateSubnets.has(Pool)))
+    return lateBound(body, known);
+  const replaced = isOwn ? replacement(body, known) : undefined;
+  if (replaced !== undefined) return replaced;
   const reference = referenceIn(generic);
   if (reference === undefined) {
     if (isOwn) return refuse('invalid_request', 'missing network name: use -o net=NAME');
@@ -79,7 +81,32 @@ function bind(body: Create, network: KnownNetwork, { pluginState }: CallContext)
 /** Asks the cluster first, so that the user learns of an outage now. */
 function placeholder(body: Create, known: CallContext): Action {
   if (!known.isFresh) return { kind: 'ask' };
-  for (const { Pool } of [...body.IPv4Data, ...body.IPv6Data]) known.placeholderPools.delete(Pool);
   known.pluginState.placeholders.add(body.NetworkID);
   return reply();
+}
+
+/** Asks the cluster first, as for a placeholder. */
+function lateBound(body: Create, known: CallContext): Action {
+  if (!known.isFresh) return { kind: 'ask' };
+  for (const { Pool } of [...body.IPv4Data, ...body.IPv6Data]) known.lateSubnets.delete(Pool);
+  return reply();
+}
+
+/** Undefined unless this is the object that the agent creates in place of a placeholder. */
+function replacement(body: Create, known: CallContext): Action | undefined {
+  const { replacements, bindings } = known.pluginState;
+  for (const [id, each] of replacements) {
+    if (each.create === undefined) continue;
+    const network = known.find(each.network);
+    if (network === undefined && !known.isFresh) return { kind: 'ask' };
+    if (network === undefined || differenceOf(network, [...body.IPv4Data, ...body.IPv6Data]))
+      continue;
+    // The request of a killed agent may still be in progress, and engines before 25 would then create two objects with one name.
+    const { createdId = body.NetworkID } = each;
+    if (createdId !== body.NetworkID && bindings.has(createdId))
+      return refuse('network_name_taken', `Docker network ${each.name} is being created already`);
+    replacements.set(id, { ...each, createdId: body.NetworkID });
+    return bind(body, network, known);
+  }
+  return undefined;
 }

@@ -75,6 +75,8 @@ export interface ObjectChange {
   readonly reason: string;
 }
 
+/** Name of the driver in the engine, which takes it from the file name of the plugin's socket. */
+export const driverName = 'skein';
 /** Label of the objects that the agent manages. */
 export const keptLabel = 'io.skein.kept';
 /** Label of an object that has replaced a placeholder. Compose 1 warns of labels that it did not set, unless they begin like this. */

@@ -10,7 +10,6 @@ import {
   formatAddress,
   parseAddress,
   parsePrefixedAddress,
-  type Cidr,
 } from '@skein/ip';
 import type { HostOptions } from '@skein/share';
 import { refuse, type Refusal } from './plugin-state';
@@ -99,13 +98,14 @@ export function poolOf(poolId: string, find: FindNetwork): Pool | Refusal {
 export function subnetOf(network: KnownNetwork, poolText: string): Subnet | undefined {
   const wanted = prefixOf(poolText);
   if (wanted === undefined) return undefined;
-  return network.subnets.find((each) => cidrText(cidr(each.cidr)) === cidrText(wanted));
+  return network.subnets.find((each) => cidrText(cidr(each.cidr)) === wanted);
 }
 
-/** Parses a prefix as engines do, which accept `10.1.0.1/24` for `10.1.0.0/24`. Undefined if it is invalid. */
-function prefixOf(text: string): Cidr | undefined {
+/** A prefix in canonical form. Engines accept `10.1.0.1/24` for `10.1.0.0/24`. Undefined if it is invalid. */
+export function prefixOf(text: string): string | undefined {
   const parsed = parsePrefixedAddress(text);
-  return parsed.ok ? cidrAround(parsed.value.address, parsed.value.prefixLength) : undefined;
+  if (!parsed.ok) return undefined;
+  return cidrText(cidrAround(parsed.value.address, parsed.value.prefixLength));
 }
 
 export function isVersion6({ cidr: text }: Subnet): boolean {
@@ -124,9 +124,12 @@ export function isInside({ cidr: text }: Pick<Subnet, 'cidr'>, plain: string): b
 }
 
 /** The value of `--ip-range` in canonical form. Undefined if it is not inside the subnet. */
-export function rangeIn({ cidr: text }: Subnet, rangeText: string): string | undefined {
+export function rangeIn(
+  { cidr: text }: Pick<Subnet, 'cidr'>,
+  rangeText: string,
+): string | undefined {
   const range = prefixOf(rangeText);
-  return range !== undefined && containsCidr(cidr(text), range) ? cidrText(range) : undefined;
+  return range !== undefined && containsCidr(cidr(text), cidr(range)) ? range : undefined;
 }
 
 export function withPrefix({ cidr: text }: Subnet, plain: string): string {

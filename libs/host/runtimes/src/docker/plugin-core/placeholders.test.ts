@@ -113,13 +113,13 @@ it('a replacement has the name, options and labels that Compose compares', () =>
     IPAM: { Driver: 'skein', Config: [{ Subnet: '10.1.0.0/24', IPRange: '10.1.0.128/25' }] },
   });
   expect(isPlaceholder(given, 'skein')).toBe(true);
-  expect(isPlaceholder({ ...given, labels: Labels }, 'skein')).toBe(false);
+  expect(isPlaceholder({ ...given, addressDriver: rest.IPAM.Driver }, 'skein')).toBe(false);
 });
 
 describe("the engine's calls", () => {
-  const create = (registry: SimulatedRegistry, AddressSpace: string, Pool: string) =>
+  const create = (registry: SimulatedRegistry, AddressSpace: string, Pool: string, id = 'o1') =>
     registry.call('NetworkDriver.CreateNetwork', {
-      NetworkID: 'o1',
+      NetworkID: id,
       IPv4Data: [{ AddressSpace, Pool }],
     });
 
@@ -132,14 +132,32 @@ describe("the engine's calls", () => {
     expect(registry.endpoints.size).toBe(0);
   });
 
-  it.each([
-    ['the agent', web, 'n1/10.1.0.0/24', []],
-    ['a user', undefined, 'placeholder:10.1.0.0/24', ['o1']],
-  ])('tell an object without options that %s creates', (_, replacing, PoolID, placeholders) => {
-    const registry = Object.assign(new SimulatedRegistry(), { replacing });
+  it('know a placeholder after a restart of the agent', () => {
+    const registry = new SimulatedRegistry();
+    create(registry, 'LocalDefault', '172.18.0.0/16');
+    registry.restart();
+    const endpoint = { NetworkID: 'o1', EndpointID: 'e', Interface: { Address: '172.18.0.2/16' } };
+    expect(registry.call('NetworkDriver.CreateEndpoint', endpoint)).toEqual({});
+  });
+
+  it('bind the replacement to its network, and refuse a second one', () => {
+    const registry = new SimulatedRegistry();
+    registry.plugin.pluginState.replacements.set('o0', {
+      name: object.name,
+      network: web.id,
+      create: replacementOf(object, { ...web, labels: {} }),
+      containers: {},
+    });
+    registry.restart();
     const pool = { Pool: '10.1.0.0/24' };
-    expect(registry.call('IpamDriver.RequestPool', pool)).toMatchObject({ PoolID });
+    expect(registry.call('IpamDriver.RequestPool', pool)).toMatchObject({
+      PoolID: 'n1/10.1.0.0/24',
+    });
     expect(create(registry, 'skein', pool.Pool)).toEqual({});
-    expect([...registry.plugin.pluginState.placeholders]).toEqual(placeholders);
+    expect(registry.plugin.pluginState.bindings.get('o1')).toEqual({
+      network: 'n1',
+      claims: false,
+    });
+    expect(create(registry, 'skein', pool.Pool, 'o2')).toContain('is being created already');
   });
 });

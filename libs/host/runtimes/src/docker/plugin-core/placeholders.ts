@@ -6,6 +6,7 @@ import { crc32 } from '@skein/basics';
 import { dockerNetworkLabel, newNetworkNameSchema } from '@skein/contracts';
 import { addressAt, cidr, containsCidr, formatAddress, parseCidr } from '@skein/ip';
 import type { Declaration } from './actions';
+import { isNeutral } from './late-binding';
 import {
   keptLabel,
   namedNetwork,
@@ -17,7 +18,7 @@ import {
   type WantedNetwork,
 } from './network-objects';
 import { readOptions, type NetworkOptions } from './network-options';
-import { bare, isInside, referenceIn } from './networks';
+import { bare, isInside } from './networks';
 import type { Refusal } from './plugin-state';
 
 /** A prefix that an engine cuts into subnets of this prefix length. */
@@ -32,8 +33,6 @@ export interface PlaceholderEngine {
   readonly listsEveryGateway: boolean;
 }
 
-/** The pools of a placeholder that names Skein's address driver and no subnet. Both are reserved for documentation. */
-export const unusedPools = { ipv4: '203.0.113.0/24', ipv6: '2001:db8:5e1::/64' } as const;
 const builtInPools: readonly EnginePool[] = [
   { base: '172.16.0.0/12', size: 16 },
   { base: '192.168.0.0/16', size: 20 },
@@ -42,9 +41,7 @@ const composeLabel = 'com.docker.compose.project';
 const longestName = 63;
 
 export function isPlaceholder(object: EngineNetwork, driver: string): boolean {
-  if (object.driver !== driver || object.configOnly || networkIdLabel in object.labels)
-    return false;
-  return object.addressDriver !== driver || referenceIn(object.addressOptions ?? {}) === undefined;
+  return object.driver === driver && object.addressDriver !== driver && !object.configOnly;
 }
 
 /** Whether an engine could have chosen this subnet. It does not say so. */
@@ -59,7 +56,7 @@ export function isOfEnginePools(text: string, pools: readonly EnginePool[] = [])
   );
 }
 
-/** The network that a placeholder stands for. Unless an option names it, it is named after the object and goes with its last user. `fixedAddresses`: those that its containers ask for. */
+/** The network that a placeholder or a late-bound object stands for. Unless an option names it, it is named after the object and goes with its last user. `fixedAddresses`: those that its containers ask for. */
 export function declarationFor(
   object: EngineNetwork,
   { pools, listsEveryGateway }: PlaceholderEngine,
@@ -71,7 +68,11 @@ export function declarationFor(
   const declaration = declarationOf(named ?? networkNameOf(object.name), read.options, {
     internal: object.internal,
     subnets: object.subnets
-      .filter((subnet) => isChosenByUser(subnet, pools, fixedAddresses))
+      .filter((subnet) =>
+        object.addressDriver === object.driver
+          ? !isNeutral(subnet.cidr)
+          : isChosenByUser(subnet, pools, fixedAddresses),
+      )
       .map((subnet) =>
         listsEveryGateway && hasDefaultGateway(subnet) ? { ...subnet, gateway: undefined } : subnet,
       ),
@@ -145,7 +146,6 @@ function isChosenByUser(
   pools: readonly EnginePool[],
   fixedAddresses: readonly string[],
 ): boolean {
-  if (Object.values<string>(unusedPools).includes(subnet.cidr)) return false;
   const hasMore = subnet.range !== undefined || Object.keys(subnet.reserved ?? {}).length > 0;
   if (hasMore || !isOfEnginePools(subnet.cidr, pools)) return true;
   return !hasDefaultGateway(subnet) || fixedAddresses.some((plain) => isInside(subnet, plain));

@@ -14,7 +14,8 @@ import type { Call } from './protocol';
 export class PluginCore {
   readonly #pluginState: PluginState;
   readonly #poolsAskedAt = new Map<string, number>();
-  readonly #placeholderPools = new Set<string>();
+  readonly #lateSubnets = new Set<string>();
+  readonly #offeredSubnets = new Set<string>();
 
   constructor(pluginState = new PluginState()) {
     this.#pluginState = pluginState;
@@ -29,7 +30,8 @@ export class PluginCore {
       ...circumstances,
       pluginState: this.#pluginState,
       poolsAskedAt: this.#poolsAskedAt,
-      placeholderPools: this.#placeholderPools,
+      lateSubnets: this.#lateSubnets,
+      offeredSubnets: this.#offeredSubnets,
     };
     const fixed = fixedReply(call.method);
     if (fixed !== undefined) return { kind: 'reply', body: fixed };

@@ -2,18 +2,33 @@
 // small write. An incomplete last line, as after a crash, is ignored.
 
 import * as z from 'zod';
-import { bindingSchema, PluginState, holdSchema, type Binding, type Hold } from './plugin-state';
+import {
+  bindingSchema,
+  holdSchema,
+  PluginState,
+  replacementSchema,
+  type Binding,
+  type Hold,
+} from './plugin-state';
 
+/** It is small and changes seldom, so each change contains all of it. */
+const unfinishedSchema = z.object({
+  placeholders: z.array(z.string()),
+  replacements: z.record(z.string(), replacementSchema),
+});
+type Unfinished = z.output<typeof unfinishedSchema>;
 const wholeSchema = z.object({
   version: z.literal(1),
   bindings: z.record(z.string(), bindingSchema),
   holds: z.array(holdSchema),
+  unfinished: unfinishedSchema.optional(),
 });
 const changeSchema = z.union([
   z.object({ hold: holdSchema }),
   z.object({ holdGone: z.string() }),
   z.object({ engineNetwork: z.string(), binding: bindingSchema }),
   z.object({ bindingGone: z.string() }),
+  z.object({ unfinished: unfinishedSchema }),
 ]);
 type Change = z.output<typeof changeSchema>;
 
@@ -24,6 +39,7 @@ export function readPluginState(text: string): PluginState {
   const pluginState = new PluginState();
   for (const [id, binding] of Object.entries(whole.bindings)) pluginState.bindings.set(id, binding);
   for (const hold of whole.holds) pluginState.put(hold);
+  if (whole.unfinished !== undefined) restore(pluginState, whole.unfinished);
   // After the last line break, there is nothing or an incomplete line.
   for (const line of rest.slice(0, -1)) apply(pluginState, changeSchema.parse(JSON.parse(line)));
   return pluginState;
@@ -33,18 +49,33 @@ function apply(pluginState: PluginState, change: Change): void {
   if ('hold' in change) pluginState.put(change.hold);
   else if ('holdGone' in change) pluginState.holds.delete(change.holdGone);
   else if ('binding' in change) pluginState.bindings.set(change.engineNetwork, change.binding);
+  else if ('unfinished' in change) restore(pluginState, change.unfinished);
   else pluginState.bindings.delete(change.bindingGone);
+}
+
+function restore({ placeholders, replacements }: PluginState, unfinished: Unfinished): void {
+  placeholders.clear();
+  replacements.clear();
+  for (const id of unfinished.placeholders) placeholders.add(id);
+  for (const [id, each] of Object.entries(unfinished.replacements)) replacements.set(id, each);
+}
+
+function unfinishedOf({ placeholders, replacements }: PluginState): Unfinished {
+  return { placeholders: [...placeholders], replacements: Object.fromEntries(replacements) };
 }
 
 export class PluginStateJournal {
   #holds: ReadonlyMap<string, Hold> = new Map();
   #bindings: ReadonlyMap<string, Binding> = new Map();
+  #unfinishedText = '';
 
   /** The whole state, for the first line. */
   whole(pluginState: PluginState): string {
     this.#note(pluginState);
     const bindings = Object.fromEntries(pluginState.bindings);
-    return `${JSON.stringify({ version: 1, bindings, holds: [...pluginState.holds.values()] })}\n`;
+    const holds = [...pluginState.holds.values()];
+    const unfinished = unfinishedOf(pluginState);
+    return `${JSON.stringify({ version: 1, bindings, holds, unfinished })}\n`;
   }
 
   /** The changes since the last call of `whole` or `changes`; empty if there are none. */
@@ -58,13 +89,16 @@ export class PluginStateJournal {
         binding,
       })),
     ];
+    const unfinished = unfinishedOf(pluginState);
+    if (JSON.stringify(unfinished) !== this.#unfinishedText) changes.push({ unfinished });
     if (changes.length > 0) this.#note(pluginState);
     return changes.map((change) => `${JSON.stringify(change)}\n`).join('');
   }
 
-  #note({ holds, bindings }: PluginState): void {
-    this.#holds = new Map(holds);
-    this.#bindings = new Map(bindings);
+  #note(pluginState: PluginState): void {
+    this.#holds = new Map(pluginState.holds);
+    this.#bindings = new Map(pluginState.bindings);
+    this.#unfinishedText = JSON.stringify(unfinishedOf(pluginState));
   }
 }
 

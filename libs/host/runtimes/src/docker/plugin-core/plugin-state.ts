@@ -4,6 +4,7 @@
 import type { ErrorCode } from '@skein/contracts';
 import type { Sandbox } from '@skein/resolver';
 import * as z from 'zod';
+import type { NetworkObject } from './network-objects';
 
 /** The network that a network object of the engine represents. */
 export const bindingSchema = z.object({
@@ -12,8 +13,24 @@ export const bindingSchema = z.object({
   claims: z.boolean(),
   /** The object was created with `--internal`, whatever its network allows. */
   isInternal: z.literal(true).optional(),
+  /** Of a late-bound object: the ids of its pools that containers have used. */
+  pools: z.array(z.string()).optional(),
 });
 export type Binding = z.output<typeof bindingSchema>;
+
+/** What is left to do after a placeholder has been removed. */
+export const replacementSchema = z.object({
+  /** Of the object. */
+  name: z.string(),
+  network: z.string(),
+  /** The new object, until the engine has it. */
+  create: z.custom<NetworkObject>((value) => typeof value === 'object').optional(),
+  /** The engine's id of the new object, set when the engine begins to create it. */
+  createdId: z.string().optional(),
+  /** The containers to connect to it, with their settings. */
+  containers: z.record(z.string(), z.custom<object>()),
+});
+export type Replacement = z.output<typeof replacementSchema>;
 
 /** An endpoint that is attached for the engine, or whose attach is in progress. */
 export const holdSchema = z.object({
@@ -43,13 +60,20 @@ export type Hold = z.output<typeof holdSchema>;
 export class PluginState {
   /** By the engine's id of the network. */
   readonly bindings = new Map<string, Binding>();
-  /** The engine's ids of the objects that the agent has not replaced yet. Not saved: the engine's list shows them. */
+  /** The engine's ids of the objects that the agent has not replaced yet. */
   readonly placeholders = new Set<string>();
+  /** By the engine's id of the placeholder. */
+  readonly replacements = new Map<string, Replacement>();
   /** By the endpoint's id at the registry. */
   readonly holds = new Map<string, Hold>();
 
   put(hold: Hold): void {
     this.holds.set(hold.id, hold);
+  }
+
+  /** The id of the network that a pool of a late-bound object stands for. */
+  networkOfPool(poolId: string): string | undefined {
+    return [...this.bindings.values()].find(({ pools }) => pools?.includes(poolId))?.network;
   }
 
   byEngineId(engineId: string): Hold | undefined {

@@ -1,0 +1,168 @@
+// Declares the networks that the engine's objects stand for, and tells the registry which of them this engine still uses: it deletes a
+// network of Compose that no engine uses.
+
+import { Mutex } from '@skein/basics';
+import {
+  creationOf,
+  declareNetworkContract,
+  goesWithLastUser,
+  SkeinError,
+  useNetworksContract,
+} from '@skein/contracts';
+import type { Enrolment } from '../enrolment';
+import type { HostEndpoints, TimeLimit } from '../host-endpoints';
+import type { ContainerSummary, EngineApi, EngineInfo } from './engine-api';
+import {
+  declarationFor,
+  driverName,
+  isLateBound,
+  namedNetwork,
+  objectsOfPool,
+  type Declaration,
+  type EngineNetwork,
+  type PluginState,
+  type WantedNetwork,
+} from './plugin-core';
+
+export interface DeclaredObjectsOptions {
+  readonly hostId: string;
+  readonly api: EngineApi;
+  readonly ask: HostEndpoints['ask'];
+  readonly enrolment: Enrolment;
+  readonly pluginState: PluginState;
+}
+
+const listLimitMs = 15_000;
+
+export class DeclaredObjects {
+  engine: EngineInfo | undefined;
+  readonly #options: DeclaredObjectsOptions;
+  /** A report that began before a declaration would take the network away again. */
+  readonly #mutex = new Mutex();
+  /** The networks that were declared for placeholders, by the ids of those. */
+  readonly #ofPlaceholders = new Map<string, string>();
+  /** The last list of used networks that the registry has confirmed. */
+  #reported: string | undefined;
+
+  constructor(options: DeclaredObjectsOptions) {
+    this.#options = options;
+  }
+
+  reportAgain(): void {
+    this.#reported = undefined;
+  }
+
+  report(objects: readonly EngineNetwork[], deadline?: TimeLimit): Promise<void> {
+    const { hostId: host, enrolment, ask } = this.#options;
+    return this.#mutex.pass(async () => {
+      const shared = (enrolment.networks ?? []).filter(goesWithLastUser).map(({ id }) => id);
+      const used = this.#used(objects);
+      const networks = shared.filter((id) => used.has(id)).toSorted();
+      const text = networks.join();
+      if (shared.length === 0 || text === this.#reported) return;
+      await ask(
+        ({ messenger }, timeoutMs) =>
+          messenger.request(useNetworksContract, { host, networks }, { timeoutMs }),
+        deadline,
+      );
+      this.#reported = text;
+    });
+  }
+
+  async declarePlaceholder(object: EngineNetwork, deadline: TimeLimit): Promise<WantedNetwork> {
+    const users = await this.#options.api.listed({ network: [object.name] }, listLimitMs);
+    return this.#mutex.pass(async () => {
+      const network = await this.#declare(object, fixedAddressesOf(users), deadline);
+      this.#ofPlaceholders.set(object.id, network.id);
+      return network;
+    });
+  }
+
+  /** Binds a late-bound object to its network, unless it is bound to one that exists. `poolIds` are noted as its pools. */
+  bind(object: EngineNetwork, deadline: TimeLimit, ...poolIds: string[]): Promise<void> {
+    const { enrolment, pluginState } = this.#options;
+    return this.#mutex.pass(async () => {
+      const bound = pluginState.bindings.get(object.id);
+      const known = bound && enrolment.find(bound.network);
+      const network = known ?? (await this.#declare(object, [], deadline));
+      pluginState.bindings.set(object.id, {
+        network: network.id,
+        claims: false,
+        pools: [...new Set([...(bound?.pools ?? []), ...poolIds])],
+        ...(object.internal && { isInternal: true }),
+      });
+    });
+  }
+
+  /** For a container that asks for an address of a pool that stands for no network yet. Rejects with the reason. */
+  async bindPool(poolId: string, deadline: TimeLimit): Promise<void> {
+    const { api, pluginState } = this.#options;
+    // A starting engine answers only after its containers have had their answers. They are then started again.
+    const objects = await api.networks(driverName).catch((thrown: unknown) => {
+      throw new SkeinError('unavailable', `Docker does not list its networks: ${String(thrown)}`);
+    });
+    const lateBound = objects.filter((object) => isLateBound(object, driverName));
+    const found = objectsOfPool(poolId, lateBound, pluginState.bindings);
+    if ('kind' in found) throw new SkeinError(found.code, found.message);
+    // First, so that a network that was removed and is now declared otherwise is gone.
+    if (found.some(({ id }) => !pluginState.bindings.has(id))) await this.report(objects, deadline);
+    for (const object of found) await this.bind(object, deadline, poolId);
+  }
+
+  /** The plugin's state is newer than the list of objects, but may have been lost. */
+  #used(objects: readonly EngineNetwork[]): Set<string | undefined> {
+    const { bindings, replacements, placeholders } = this.#options.pluginState;
+    for (const id of this.#ofPlaceholders.keys())
+      if (!placeholders.has(id)) this.#ofPlaceholders.delete(id);
+    return new Set([
+      ...objects.map(namedNetwork),
+      ...[...bindings.values(), ...replacements.values()].map(({ network }) => network),
+      ...this.#ofPlaceholders.values(),
+    ]);
+  }
+
+  async #declare(
+    object: EngineNetwork,
+    fixedAddresses: readonly string[],
+    deadline: TimeLimit,
+  ): Promise<WantedNetwork> {
+    const { api, enrolment } = this.#options;
+    this.engine ??= await api.info();
+    const declaration = declarationFor(object, this.engine, fixedAddresses);
+    if ('kind' in declaration) throw new SkeinError(declaration.code, declaration.message);
+    // The option may give the network's id.
+    const { name } = enrolment.find(declaration.name) ?? declaration;
+    this.#reported = undefined;
+    return declareNetwork(this.#options, { ...declaration, name }, deadline);
+  }
+}
+
+export function fixedAddressesOf(containers: readonly ContainerSummary[]): string[] {
+  return containers
+    .flatMap(({ NetworkSettings: settings }) => settings?.Networks ?? [])
+    .flatMap(({ IPAMConfig: given }) =>
+      [given?.IPv4Address || [], given?.IPv6Address || []].flat(),
+    );
+}
+
+/** Creates the network unless it exists, and waits until this host knows it. */
+export async function declareNetwork(
+  { hostId: host, ask, enrolment }: Pick<DeclaredObjectsOptions, 'hostId' | 'ask' | 'enrolment'>,
+  network: Declaration,
+  deadline: TimeLimit,
+): Promise<WantedNetwork> {
+  const { network: declared } = await ask(
+    ({ messenger }, timeoutMs) =>
+      messenger.request(
+        declareNetworkContract,
+        { host, network: creationOf(network) },
+        { timeoutMs },
+      ),
+    deadline,
+  );
+  const isKnown = () => enrolment.networks?.some(({ id }) => id === declared.id) === true;
+  // The first time, this may share a request that was sent before the network existed.
+  for (let time = 0; time < 2 && !isKnown(); time += 1)
+    await ask(() => enrolment.refresh(), deadline);
+  return declared;
+}
