@@ -13,3 +13,20 @@ export function answersOf(counted: Record<string, Record<string, number>>) {
   const ways = Object.entries(counted);
   return Object.fromEntries(ways.map(([way, counts]) => [way, Object.keys(counts).sort()]));
 }
+
+/** What `fromOnePort` returns if backend b tells the connections through this many hosts apart. */
+export function separateClients(hosts: number): Record<string, string>[] {
+  const [ip4, ip6] = ['192.0.2.4', 'fd99::4'].map((each) => `b ${each} on a port of its own`);
+  return Array.from(
+    { length: hosts },
+    () => ({ tcp4: ip4, tcp6: ip6, udp4: ip4, udp6: ip6 }) as Record<string, string>,
+  );
+}
+
+/** What `afterMove` returns if TCP is reset and UDP goes on. */
+export const resetOrContinued = {
+  tcp4: 'ECONNRESET',
+  tcp6: 'ECONNRESET',
+  udp4: 'b 192.0.2.4 80',
+  udp6: 'b fd99::4 80',
+};

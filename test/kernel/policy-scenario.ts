@@ -5,6 +5,7 @@ import { silentLogger } from '@skein/messaging';
 import { NetlinkKernel } from '@skein/netlink';
 import { parseRule } from '@skein/share';
 import type { OverlayShare } from '@skein/dataplane';
+import { afterMove, fromOnePort } from './entry-hosts';
 import {
   agentOf,
   agents,
@@ -180,6 +181,7 @@ async function translated() {
   const allowed = await all();
   await program({ ...routed, backend: 'b' }, ...rules('80'));
   const client = await lan.run('ask', host(3).tcp4);
+  const severalHosts = [await fromOnePort(1, 3), await afterMove(1, 3)];
   sh('ip -n lan addr add 10.1.0.2/32 dev eth0; ip -n h1 route add 10.1.0.2 via 192.0.2.4');
   await lan.run('shout', host(1).udp4, 'impostor', '10.1.0.2');
   await ask(lan, host(1));
@@ -190,6 +192,7 @@ async function translated() {
   return {
     allowed,
     client,
+    severalHosts,
     hasImpostor,
     refused,
     notOutside: [await ask(one, toB), await ask(h1, toA)],

@@ -1,6 +1,7 @@
 import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
 import { describeWherePossible } from '../support/where-possible';
+import { resetOrContinued, separateClients } from './answers';
 import type { Observations } from './policy-scenario';
 import { runScenario } from './run-scenario';
 import { toolReleases } from './tool-releases';
@@ -60,6 +61,7 @@ for (const { title, environment, lacking } of await toolReleases()) {
           outbound: 'lan',
         },
         client: { 'b 192.0.2.4 80': 1 },
+        severalHosts: [separateClients(2), resetOrContinued],
         hasImpostor: false,
         refused: {
           vip: both,

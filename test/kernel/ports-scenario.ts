@@ -1,6 +1,7 @@
 // Published ports on the real kernel. Prints the observations; ports.test.ts checks them.
 
 import type { OverlayService } from '@skein/dataplane';
+import { afterMove, clientsOf, fromOnePort, newClientPort, openFrom } from './entry-hosts';
 import {
   agentOf,
   agents,
@@ -15,6 +16,7 @@ import {
   tryToProgram,
   udp,
   type Observed,
+  type Options,
 } from './services-world';
 import { sh } from './shell';
 
@@ -142,6 +144,40 @@ async function withoutAgents() {
   return { fresh, kept: await say(), changes };
 }
 
+const onAllHosts = { ...options, entryHosts: ['h1', 'h2', 'h3'] };
+
+/** The backend is on h2. With service addresses, its frames pass `br_netfilter`. */
+async function severalHosts(more: Options) {
+  await program({ ...onAllHosts, ...more }, published({ b: 'serving' }));
+  return {
+    shared: [await fromOnePort(1, 3, 2), await fromOnePort(2, 3, 1)],
+    moved: [await afterMove(1, 3), await afterMove(1, 2), await afterMove(2, 3)],
+  };
+}
+
+/** The backend's host starts without zones, as with an earlier release. */
+async function upgrade() {
+  await program(onAllHosts, published({ b: 'serving' }));
+  sh(`nsenter --net=/run/netns/sk-h2-100 nft 'flush chain inet skein-return sk-zoning
+    flush map inet skein-return sk-zones'`);
+  const shared = newClientPort();
+  await clientsOf(await openFrom(shared, 2));
+  const connections = {
+    busy: await openFrom(newClientPort(), 1),
+    idle: await openFrom(newClientPort(), 3),
+    translated: await openFrom(shared, 3),
+  };
+  const before = await forEach(connections, clientsOf);
+  const { tcp4 = '', tcp6 = '' } = connections.busy;
+  const talks = forEach({ tcp4, tcp6 }, (id) => lan.run('talk', id, 'port'));
+  restartAgents();
+  await program(onAllHosts, published({ b: 'serving' }));
+  await lan.run('stopTalking');
+  const meanwhile = await talks;
+  const after = await forEach(connections, clientsOf);
+  return { before, meanwhile, after, shared: await fromOnePort(1, 3) };
+}
+
 async function unpublished() {
   await program({});
   return sh(
@@ -158,6 +194,9 @@ const steps = {
   portRemoved: () => losing(() => program(options, published({ b: 'serving' }, both(6000, 80)))),
   conflict,
   withoutAgents,
+  routed: () => severalHosts({}),
+  bridged: () => severalHosts({ services: 'vip' }),
+  upgrade,
   unpublished,
 };
 export type Observations = Observed<typeof steps>;

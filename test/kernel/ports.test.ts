@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
 import { describeWherePossible } from '../support/where-possible';
-import { answers, answersOf, everyWay } from './answers';
+import { answers, answersOf, everyWay, resetOrContinued, separateClients } from './answers';
 import type { Observations } from './ports-scenario';
 import { runScenario } from './run-scenario';
 import { toolReleases } from './tool-releases';
@@ -88,6 +88,28 @@ for (const { title, environment, lacking } of await toolReleases()) {
       const { udp4, udp6 } = flowsTo('b');
       expect(answersOf(fresh)).toEqual(from('b'));
       expect([kept, changes]).toEqual([{ tcp4: udp4, tcp6: udp6, udp4, udp6 }, []]);
+    });
+
+    it.each(['routed', 'bridged'] as const)(
+      'keep apart the connections from one client port to several hosts (%s)',
+      (way) => {
+        expect(observed[way].shared).toEqual([separateClients(3), separateClients(3)]);
+      },
+    );
+
+    it.each(['routed', 'bridged'] as const)(
+      'reset a connection and continue a flow that moves to another host (%s)',
+      (way) => {
+        expect(observed[way].moved).toEqual([resetOrContinued, resetOrContinued, resetOrContinued]);
+      },
+    );
+
+    it('keep the connections from before an upgrade that brings zones', () => {
+      const { before, meanwhile, after, shared } = observed.upgrade;
+      const { tcp4, tcp6 } = before['busy'] ?? {};
+      expect(JSON.stringify(before).match(/"b \S+4 \d+"/g)).toHaveLength(12);
+      expect(meanwhile).toEqual({ tcp4: [tcp4], tcp6: [tcp6] });
+      expect([after, shared]).toEqual([before, separateClients(2)]);
     });
 
     it('leave nothing behind', () => {

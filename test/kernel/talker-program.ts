@@ -8,6 +8,8 @@ export interface Target {
   readonly protocol: 'tcp' | 'udp';
   readonly address: string;
   readonly port: number;
+  /** Several connections may share it. Default: any. */
+  readonly fromPort?: number;
 }
 
 const [, , name = '', ...ports] = process.argv;
@@ -18,35 +20,42 @@ let resetCount = 0;
 const timeoutMs = 5_000;
 const plain = (address = ''): string => address.replace('::ffff:', '');
 
-/** Answers each message with its name, the client's address and its own port. It does not answer "wait". */
+/** Answers each message with its name, the client's address and its own port, but "port" with the client's port. It does not answer "wait". */
 async function serve(port: number): Promise<() => void> {
+  const answer = (message: Buffer, address?: string, clientPort?: number): string =>
+    `${name} ${plain(address)} ${String(message) === 'port' ? clientPort : port}`;
   const tcp = createServer({ allowHalfOpen: true }, (socket) => {
     accepted.set(socket, plain(socket.remoteAddress));
     socket.on('error', () => socket.readableEnded || resets.emit('reset', (resetCount += 1)));
     socket.on('close', () => accepted.delete(socket));
     socket.on('data', (data) => {
-      if (String(data) !== 'wait') socket.write(`${name} ${plain(socket.remoteAddress)} ${port}`);
+      if (String(data) !== 'wait')
+        socket.write(answer(data, socket.remoteAddress, socket.remotePort));
     });
   });
   const udp = createSocket('udp6');
   udp.on('message', (message, from) => {
     received.add(String(message));
-    udp.send(`${name} ${plain(from.address)} ${port}`, from.port, from.address);
+    udp.send(answer(message, from.address, from.port), from.port, from.address);
   });
   await Promise.all([once(tcp.listen(port), 'listening'), once(udp.bind(port), 'listening')]);
   return () => void [tcp.close(), udp.close()];
 }
 
 /** A connection or flow. `next` gives an answer, the code of an error, or "timeout". */
-function open({ protocol, address, port }: Target) {
+function open({ protocol, address, port, fromPort = 0 }: Target) {
   const events: string[] = [];
   let wake = (): void => undefined;
   const tell = (event: unknown): void => {
     events.push(event instanceof Error ? String((event as { code?: string }).code) : String(event));
     wake();
   };
-  const tcp = protocol === 'tcp' ? connect(port, address).on('data', tell) : undefined;
-  const udp = tcp ? undefined : createSocket(address.includes(':') ? 'udp6' : 'udp4');
+  const tcp =
+    protocol === 'tcp'
+      ? connect({ port, host: address, localPort: fromPort }).on('data', tell)
+      : undefined;
+  const type = address.includes(':') ? 'udp6' : 'udp4';
+  const udp = tcp ? undefined : createSocket({ type, reuseAddr: fromPort > 0 }).bind(fromPort);
   (tcp ?? udp)?.on('error', tell);
   const ready =
     udp && new Promise<void>((done) => udp.on('message', tell).connect(port, address, done));
@@ -89,14 +98,14 @@ const commands = {
   send: (id: string, text: string) => kept(id).send(text),
   end: async (id: string) => kept(id).end(),
   next: (id: string) => kept(id).next(),
-  say: (id: string) =>
+  say: (id: string, text = 'who') =>
     kept(id)
-      .send('who')
+      .send(text)
       .then(() => kept(id).next()),
   /** One message after the other until `stopTalking`. Returns the different answers. */
-  async talk(id: string) {
+  async talk(id: string, text?: string) {
     const answers = new Set<string>();
-    for (isTalking = true; isTalking;) answers.add(await commands.say(id));
+    for (isTalking = true; isTalking;) answers.add(await commands.say(id, text));
     return [...answers];
   },
   stopTalking: async () => void (isTalking = false),

@@ -1,5 +1,6 @@
 // The tunnel on the real kernel, with real WireGuard. Prints the observations; tunnel.test.ts checks them.
 
+import { fromOnePort } from './entry-hosts';
 import {
   agentOf,
   forEach,
@@ -112,6 +113,7 @@ async function traffic() {
     tcp: await ask(tcp, 4_000),
     large: await ask(udp, 4_000),
     multicast: await multicastCopies(),
+    onePort: await fromOnePort(1, 3),
     clear: takeClearFrames(),
   };
 }

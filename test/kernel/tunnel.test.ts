@@ -2,6 +2,7 @@ import { beforeAll, expect, it } from '@jest/globals';
 import { existsSync } from 'node:fs';
 import { wireguardSupport } from '@skein/netlink';
 import { describeWherePossible } from '../support/where-possible';
+import { separateClients } from './answers';
 import { lackingNamespaces, runScenario } from './run-scenario';
 import type { Observations } from './tunnel-scenario';
 
@@ -15,7 +16,7 @@ const ways = ['direct', 'service', 'published', 'onlyPublished'];
 const answered = Object.fromEntries(
   ways.flatMap((way) => [4, 6].map((family) => [way + family, 'b'])),
 );
-const carried = { tcp: answered, large: answered, multicast: 1 };
+const carried = { tcp: answered, large: answered, multicast: 1, onePort: separateClients(2) };
 
 describeWherePossible(lacking, 'the tunnel', () => {
   let observed: Observations;

@@ -21,6 +21,7 @@ export const priorities = {
   raw: -301,
   /** Before `br_netfilter` sees a frame. Trap: on Linux 6.1 its frames skip a bridge's forward chains of priority 0. */
   bridge: -300,
+  zones: -250,
   /** The guard of the uplink. */
   guard: -160,
   returnPath: -150,

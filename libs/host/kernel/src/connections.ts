@@ -6,6 +6,8 @@ import type { Protocol } from './objects';
 export const firstClientPort = 32_768;
 /** The mark of a TCP connection whose start was not seen, so that its tracked direction may be wrong. */
 export const midwayMark = 0x8000_0000;
+/** Whether the kernel begins to track a TCP connection whose start it has not seen. */
+export const pickUpSetting = 'net/netfilter/nf_conntrack_tcp_loose';
 
 /** How a connection may have been opened, after destination NAT. One whose direction is unknown has two. */
 export interface Opening {

@@ -374,6 +374,8 @@ export interface SetElement extends InTable {
   readonly value?: string;
   /** The key of a claim without which it is not added. */
   readonly claim?: string;
+  /** Its key is a mark, whose packets it leads to this zone. When it is put, the open connections with that mark move there. Never read. */
+  readonly zone?: number;
 }
 
 /** A mark as nft prints it. */

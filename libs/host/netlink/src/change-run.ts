@@ -33,6 +33,7 @@ import {
   within,
 } from './write-links';
 import { isPortChange, rowRequests, staleRowRequests } from './write-rows';
+import { keepingConnections } from './zones';
 
 export interface Machine {
   readonly libc: Libc;
@@ -171,7 +172,9 @@ export class ChangeRun {
       case 'translation':
         return this.#machine.translations.write(netns, namespace, changes);
       case 'firewall': {
-        const errors = await this.#machine.firewalls.write(netns, namespace, changes);
+        const errors = await keepingConnections(namespace, changes, () =>
+          this.#machine.firewalls.write(netns, namespace, changes),
+        );
         return errors.forEach((error, change) => this.#fail(change, error));
       }
     }

@@ -2,26 +2,41 @@
 
 import { constants } from 'node:os';
 import { midwayMark, type Protocol } from '@skein/kernel';
-import { Attributes, attribute, nested, u32, u8, type Request } from './codec';
+import {
+  AF,
+  Attributes,
+  attribute,
+  be16,
+  ipAttribute,
+  nested,
+  NLM_F,
+  u32,
+  u8,
+  type Request,
+} from './codec';
 import { nfgenmsgBytes } from './nftables-messages';
 
 const NFNL_SUBSYS_CTNETLINK = 1;
-const IPCTNL_MSG = { GET: 1, DELETE: 2 };
+const IPCTNL_MSG = { NEW: 0, GET: 1, DELETE: 2 };
 const CTA = {
   TUPLE_ORIG: 1,
   TUPLE_REPLY: 2,
   STATUS: 3,
   PROTOINFO: 4,
+  NAT_SRC: 6,
+  TIMEOUT: 7,
   MARK: 8,
   ID: 12,
   ZONE: 18,
   FILTER: 25,
 };
-const CTA_TUPLE = { IP: 1, PROTO: 2 };
+const CTA_TUPLE = { IP: 1, PROTO: 2, ZONE: 3 };
 const CTA_IP = { V4_SRC: 1, V4_DST: 2, V6_SRC: 3, V6_DST: 4 };
 const CTA_PROTO = { NUM: 1, SRC_PORT: 2, DST_PORT: 3 };
+const CTA_NAT = { V4_MINIP: 1, PROTO: 3, V6_MINIP: 4 };
+const CTA_PROTONAT_PORT_MIN = 1;
 const CTA_PROTOINFO_TCP = 1;
-const CTA_TCP = { STATE: 1, FLAGS_ORIGINAL: 4 };
+const CTA_TCP = { STATE: 1, FLAGS_ORIGINAL: 4, FLAGS_REPLY: 5 };
 const CTA_FILTER_ORIG_FLAGS = 1;
 const CTA_FILTER_F_PROTO_NUM = 8;
 const IPS_SEEN_REPLY = 2;
@@ -89,10 +104,7 @@ export function parseConnection(
   const flags = tcp.bytes(CTA_TCP.FLAGS_ORIGINAL)?.[0] ?? 0;
   const hasClientClosed = flags & IP_CT_TCP_FLAG_CLOSE_INIT;
   // The id keeps a new connection with the same addresses from being deleted.
-  const naming = [CTA.ID, CTA.ZONE].flatMap((type) => {
-    const bytes = found.bytes(type);
-    return bytes === undefined ? [] : attribute(type, bytes);
-  });
+  const naming = copies(found, CTA.ID, CTA.ZONE);
   const tuple = nested(CTA.TUPLE_ORIG, found.bytes(CTA.TUPLE_ORIG) as Buffer);
   const removal = request(IPCTNL_MSG.DELETE, body[0] ?? 0, tuple, ...naming);
   return {
@@ -107,6 +119,89 @@ export function parseConnection(
     isPickedUp: (flags & IP_CT_TCP_FLAG_BE_LIBERAL) !== 0,
     removal: { ...removal, tolerates: [constants.errno.ENOENT] },
   };
+}
+
+/**
+ * Replaces the entry of a connection by one in the zone that its mark should have, since the kernel can't change a zone. Undefined if it is
+ * there already. Only for connections whose destination is not translated.
+ */
+export function requestsToMove(
+  body: Buffer,
+  zonesByMark: ReadonlyMap<number, number>,
+): Request[] | undefined {
+  const found = new Attributes(body, nfgenmsgBytes);
+  const zone = zonesByMark.get(found.bigEndian(CTA.MARK) ?? 0);
+  if (zone === undefined || zone === found.nested(CTA.TUPLE_ORIG).bigEndian(CTA_TUPLE.ZONE))
+    return undefined;
+  const connection = parseConnection(body, () => true);
+  if (connection === undefined) return undefined;
+  const { protocol, client, destination, source, removal } = connection;
+  const family = body[0] ?? 0;
+  const original = nested(
+    CTA.TUPLE_ORIG,
+    ...tupleOf(family, protocol, client, destination),
+    be16(CTA_TUPLE.ZONE, zone),
+  );
+  const creation = request(
+    IPCTNL_MSG.NEW,
+    family,
+    original,
+    nested(CTA.TUPLE_REPLY, ...tupleOf(family, protocol, destination, client)),
+    nested(
+      CTA.NAT_SRC,
+      ipAttribute(family === AF.INET ? CTA_NAT.V4_MINIP : CTA_NAT.V6_MINIP, source.address),
+      nested(CTA_NAT.PROTO, be16(CTA_PROTONAT_PORT_MIN, source.port)),
+    ),
+    ...copies(found, CTA.STATUS, CTA.TIMEOUT, CTA.MARK),
+    ...(protocol === 'tcp' ? [withoutWindows(found.nested(CTA.PROTOINFO))] : []),
+  );
+  const { EEXIST, ENOENT, ENOMEM, ETIME } = constants.errno;
+  return [
+    // A datagram may have begun an entry in the new zone already.
+    { ...request(IPCTNL_MSG.DELETE, family, original), tolerates: [ENOENT] },
+    removal,
+    // A packet was faster, the table is full, or the entry has expired.
+    { ...creation, flags: NLM_F.CREATE | NLM_F.EXCL, tolerates: [EEXIST, ENOMEM, ETIME] },
+  ];
+}
+
+/** The same state of TCP. A new entry does not know the sequence numbers, so it must not check them. */
+function withoutWindows(protocolInfo: Attributes): Buffer {
+  const flagsAndMask = Buffer.of(IP_CT_TCP_FLAG_BE_LIBERAL, IP_CT_TCP_FLAG_BE_LIBERAL);
+  const flags = [CTA_TCP.FLAGS_ORIGINAL, CTA_TCP.FLAGS_REPLY].map((type) =>
+    attribute(type, flagsAndMask),
+  );
+  const state = copies(protocolInfo.nested(CTA_PROTOINFO_TCP), CTA_TCP.STATE);
+  return nested(CTA.PROTOINFO, nested(CTA_PROTOINFO_TCP, ...state, ...flags));
+}
+
+function copies(found: Attributes, ...types: number[]): Buffer[] {
+  return types.flatMap((type) => {
+    const bytes = found.bytes(type);
+    return bytes === undefined ? [] : attribute(type, bytes);
+  });
+}
+
+function tupleOf(
+  family: number,
+  protocol: Protocol,
+  from: SocketAddress,
+  to: SocketAddress,
+): Buffer[] {
+  const version = family === AF.INET ? 'V4' : 'V6';
+  return [
+    nested(
+      CTA_TUPLE.IP,
+      ipAttribute(CTA_IP[`${version}_SRC`], from.address),
+      ipAttribute(CTA_IP[`${version}_DST`], to.address),
+    ),
+    nested(
+      CTA_TUPLE.PROTO,
+      u8(CTA_PROTO.NUM, protocolNumbers[protocol]),
+      be16(CTA_PROTO.SRC_PORT, from.port),
+      be16(CTA_PROTO.DST_PORT, to.port),
+    ),
+  ];
 }
 
 function endOf(tuple: Attributes, end: 'SRC' | 'DST'): SocketAddress {

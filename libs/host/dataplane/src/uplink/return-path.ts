@@ -5,12 +5,14 @@
 //   up0 ◄─ routed ◄══ to that router MAC ◄─ mark becomes a MAC ◄─ table 83 ◄─ endpoint's default route
 //
 // An endpoint whose default route is elsewhere would reply there. Its own host masquerades such connections to the gateway address.
+// entry-zones.ts tells how the connections from different hosts are kept apart.
 
-import { markText, type KernelObject, type RoutingRule } from '@skein/kernel';
+import { markText, pickUpSetting, type KernelObject, type RoutingRule } from '@skein/kernel';
 import { bareAddress } from '../address-text';
 import { bridgeName, gatewayMac } from '../names';
 import { mainDevice, rowTo, vxlanMatch } from '../overlay/paths';
 import type { Feature, InNetwork, NetworkPart, OverlayEndpoint, RemoteHost } from '../share';
+import { zoneOf } from './entry-zones';
 import {
   defaultPrefix,
   familiesOf,
@@ -123,14 +125,23 @@ function packetRules({ netns, network }: InNetwork): KernelObject[] {
       name: `sk-masqueraded-${family}`,
       type: nftNames[family].type,
     })),
+    { kind: 'set', ...place, name: 'sk-zones', type: 'mark : verdict' },
+    // A connection that moves to another host is new there.
+    { kind: 'sysctl', netns, purpose, name: pickUpSetting, value: '1' },
     ...tableWith(place, {
+      'sk-zoning': [
+        'filter',
+        'prerouting',
+        priorities.zones,
+        ['meta mark != 0 meta mark vmap @sk-zones'],
+      ],
       prerouting: [
         'filter',
         'prerouting',
         priorities.returnPath,
         [
           `iifname "${uplinkName}" meta mark set ${markText(marks.outside)}`,
-          // With each packet, since a client's next one may enter on another host.
+          // With each packet, since a host's mark changes with its address.
           `${isOutside('meta mark')} ct direction original ct mark set meta mark`,
           `${isOutside('meta mark')} meta mark set 0`,
           `ct direction reply ${restore}`,
@@ -170,6 +181,17 @@ function ofMember(part: InNetwork & { readonly host: RemoteHost }): KernelObject
     ...(isFar ? routes(part, farRouter, port, { mark: markOf(vtep), isExact: true }) : []),
     { ...own, set: 'sk-marks', key: mac, value: mark },
     { ...own, set: 'sk-routers', key: mark, value: mac },
+    ...zoning(netns, mark, zoneOf(network, host.id)),
+  ];
+}
+
+/** A chain for each zone, since nftables 0.9.8 swaps the bytes of a zone in a map. */
+function zoning(netns: string, mark: string, zone: number): KernelObject[] {
+  const own = { netns, purpose, table: packets };
+  const name = `sk-zone-${zone}`;
+  return [
+    { kind: 'chain', ...own, name, rules: [`ct original zone set ${zone}`] },
+    { kind: 'element', ...own, set: 'sk-zones', key: mark, value: `goto ${name}`, zone },
   ];
 }
 
