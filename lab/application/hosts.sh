@@ -93,6 +93,17 @@ on() {
   nsenter -t "$(cat "$world/$1/pid")" --all env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive "${@:2}"
 }
 
+# beside ADDRESS COMMAND…: runs it in a network namespace of its own, on the hosts' bridge.
+beside() {
+  unshare --net sh -ec '
+    ip link add eth0 type veth peer name "beside-$$" netns 1
+    nsenter -t 1 --net ip link set "beside-$$" master br0 up
+    ip address add "$1/24" dev eth0
+    ip link set eth0 up
+    shift
+    exec "$@"' sh "$@"
+}
+
 # cut_power HOST…: no process of these hosts gets to clean up.
 cut_power() {
   local host

@@ -142,6 +142,12 @@ export class Hosts {
     return succeeded(await this.#inWorld('sh', '-ec', script, 'sh', ...args));
   }
 
+  /** Runs a script of this folder with Node, as another machine on the hosts' link. Returns the output. */
+  async runBeside(address: string, script: string, ...args: readonly string[]): Promise<string> {
+    const command = [process.execPath, this.#file(script), ...args];
+    return succeeded(await this.#inWorld(this.#script, 'beside', address, ...command));
+  }
+
   /** Starts a program in the internet. It ends with the hosts. */
   startOutside(command: readonly string[]): ChildProcessByStdio<Writable, Readable, null> {
     const [program = '', ...args] = [...this.#enter, ...command];

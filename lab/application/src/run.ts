@@ -11,6 +11,7 @@ import { warningsOf } from './host-setup';
 import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
 import { install, reachDockerPort } from './install';
+import { loadBalancer } from './load-balancer-step';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
 import { podman } from './podman-step';
 import { policy } from './policy-step';
@@ -44,6 +45,7 @@ const steps = [
   replaceSecrets,
   besideSwarm,
   policy,
+  loadBalancer,
   redeploy,
   downAndUp,
   move,
@@ -95,7 +97,12 @@ export interface ApplicationReport {
 
 export async function runApplication(options: ApplicationOptions): Promise<ApplicationReport> {
   const { home, variant, only, signal, step: say, detail } = options;
-  await demandMachine('application', variant.sites ? ['tcpdump'] : [], signal);
+  const programs = variant.sites
+    ? ['tcpdump']
+    : (only?.includes(loadBalancer.name) ?? true)
+      ? ['haproxy']
+      : [];
+  await demandMachine('application', programs, signal);
   const hostSystem = await system('host', variant.distribution, options);
   const image = await system('image', 'debian-12', options);
   const hosts = new Hosts({ home, system: hostSystem, hasSites: variant.sites, signal });

@@ -58,7 +58,7 @@ export const trials: readonly Trial[] = [
   },
   { name: 'gateway', command: 'verify gateway' },
   { name: 'etcd-api', command: 'verify etcd-api' },
-  { name: 'application', command: 'verify application', lacking: toBoot() },
+  { name: 'application', command: 'verify application', lacking: toBoot('haproxy') },
   {
     name: 'oldest-kernel',
     command: 'verify kernels --kernel 5.10',
@@ -73,7 +73,7 @@ export const trials: readonly Trial[] = [
   ...variants.map((option): Trial => ({
     name: `application-${option.replace('distribution ', '')}`,
     command: `verify application --${option}`,
-    lacking: option === 'sites' ? toBoot('tcpdump') : toBoot(),
+    lacking: toBoot(option === 'sites' ? 'tcpdump' : 'haproxy'),
     isOptional: true,
   })),
   { name: 'sabotage', command: 'sabotage', isOptional: true },
