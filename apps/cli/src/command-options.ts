@@ -29,12 +29,18 @@ export const label = (text: string, earlier: Record<string, string> | undefined)
   return { ...earlier, [text.slice(0, at)]: text.slice(at + 1) };
 };
 
-/** `zone=a,edge`. A name without a value matches any value. */
+/** `zone=a,edge`. A name alone matches any value. `zone=` is refused, since it is often a variable that was not set. */
 export const hostLabels = (text: string, earlier: Record<string, string> | undefined) => {
-  const pairs = commas(text).map((part) => /^([^=]+?)\s*(?:=\s*(.*))?$/.exec(part));
-  if (pairs.includes(null))
-    throw new InvalidArgumentError('Expected name=value, separated by commas.');
-  return { ...earlier, ...Object.fromEntries(pairs.map((pair) => [pair?.[1], pair?.[2] ?? ''])) };
+  const labels = new Map(Object.entries(earlier ?? {}));
+  for (const part of commas(text)) {
+    const [, name, value = ''] = /^([^=]+?)\s*(?:=\s*(.+))?$/.exec(part) ?? [];
+    if (name === undefined)
+      throw new InvalidArgumentError('Expected name=value or a name, separated by commas.');
+    if ((labels.get(name) ?? value) !== value)
+      throw new InvalidArgumentError(`A host has only one value for ${name}.`);
+    labels.set(name, value);
+  }
+  return Object.fromEntries(labels);
 };
 
 /** `--label` and `--remove-label` as the labels of a PATCH, where null removes one. */

@@ -39,6 +39,10 @@ describe('a file of rules', () => {
       'anchors',
       `x-db: &db {to: no, ports: [1]}\nrules:\n- {<<: *db, name: sql, from: '${rule.from}', ports: 5432}`,
     ],
+    [
+      'several merged maps, of which the first wins',
+      `x-a: &a {ports: TCP 5432}\nx-b: &b {to: no, ports: any}\nrules:\n- {<<: [*a, *b], name: sql, from: '${rule.from}'}`,
+    ],
   ])('may be %s', (_name, content) => {
     expect(read(content)).toEqual([rule]);
   });
@@ -70,6 +74,12 @@ describe('a file of rules', () => {
     [`${start}    to: tier=back\n`, 'line 3: Invalid selector'],
     [`${start}\tto: db\n`, 'line 3: Invalid YAML or JSON'],
     [`${start}    to: *db\n`, 'line 3: The anchor &db is not defined'],
+    [`${start}    to: db\n    ports:\n    - 80\n      - 443\n`, 'line 5: The value continues'],
+    [`${start}    to: db\n    ports: [tcp, 5432]\n`, 'line 4: Invalid port'],
+    [`${start}    to: db\n    ports: ! 22\n`, 'line 4: Rules have no tags and no negation'],
+    [`${start}    to: {labels: {tier: ''}}\n`, 'line 3: A value is missing'],
+    [`${start}    <<: {to: db}\n    <<: {to: any}\n`, 'line 4: `<<` is given twice'],
+    [`${start}    <<: [{to: db}, ports]\n`, 'line 3: `<<` merges only maps'],
     ['rules:\n- &a {<<: *a}', 'line 2: Maps are merged'],
     [`${yaml}${yaml.slice(7)}`, 'line 6: Invalid name'],
     [`policy: deny\n${yaml}`, 'line 1: A file has only rules'],

@@ -5,7 +5,7 @@ import { SkeinError } from '@skein/errors';
 import { fileError, readText } from '@skein/machine';
 import { parseRules, policyLimits, selectorKey, type GivenRule } from '@skein/share';
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseAllDocuments, visit } from 'yaml';
-import type { Document, Node } from 'yaml';
+import type { Alias, Document, Node } from 'yaml';
 
 export interface PolicyFile {
   readonly rules: GivenRule[];
@@ -18,6 +18,7 @@ const maxLength = 2 * 1_024 * 1_024;
 /** Aliases can repeat a list any number of times. */
 const maxValues = 500_000;
 const maxMerges = 16;
+const plainTags = /^tag:yaml\.org,2002:(str|int|float|bool|seq|map|merge)$/;
 
 export function readPolicyFile(path: string, network: string): PolicyFile {
   const text = readText(path, 'file');
@@ -42,6 +43,7 @@ class RulesReader {
   /** By the field's name in the request, such as `rules.3.from`. */
   readonly places = new Map<string, Node>();
   readonly #path: string;
+  readonly #source: string;
   readonly #lines = new LineCounter();
   readonly #documents: Document.Parsed[];
   readonly #targets = new Map<Node, Node | undefined>();
@@ -49,13 +51,14 @@ class RulesReader {
 
   constructor(path: string, text: string) {
     this.#path = path;
+    this.#source = tidied(text);
     const options = {
       schema: 'failsafe',
       lineCounter: this.#lines,
       prettyErrors: false,
       uniqueKeys: false,
     } as const;
-    this.#documents = parseAllDocuments(tidied(text), options);
+    this.#documents = parseAllDocuments(this.#source, options);
   }
 
   rules(network: string): GivenRule[] {
@@ -138,7 +141,7 @@ class RulesReader {
     return {
       ...(name && { name: this.#text(name) }),
       ...sides,
-      ...(ports && { ports: this.#ports(ports) }),
+      ...(ports && { ports: this.#items(ports).map((each) => this.#text(each)) }),
     };
   }
 
@@ -160,9 +163,10 @@ class RulesReader {
     return terms.join(',');
   }
 
-  #ports(node: Node): string[] {
+  /** A single value is a list of one. */
+  #items(node: Node): Node[] {
     const resolved = this.#resolved(node);
-    return (isSeq(resolved) ? (resolved.items as Node[]) : [node]).map((each) => this.#text(each));
+    return isSeq(resolved) ? (resolved.items as Node[]) : [node];
   }
 
   /** With `known`, other keys are refused; letter case and a plural s do not matter, and keys `x-…` are left for anchors. */
@@ -173,16 +177,19 @@ class RulesReader {
         node,
         `Expected ${known?.map((key) => `\`${key}:\``).join(', ') ?? 'labels'}`,
       );
-    const [own, merged] = [new Map<string, Node>(), [] as [string, Node][]];
+    const own = new Map<string, Node>();
+    let merged: [string, Node][] | undefined;
     for (const { key, value } of map.items as { key: Node; value: Node | null }[]) {
       const given = this.#text(key);
       if (value === null) throw this.error(key, `\`${given}\` has no value`);
       if (given === '<<') {
+        if (merged) throw this.error(key, '`<<` is given twice: write `<<: [*first, *second]`');
         if (depth === maxMerges)
           throw this.error(key, 'Maps are merged into each other too deeply');
-        merged.push(...this.#fields(value, known, depth + 1));
+        merged = this.#merged(value, known, depth + 1);
+        continue;
       }
-      if (given === '<<' || (known && /^(x-|\$schema$)/i.test(given))) continue;
+      if (known && /^(x-|\$schema$)/i.test(given)) continue;
       const singular = (word: string): string => word.toLowerCase().replace(/s$/, '');
       const name = known ? known.find((each) => singular(each) === singular(given)) : given;
       if (name === undefined)
@@ -193,29 +200,46 @@ class RulesReader {
       if (own.has(name)) throw this.error(key, `\`${name}\` is given twice`);
       own.set(name, value);
     }
-    return new Map([...merged, ...own]);
+    return new Map([...(merged ?? []), ...own]);
+  }
+
+  /** The fields that `<<` adds. Of several maps the first one wins, so its fields come last. */
+  #merged(node: Node, known: readonly string[] | undefined, depth: number): [string, Node][] {
+    return this.#items(node)
+      .toReversed()
+      .flatMap((each) => {
+        if (isMap(this.#resolved(each))) return [...this.#fields(each, known, depth)];
+        throw this.error(each, '`<<` merges only maps, such as `*first` or `[*first, *second]`');
+      });
   }
 
   #text(node: Node): string {
     const scalar = this.#resolved(node);
     if (!isScalar(scalar)) throw this.error(node, 'Expected a single value');
-    if (isEmpty(scalar)) throw this.error(node, 'A value is missing');
-    return String(scalar.value).trim();
+    const text = String(scalar.value).trim();
+    if (isEmpty(scalar) || text === '') throw this.error(node, 'A value is missing');
+    // YAML joins `- 80` and a further indented `- 443` to `80 - 443`, which would be a range.
+    if (/\n[ \t]*-/.test(this.#source.slice(scalar.range?.[0], scalar.range?.[1]).trimEnd())) {
+      throw this.error(node, 'The value continues on a line with `-`: align the items of the list');
+    }
+    return text;
   }
 
   #resolved(node: Node): Node {
     if ((this.#values += 1) > maxValues) throw this.error(node, 'The file has too many values');
-    if (!isAlias(node)) return node;
-    const target = this.#targets.get(node);
-    if (target === undefined) throw this.error(node, `The anchor &${node.source} is not defined`);
-    return target;
+    const target = isAlias(node) ? this.#targets.get(node) : node;
+    if (target === undefined)
+      throw this.error(node, `The anchor &${(node as Alias).source} is not defined`);
+    // YAML takes the `!` of `ports: ! 22` for a tag, and the rule would allow that port.
+    if (target.tag === undefined || plainTags.test(target.tag)) return target;
+    throw this.error(node, `Rules have no tags and no negation: remove \`${target.tag}\``);
   }
 }
 
 function isEmpty(node: unknown): boolean {
   return (
     node === null ||
-    (isScalar(node) && node.type === 'PLAIN' && /^(|~|null)$/.test(String(node.value)))
+    (isScalar(node) && node.type === 'PLAIN' && /^(|~|null|Null|NULL)$/.test(String(node.value)))
   );
 }
 

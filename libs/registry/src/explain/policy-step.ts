@@ -33,7 +33,7 @@ export interface PolicyQuestion {
 const maxNamed = 5;
 
 export function askedPort(text: string): AskedPort {
-  const [one, ...others] = parseRulePorts([text], 'port') ?? [];
+  const [one, ...others] = parseRulePorts([text.replace(/ping|icmpv6/i, 'icmp')], 'port') ?? [];
   const isOne = one?.protocol === 'icmp' || (one?.from !== undefined && one.to === undefined);
   if (one !== undefined && isOne && others.length === 0)
     return { protocol: one.protocol, port: one.from };

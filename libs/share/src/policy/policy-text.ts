@@ -82,9 +82,12 @@ function endpointName(text: string, fail: Fail): string {
 }
 
 function label(text: string, fail: Fail): Record<string, string> {
-  const [, given = '', rest = ''] = labelPattern.exec(text) ?? [];
-  const [key, value] = [unquoted(given, fail), unquoted(rest, fail)];
+  const [, given = '', rest] = labelPattern.exec(text) ?? [];
+  const [key, value] = [unquoted(given, fail), unquoted(rest ?? '', fail)];
   if (key === '' || key === '__proto__') fail('expected label:KEY or label:KEY=VALUE');
+  // It is often a variable that was not set.
+  if (rest !== undefined && value === '')
+    fail('the value is empty; for any value, write label:KEY');
   if (key.length > 128 || value.length > 1_024) {
     fail('the key of a label has at most 128 characters, and its value 1,024');
   }
@@ -126,24 +129,27 @@ function combined(one: Selector, other: Selector, fail: Fail): GroupSelector {
   return { ...a, ...b, ...(keys.length > 0 && { labels: { ...a.labels, ...b.labels } }) };
 }
 
+const everyPort = ['any', 'all', '*'];
+const allOfIcmp = 'a rule can only allow all types of ICMP in both families: write icmp';
+
 /** Each text may be a list. Undefined: `any`. */
 export function parseRulePorts(
   texts: readonly (string | number)[],
   field: string,
 ): RulePort[] | undefined {
-  const parts = texts.flatMap((text) =>
-    plainValue(String(text))
-      .toLowerCase()
-      .split(/\s+/)
-      .join(' ')
-      .replace(/ ?([/:–-]) ?/g, '$1')
-      .split(/[,; ]+/)
-      .filter((part) => part !== ''),
-  );
+  const parts = texts.flatMap((text) => partsOfList(String(text), field));
   const ports = (parts.length === 0 ? [''] : parts)
-    .filter((part) => !['any', 'all', '*'].includes(part))
+    .filter((part) => !everyPort.includes(part))
     .map((part) => parseRulePort(part, failing('port', part, field)));
-  if (ports.length < parts.length) return undefined;
+  if (ports.length === 0) return undefined;
+  // Whoever writes `[tcp, 5432]` or `all udp` means less than the first word allows.
+  const numbered = ports.flatMap(({ protocol, from }) => (from === undefined ? [] : protocol));
+  const wide = parts.find((part) => [...everyPort, ...numbered].includes(part));
+  if (wide !== undefined) {
+    const reason =
+      'it allows more than the ports beside it; write either it, or ports such as 5432/tcp';
+    failing('port', wide, field)(reason);
+  }
   const merged = withoutOverlaps(ports);
   const [wanted, limit] = [merged.length, policyLimits.portsOfRule];
   if (wanted <= limit) return merged;
@@ -151,9 +157,28 @@ export function parseRulePorts(
   throw new SkeinError('limit_reached', message, { field, facts: { limit, wanted } });
 }
 
+/** `TCP 5432` and `5432 tcp` are one port. In a longer text, such as `53/tcp,udp`, nobody can tell which ports the protocol belongs to. */
+function partsOfList(given: string, field: string): string[] {
+  const fail: Fail = failing('port', given, field);
+  const text = plainValue(given)
+    .toLowerCase()
+    .split(/\s+/)
+    .join(' ')
+    .replace(/ ?([/:–-]) ?/g, '$1')
+    .replace(/^(tcp|udp) ([\d–-]+)$/, '$2/$1')
+    .replace(/^([\d–-]+) (tcp|udp)$/, '$1/$2');
+  const parts = text.split(/[,; ]+/).filter((part) => part !== '');
+  const protocol = parts.find((part) => part === 'tcp' || part === 'udp');
+  if (protocol !== undefined && /\d/.test(text)) {
+    fail(`write 53/${protocol} for each port of ${protocol}, or 1-65535/${protocol} for all`);
+  }
+  if (/icmp \d+([,; ]|$)/.test(text)) fail(`${allOfIcmp}, and put a comma before a port`);
+  return parts;
+}
+
 function parseRulePort(text: string, fail: Fail): RulePort {
-  if (['icmp', 'icmpv6', 'ping'].includes(text)) return { protocol: 'icmp' };
-  if (text === 'tcp' || text === 'udp') return { protocol: text };
+  if (text === 'tcp' || text === 'udp' || text === 'icmp') return { protocol: text };
+  if (text === 'icmpv6' || text === 'ping') fail(allOfIcmp);
   const match = /^(?:(tcp|udp)[/:])?(\d+)(?:[–-](\d+))?(?:\/(tcp|udp))?$/.exec(text);
   if (match === null || (match[1] && match[4])) {
     fail(
@@ -270,7 +295,7 @@ export function ruleText({ name, from, to, ports }: PolicyRule): RuleText {
 }
 
 export function ruleLine({ name, from, to, ports }: RuleText): string {
-  return `${name}: from ${from} to ${to}${ports === undefined ? '' : `, port ${ports.join(' ')}`}`;
+  return `${name}: from ${from} to ${to}${ports === undefined ? '' : `, port ${ports.join(', ')}`}`;
 }
 
 /** A file for `skein policy apply`, in YAML. */
@@ -291,6 +316,6 @@ export function policyFileText(rules: readonly RuleText[]): string {
 export function allowCommand(network: string, { from, to, ports }: Omit<RuleText, 'name'>): string {
   const word = (text: string): string =>
     /^[\w./=,:@+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
-  const port = ports === undefined ? '' : ` --port ${ports.join(',')}`;
+  const port = (ports ?? []).map((each) => ` --port ${each}`).join('');
   return `skein policy allow ${network} --from ${word(from)} --to ${word(to)}${port}`;
 }

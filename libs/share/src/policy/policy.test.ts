@@ -35,6 +35,8 @@ describe('a selector', () => {
     ['service=', 'a name has only'],
     ['web*', 'a name has only'],
     ['label:', 'expected label:KEY'],
+    ['label:tier=', 'the value is empty'],
+    ['label:tier=""', 'the value is empty'],
     ['label:__proto__=x', 'expected label:KEY'],
     ['10.0.0.5/8', 'did you mean 10.0.0.0/8'],
     [[...'abcdefghi'].map((key) => `label:${key}`).join(), 'the limit is 8'],
@@ -46,10 +48,13 @@ describe('a selector', () => {
 describe('the ports of a rule', () => {
   it.each([
     [[5432, '80/TCP'], '80 5432'],
-    [['udp:53, 8000 – 8009; ping'], '8000-8009 53/udp icmp'],
+    [['udp:53, 8000 – 8009; icmp'], '8000-8009 53/udp icmp'],
     [['10-20', '15-30', '30', '31'], '10-30 31'],
-    [['80', 'tcp', '1-65535/udp'], 'tcp udp'],
-    [['80', 'any'], undefined],
+    [['tcp', '1-65535/udp'], 'tcp udp'],
+    [['TCP 5432', '53 udp', 'udp 60 - 69'], '5432 53/udp 60-69/udp'],
+    [['80', 'udp'], '80 udp'],
+    [['tcp, udp icmp'], 'tcp udp icmp'],
+    [['Any'], undefined],
   ])('%j are %s', (texts, expected) => {
     expect(parseRulePorts(texts, 'ports')?.map(formatRulePort).join(' ')).toBe(expected);
   });
@@ -59,6 +64,12 @@ describe('the ports of a rule', () => {
     [[' '], 'such as 5432'],
     [['8080:80'], "the container's port"],
     [['53/sctp'], 'such as 5432'],
+    [['tcp', 5432], 'more than the ports beside it'],
+    [['all udp'], 'more than the ports beside it'],
+    [['53/tcp,udp'], 'write 53/udp for each port'],
+    [['tcp 80 443'], 'for each port'],
+    [['icmp 8'], 'all types of ICMP'],
+    [['ping'], 'all types of ICMP'],
     [[0], 'from 1 to 65535'],
     [['90-80'], 'lowest port'],
     [Array.from({ length: 65 }, (_, at) => at + 1), 'the limit is 64'],
