@@ -154,6 +154,8 @@ export interface SharedEndpoint {
   name: string;
   aliases: string[];
   service?: string | undefined;
+  /** In place of `service`, for a one-off container. */
+  oneOffOf?: string | undefined;
   addresses: string[];
   mac: string;
   /** Other hosts get only the floating ones. */

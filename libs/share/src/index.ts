@@ -2,6 +2,7 @@
 // digests with which registry and agent check that they have the same.
 
 export { serviceNamesOf, type ServiceBackend } from './services/backends';
+export * from './services/compose-labels';
 export { lackedForPorts, selects } from './services/entry-hosts';
 export * from './overlay/allowed-addresses';
 export * from './facts';

@@ -14,6 +14,7 @@ import type {
 } from './facts';
 import { withLabels } from './overlay/given-names';
 import { sharedOptionsOf } from './host-options';
+import { isOneOff } from './services/compose-labels';
 import {
   sharedEncryption,
   tunnelOverheadBytes,
@@ -116,7 +117,7 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   const addresses = usedAddressesOf(endpoint);
   const aliases = shared ? [...endpoint.aliases, ...sharedNamesOf(endpoint)] : endpoint.aliases;
   const given: SharedEndpoint = { id, networkId, host, name, aliases, addresses, mac };
-  if (service !== undefined) given.service = service;
+  if (service !== undefined) given[isOneOff(endpoint) ? 'oneOffOf' : 'service'] = service;
   const item = withLabels(given);
   if (unready !== undefined) markUnready(item, unready);
   if (sandbox !== undefined && host === hostId) item.sandbox = sandbox;

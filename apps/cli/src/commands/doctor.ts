@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import type { Alarm } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { all, colors } from '@skein/cli-output';
+import { composeWarnings } from '@skein/share';
 import { Api } from '../client/api';
 import type { Session } from '../session';
 import { demandRootAndSystemd } from '../setup/machine-checks';
@@ -193,11 +194,14 @@ async function networks(api: Api): Promise<Finding[]> {
     const everyHost = await api.list('/v1/hosts', 'hosts');
     const up = everyHost.filter((host) => host.state === 'up');
     const findings: Finding[] = [];
+    const hints: Finding[] = [];
     const known = await api.list('/v1/networks', 'networks');
     for (const { id, name, hosts: taking } of known) {
       const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', {
         network: id,
       });
+      for (const text of composeWarnings(endpoints))
+        hints.push(finding(`network ${name}`, 'warning', text));
       const newest = Math.max(0, ...endpoints.map((endpoint) => endpoint.revision));
       const behind = up.filter((host) => taking.includes(host.id) && host.programmed < newest);
       for (const host of behind) {
@@ -205,15 +209,15 @@ async function networks(api: Api): Promise<Finding[]> {
         findings.push(finding(`host ${host.name}`, 'warning', `is behind: it ${detail}`));
       }
     }
-    const ofHosts = [...mtuFindings(known, everyHost), ...wireguardFindings(known, everyHost)];
+    hints.push(...mtuFindings(known, everyHost), ...wireguardFindings(known, everyHost));
     // The check of the hosts has named these errors.
     const hasErrors = everyHost.some(({ faults = [] }) => faults.some(isProgrammingError));
-    if (hasErrors || findings.length > 0) return [...findings, ...ofHosts];
+    if (hasErrors || findings.length > 0) return [...findings, ...hints];
     const text = all(known.length, {
       one: 'is programmed on all of its hosts',
       many: 'are programmed on all of their hosts',
     });
-    return [finding('networks', 'ok', text), ...ofHosts];
+    return [finding('networks', 'ok', text), ...hints];
   });
 }
 

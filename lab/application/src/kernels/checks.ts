@@ -136,17 +136,22 @@ const askOften = (target: string, busybox = ''): string =>
 const service: Check = {
   name: 'service',
   run: async (pair) => {
-    // A backend reaches itself too.
+    const resolved = async () => {
+      const [, address = ''] =
+        /\(([\d.]+)\)/.exec(await pair.inside(client, 'ping -c 1 web')) ?? [];
+      return address;
+    };
+    // A backend reaches itself too. It uses the address, because the name would lead to itself first.
     for (const from of [client, onGuest, onManager]) {
       await soon(async () =>
         demandEqual(
           `the answers to ${from.name}`,
-          await pair.inside(from, askOften('web')),
+          await pair.inside(from, askOften(await resolved())),
           bothBackends,
         ),
       );
     }
-    const [, address = ''] = /\(([\d.]+)\)/.exec(await pair.inside(client, 'ping -c 1 web')) ?? [];
+    const address = await resolved();
     const own = [await pair.addressOf(onGuest), await pair.addressOf(onManager)];
     demand(!own.includes(address), `the name leads to the backend at ${address}`);
     return `${address} leads to the backends on both hosts`;

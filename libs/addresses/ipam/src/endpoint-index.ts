@@ -1,7 +1,7 @@
 // Endpoints, names, services and detachments of a network in the memory of its active actor, with their revisions. Contains only the fields
 // that decisions need, since a network may have 50,000 endpoints.
 
-import { sharedNamesOf } from '@skein/share';
+import { serviceNamesOf } from '@skein/share';
 import {
   namedRecordOf,
   type DetachmentRecord,
@@ -219,10 +219,10 @@ export function namesOf({ name, aliases }: Pick<EndpointDraft, 'name' | 'aliases
 
 const noNames: readonly string[] = [];
 
-function knownEndpoint({ host, name, aliases, service, shared }: EndpointDraft): KnownEndpoint {
-  const joined = [...(service === undefined ? [] : [service]), ...sharedNamesOf({ shared })];
+function knownEndpoint(record: EndpointDraft): KnownEndpoint {
+  const joined = serviceNamesOf(record);
   const services = joined.length === 0 ? noNames : [...new Set(joined)];
-  return { host, names: namesOf({ name, aliases }), services };
+  return { host: record.host, names: namesOf(record), services };
 }
 
 function knownDetachment({ state, cause }: DetachmentRecord): KnownDetachment {

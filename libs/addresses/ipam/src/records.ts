@@ -187,6 +187,7 @@ export interface EndpointDraft {
   readonly aliases: readonly string[];
   readonly service?: string | undefined;
   readonly shared?: EndpointFact['shared'];
+  readonly labels?: EndpointFact['labels'];
   readonly allowedAddresses?: readonly string[] | undefined;
   readonly [field: string]: unknown;
 }

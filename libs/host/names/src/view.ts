@@ -8,7 +8,7 @@
 // - Other names are forwarded to the host's nameservers, including `go.dev` if a network is called `dev`. If all
 //   networks of the client are internal, nothing is forwarded.
 
-import type { Zone, ZoneAnswer } from './zone';
+import type { LocalNames, Zone, ZoneAnswer } from './zone';
 
 /** Comes before the host's search domains in a container, so that `www` is not looked up as `www.corp.test` first. */
 export const searchDomain = 'skein.internal';
@@ -22,6 +22,8 @@ export interface View {
   readonly forwards: boolean;
   /** The client's sandbox, if it is a container of this host. */
   readonly asker?: string | undefined;
+  /** What Docker calls the networks and containers for this client. */
+  readonly localNames?: ReadonlyMap<Zone, LocalNames | undefined> | undefined;
   /** The upstream server is the resolver of the client's Docker engine, which has names of its own. */
   readonly hasEngine?: boolean;
 }
@@ -35,19 +37,21 @@ export type ViewAnswer =
 
 export function lookUp(
   question: { readonly name: string; readonly type: string },
-  { home, others, forwards, asker }: View,
+  view: View,
   turn: number,
 ): ViewAnswer {
+  const { home, others, forwards, asker, localNames } = view;
   const name = question.name.toLowerCase().replace(/\.$/, '');
   if (name.endsWith(`.${searchDomain}`)) {
     const bare = { name: name.slice(0, -searchDomain.length - 1), type: question.type };
-    const answer = lookUp(bare, { home, others, asker, forwards: false }, turn);
+    const answer = lookUp(bare, { ...view, forwards: false }, turn);
     return answer.code === 'found' ? answer : { code: 'nameUnknown' };
   }
   let isOurs = false;
   let mayBeOurs = false;
   for (const zone of home === null ? others : [home, ...others]) {
-    const answer = zone.answer(question, { turn, isOutside: home === null, asker });
+    const local = localNames?.get(zone);
+    const answer = zone.answer(question, { turn, isOutside: home === null, asker, local });
     if (answer.code === 'found') return answer;
     if (home === null) continue;
     if (answer.code === 'nameUnknown') isOurs = true;

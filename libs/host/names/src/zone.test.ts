@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { Zone } from './zone';
+import { Zone, type ZoneAnswer } from './zone';
 
 const network = {
   id: 'n',
@@ -198,5 +198,69 @@ describe('a service with addresses', () => {
       'absent',
       'nameUnknown',
     ]);
+  });
+});
+
+describe('a container', () => {
+  const member = (name: string, host: number, more: object = {}) =>
+    endpoint(name, [`10.1.0.${host}/24`], { sandbox: { netns: name }, ...more });
+  const given = { name: 'pay', aliases: [], service: 'pay_api' };
+  const endpoints = [
+    member('k1', 1, { service: 'kafka', aliases: ['pool'] }),
+    member('k2', 2, { service: 'kafka', aliases: ['pool'] }),
+    member('k3', 3, { service: 'kafka', unready: 'starting' }),
+    member('pay', 4, { service: 'pay-api', given }),
+    member('job', 5, { oneOffOf: 'kafka' }),
+  ];
+  const both = ['10.1.0.1', '10.1.0.2'];
+  const services = [
+    { name: 'kafka', addresses: ['10.1.0.100'], serving: both },
+    { name: 'pool', addresses: ['10.1.0.101'], serving: both },
+    { name: 'pay_api', addresses: ['10.1.0.102'], serving: ['10.1.0.4'] },
+  ];
+  const zones = { vip: new Zone(network, endpoints, services), dns: new Zone(network, endpoints) };
+  const hostsOf = (answer: ZoneAnswer) =>
+    answer.code === 'found' ? answer.records.map(({ data }) => Number(data.slice(7))) : answer.code;
+
+  it.each([
+    ['k2', 'kafka', [2, 1]],
+    ['k2', 'kafka.web', [2, 1]],
+    ['k2', 'pool', [2, 1]],
+    ['k3', 'kafka', [3, 1, 2]],
+    ['pay', 'pay_api', [4]],
+    ['pay', 'pay-api', [4]],
+  ])('%s gets its own address first for %s, and then the other backends', (asker, name, hosts) => {
+    for (const each of Object.values(zones)) {
+      const answer = (turn: number) => hostsOf(each.answer({ name, type: 'A' }, { asker, turn }));
+      expect(answer(0)).toEqual(hosts);
+      expect(answer(1)[0]).toBe(hosts[0]);
+    }
+  });
+
+  const links = Object.entries({ db: 'pay', kafka: 'k1', pool: 'pay', k2: 'gone' });
+  const local = {
+    network: 'shop_default',
+    links: links.map(([alias, target]) => ({ alias, target })),
+  };
+
+  it.each([
+    ['a service that it does not serve', 'pay_api', [102]],
+    ['a name with Docker’s name of the network', 'K1.Shop_Default.', [1]],
+    ['a name with Skein’s name of the network', 'k1.web', [1]],
+    ['a link', 'db', [4]],
+    ['a link with the network', 'db.shop_default', [4]],
+    ['a link that hides another name', 'pool', [4]],
+    ['a link from a service to one of its containers', 'kafka', [100]],
+    ['a name whose link leads nowhere', 'k2', [2]],
+    ['an unknown name of Docker’s network', 'nobody.shop_default', 'absent'],
+  ])('resolves %s', (_, name, hosts) => {
+    expect(hostsOf(zones.vip.answer({ name, type: 'A' }, { asker: 'job', local }))).toEqual(hosts);
+  });
+
+  it('gets reverse names with Docker’s name of the network', () => {
+    expect(zones.vip.answer({ name: '1.0.1.10.in-addr.arpa', type: 'PTR' }, { local })).toEqual({
+      code: 'found',
+      records: [{ type: 'PTR', data: 'k1.shop_default' }],
+    });
   });
 });

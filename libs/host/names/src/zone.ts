@@ -1,6 +1,7 @@
 // The DNS names of one network, built from the network's part of the share. A name or alias that one endpoint has always
 // resolves to it. A service, and a name that several endpoints have, resolves to those that can serve, or to the
-// service's own addresses if it has any.
+// service's own addresses if it has any. A container that has such a name itself gets its own address first, and no
+// service address, so that it can listen on the name.
 
 import {
   cidr,
@@ -60,6 +61,14 @@ export type ZoneAnswer =
   | { readonly code: 'found'; readonly records: readonly ZoneRecord[] }
   | { readonly code: 'nameUnknown' | 'absent' | 'foreign' };
 
+/** Names that only one Docker container has for a network. In lower case. */
+export interface LocalNames {
+  /** Docker's name of the network, such as `shop_default`. */
+  readonly network?: string | undefined;
+  /** From `--link`: another name for the container `target`. */
+  readonly links: readonly { readonly alias: string; readonly target: string }[];
+}
+
 interface Asking {
   /** Increases with each query, so that the records of a service rotate. */
   readonly turn?: number;
@@ -67,12 +76,12 @@ interface Asking {
   readonly isOutside?: boolean;
   /** The sandbox of the client, if it is a container of this host. */
   readonly asker?: string | undefined;
+  readonly local?: LocalNames | undefined;
 }
 
 export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   readonly #network: NamedNetwork;
   readonly #endpoints = new Set<Endpoint>();
-  readonly #suffix: string;
   /** Names and aliases, without the network's suffix. */
   readonly #names = new Map<string, Endpoint[]>();
   readonly #services = new Map<string, Endpoint[]>();
@@ -81,12 +90,12 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   readonly #virtual = new Map<string, NamedService>();
   /** The names of `#virtual` that are no DNS labels, by their form with dashes. */
   readonly #virtualDashed = new Map<string, string>();
-  /** Names by reverse name. Built at the first reverse query. */
+  /** Names without the network's, by reverse name. Built at the first reverse query. */
   #pointers: ReadonlyMap<string, string> | null = null;
   /** By address without prefix length. Built at the first use. */
   #holders: ReadonlyMap<string, Endpoint> | null = null;
-  /** Number of endpoints in each sandbox. */
-  readonly #sandboxes = new Map<string, number>();
+  /** The endpoints of this host, by their sandboxes. */
+  readonly #sandboxes = new Map<string, Endpoint[]>();
 
   /** `endpoints`: those of this network whose host is live. Others have no names. */
   constructor(
@@ -95,7 +104,6 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     services: Iterable<NamedService> = [],
   ) {
     this.#network = network;
-    this.#suffix = `.${network.name}`;
     for (const endpoint of endpoints) this.add(endpoint);
     for (const service of services) this.putService(service);
   }
@@ -123,14 +131,12 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     if (this.#endpoints.has(endpoint)) return;
     this.#endpoints.add(endpoint);
     this.#forget();
-    this.#count(endpoint, 1);
     for (const [names, name] of this.#entriesOf(endpoint)) add(names, name, endpoint);
   }
 
   remove(endpoint: Endpoint): void {
     if (!this.#endpoints.delete(endpoint)) return;
     this.#forget();
-    this.#count(endpoint, -1);
     for (const [names, name] of this.#entriesOf(endpoint)) remove(names, name, endpoint);
   }
 
@@ -151,20 +157,26 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 
   answer(
     question: { readonly name: string; readonly type: string },
-    { turn = 0, isOutside = false, asker }: Asking = {},
+    asking: Asking = {},
   ): ZoneAnswer {
+    const { turn = 0, isOutside = false, local } = asking;
     const name = question.name.toLowerCase().replace(/\.$/, '');
-    const isBelow = name.endsWith(this.#suffix);
-    const bare = isBelow ? name.slice(0, -this.#suffix.length) : name;
-    const own = isOutside ? undefined : this.#resolve(name, asker);
-    const addresses = own ?? (isBelow ? this.#resolve(bare, asker) : undefined);
+    const network = local?.network ?? this.#network.name;
+    const suffix = [`.${network}`, `.${this.#network.name}`].find((each) => name.endsWith(each));
+    const whole = isOutside ? undefined : this.#resolveFor(name, asking);
+    const addresses =
+      whole ?? (suffix ? this.#resolveFor(name.slice(0, -suffix.length), asking) : undefined);
     if (addresses === undefined) {
-      if (/\.(in-addr|ip6)\.arpa$/.test(name)) return this.#pointer(name, question.type);
-      return { code: isBelow || !name.includes('.') ? 'absent' : 'foreign' };
+      if (/\.(in-addr|ip6)\.arpa$/.test(name)) return this.#pointer(name, question.type, network);
+      return { code: suffix !== undefined || !name.includes('.') ? 'absent' : 'foreign' };
     }
-    const records = addresses.map(recordOf);
-    const wanted = records.filter(({ type }) => type === question.type || question.type === 'ANY');
-    return { code: 'found', records: rotated(wanted, turn) };
+    const recordsOf = (some: readonly Address[]): ZoneRecord[] =>
+      some.map(recordOf).filter(({ type }) => type === question.type || question.type === 'ANY');
+    const own = recordsOf(addresses.own);
+    const others = recordsOf(addresses.others).filter(({ data }) =>
+      own.every((each) => each.data !== data),
+    );
+    return { code: 'found', records: [...own, ...rotated(others, turn)] };
   }
 
   #forget(): void {
@@ -172,16 +184,10 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     this.#holders = null;
   }
 
-  #count({ sandbox }: Endpoint, by: 1 | -1): void {
-    if (sandbox === undefined) return;
-    const count = (this.#sandboxes.get(sandbox.netns) ?? 0) + by;
-    if (count === 0) this.#sandboxes.delete(sandbox.netns);
-    else this.#sandboxes.set(sandbox.netns, count);
-  }
-
   /** Each name with the index that it belongs to. */
   *#entriesOf(endpoint: Endpoint): Generator<[Map<string, Endpoint[]>, string]> {
     const { name, aliases, service } = endpoint.given ?? endpoint;
+    if (endpoint.sandbox !== undefined) yield [this.#sandboxes, endpoint.sandbox.netns];
     yield [this.#names, name];
     for (const alias of aliases) yield [this.#names, alias];
     if (service !== undefined) yield [this.#services, service];
@@ -191,23 +197,45 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     if (endpoint.service !== undefined) yield [this.#dashed, endpoint.service];
   }
 
-  #resolve(name: string, asker: string | undefined): readonly Address[] | undefined {
+  /** `own`: the addresses of the client, if it has the name. */
+  #resolveFor(
+    asked: string,
+    { asker, local }: Asking,
+  ): { readonly own: readonly Address[]; readonly others: readonly Address[] } | undefined {
+    const name = this.#linked(asked, local) ?? asked;
+    const dashed = this.#isTaken(name) ? undefined : this.#dashed.get(name);
+    const own = (this.#sandboxes.get(asker ?? '') ?? []).filter(
+      (endpoint) => hasName(endpoint, name) || dashed?.includes(endpoint),
+    );
+    const others = this.#resolve(name, asker, own.length > 0);
+    return others && { own: own.flatMap(addressesOf), others };
+  }
+
+  /** Compose also links the name of a service to one of its containers. That name still means the whole service. */
+  #linked(name: string, local: LocalNames | undefined): string | undefined {
+    const target = local?.links.find(({ alias }) => alias === name)?.target;
+    const named = target === undefined ? undefined : this.#names.get(target);
+    return named?.every((endpoint) => !hasName(endpoint, name)) ? target : undefined;
+  }
+
+  #isTaken(name: string): boolean {
+    return this.#names.has(name) || this.#services.has(name);
+  }
+
+  #resolve(
+    name: string,
+    asker: string | undefined,
+    isOfClient: boolean,
+  ): readonly Address[] | undefined {
     const named = this.#names.get(name) ?? [];
     const [only] = named.length === 1 ? named : [];
     if (only !== undefined && ownNameOf(only) === name) return addressesOf(only);
-    const isTaken = named.length > 0 || this.#services.has(name);
+    const isTaken = this.#isTaken(name);
     const service = this.#virtual.get(
       isTaken || this.#virtual.has(name) ? name : (this.#virtualDashed.get(name) ?? name),
     );
     if (service !== undefined) {
-      // A container that is not ready finds itself while no backend serves: its health check may connect to the name of its service.
-      const all = service.serving.length > 0 ? [] : (this.#named(name, asker) ?? []);
-      const self = all.filter(
-        ({ unready, sandbox }) => unready && asker && sandbox?.netns === asker,
-      );
-      return self.length > 0
-        ? self.flatMap(addressesOf)
-        : service.addresses.map((text) => address(text));
+      return (isOfClient ? service.serving : service.addresses).map((text) => address(text));
     }
     const isTasks = !isTaken && name.startsWith(tasksPrefix);
     const tasks = isTasks ? this.#virtual.get(name.slice(tasksPrefix.length)) : undefined;
@@ -231,12 +259,15 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     return others && serving(others, name, asker);
   }
 
-  #pointer(name: string, type: string): ZoneAnswer {
+  #pointer(name: string, type: string, network: string): ZoneAnswer {
     this.#pointers ??= pointersOf(this.#network, this.#endpoints, this.services);
     const known = this.#pointers.get(name);
     if (known !== undefined) {
       const isAsked = type === 'PTR' || type === 'ANY';
-      return { code: 'found', records: isAsked ? [{ type: 'PTR', data: known }] : [] };
+      return {
+        code: 'found',
+        records: isAsked ? [{ type: 'PTR', data: `${known}.${network}` }] : [],
+      };
     }
     const asked = addressOfReverseName(name);
     const isOurs =
@@ -278,6 +309,11 @@ function serving<Endpoint extends NamedEndpoint>(
   );
 }
 
+function hasName(endpoint: NamedEndpoint, wanted: string): boolean {
+  const { name, aliases, service } = endpoint.given ?? endpoint;
+  return name === wanted || service === wanted || aliases.includes(wanted);
+}
+
 function ownNameOf(endpoint: NamedEndpoint): string {
   return (endpoint.given ?? endpoint).name;
 }
@@ -296,14 +332,14 @@ function pointersOf(
 ): Map<string, string> {
   const pointers = new Map<string, string>();
   for (const { gateway } of network.subnets) {
-    pointers.set(reverseName(address(gateway)), `gateway.${network.name}`);
+    pointers.set(reverseName(address(gateway)), 'gateway');
   }
   for (const endpoint of endpoints) {
-    const name = `${ownNameOf(endpoint)}.${network.name}`;
+    const name = ownNameOf(endpoint);
     for (const own of addressesOf(endpoint)) pointers.set(reverseName(own), name);
   }
   for (const { name, addresses } of services) {
-    for (const own of addresses) pointers.set(reverseName(address(own)), `${name}.${network.name}`);
+    for (const own of addresses) pointers.set(reverseName(address(own)), name);
   }
   return pointers;
 }

@@ -8,6 +8,7 @@ import {
   resolverAddress,
   resolverPrefix,
   Zone,
+  type LocalNames,
   type ResolverStatus,
   type View,
 } from '@skein/names';
@@ -47,6 +48,13 @@ interface Entry extends Place {
   isWanted: boolean;
   /** Of the namespace that has the sockets. */
   inode: number | undefined;
+}
+
+/** A Docker container in one of its networks. */
+interface Attachment {
+  readonly entry: Entry;
+  readonly endpoint: ShareEndpoint | undefined;
+  readonly names: LocalNames | undefined;
 }
 
 export class NameService {
@@ -227,6 +235,11 @@ export class NameService {
         libc,
         warn,
         dockerSocket: settings.dockerSocket,
+        // The agent reports the sandbox together with the names.
+        isNamed: () =>
+          this.#attachmentsOf(resolver.sandbox).every(
+            ({ endpoint }) => endpoint?.sandbox !== undefined,
+          ),
         respond: (message, via, engine) =>
           this.#respond(
             message,
@@ -263,15 +276,20 @@ export class NameService {
   }
 
   /** The socket is inside the container, so no address is needed to know who asks. */
-  #viewOfSandbox({ endpoints }: Sandbox): View {
+  #viewOfSandbox(sandbox: Sandbox): View {
+    const own = this.#attachmentsOf(sandbox);
+    const [asker] = own.flatMap(({ endpoint }) => endpoint?.sandbox?.netns ?? []);
+    const localNames = new Map(own.map(({ entry, names }) => [entry.zone, names]));
+    return { ...viewOf(own.map(({ entry }) => entry)), asker, localNames, hasEngine: true };
+  }
+
+  #attachmentsOf({ endpoints }: Sandbox): Attachment[] {
     const all = [...this.#entries.values()];
-    const own = endpoints.flatMap(({ networkId }) =>
-      all.filter(({ network }) => network.id === networkId),
+    return endpoints.flatMap(({ id, networkId, localNames: names }) =>
+      all
+        .filter(({ network }) => network.id === networkId)
+        .map((entry) => ({ entry, endpoint: entry.endpoints.get(id), names })),
     );
-    const [asker] = own.flatMap((entry) =>
-      endpoints.flatMap(({ id }) => entry.endpoints.get(id)?.sandbox?.netns ?? []),
-    );
-    return { ...viewOf(own), asker, hasEngine: true };
   }
 
   /** Any container and any neighbor of the host can reach this address. Only the host's own queries come from it, and get names. */

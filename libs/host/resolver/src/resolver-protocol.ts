@@ -2,7 +2,7 @@
 // line must stay compatible, since an agent sends nothing to a process of another version.
 
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
-import type { NamedService } from '@skein/names';
+import type { LocalNames, NamedService } from '@skein/names';
 
 /** The argument of the program. */
 export interface ResolverSettings {
@@ -21,6 +21,8 @@ export interface Sandbox {
     readonly id: string;
     readonly engineId: string;
     readonly networkId: string;
+    /** Absent until the container has been inspected. */
+    readonly localNames?: LocalNames | undefined;
   }[];
 }
 

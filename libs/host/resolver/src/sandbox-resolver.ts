@@ -3,9 +3,11 @@
 // Skein does not know: names of other Docker networks, and outside names.
 
 import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
+import { systemTime } from '@skein/machine';
 import { inNamespace, isNamespace, type Libc } from '@skein/netlink';
 import { clientSocket, peerProcess } from './bind-sockets';
 import { Forwarder, type Via } from './forwarder';
+import { NamesWait } from './names-wait';
 import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';
 import { Resolver, resolverPort } from './resolver';
 import type { Sandbox } from './resolver-protocol';
@@ -14,6 +16,8 @@ import type { Upstream } from './responder';
 export interface SandboxResolverOptions {
   readonly libc: Libc;
   readonly dockerSocket: string | undefined;
+  /** Whether the container's own names are known. */
+  readonly isNamed: () => boolean;
   readonly respond: (message: Buffer, via: Via, engine: Upstream) => Promise<Buffer | null>;
   readonly warn: (facts: object, message: string) => void;
 }
@@ -30,6 +34,7 @@ const engineTimeoutMs = 12_500;
 
 export class SandboxResolver {
   readonly #options: SandboxResolverOptions;
+  readonly #wait: NamesWait;
   sandbox: Sandbox;
   resolver: Resolver | null = null;
   /** Null while it is open. */
@@ -41,10 +46,12 @@ export class SandboxResolver {
   constructor(sandbox: Sandbox, options: SandboxResolverOptions) {
     this.sandbox = sandbox;
     this.#options = options;
+    this.#wait = new NamesWait(options.isNamed, systemTime);
   }
 
   update(sandbox: Sandbox, isJoining: boolean): void {
     this.sandbox = sandbox;
+    if (isJoining) this.#wait.expectNames();
     clearTimeout(this.#looking);
     const endMs = performance.now() + (isJoining ? joinLimitMs : 0);
     const look = (): void => {
@@ -98,7 +105,10 @@ export class SandboxResolver {
       open: (via) => inNamespace(libc, netns, () => clientSocket(libc, via, exemptSource, to)),
     });
     const place = { netns, addresses: [engineResolver], port: redirectedPort };
-    const resolver = new Resolver(libc, place, (message, via) => respond(message, via, engine));
+    const resolver = new Resolver(libc, place, async (message, via) => {
+      await this.#wait.untilNamed();
+      return respond(message, via, engine);
+    });
     this.#closers.push(() => resolver.close());
     this.#closers.push(redirectQueries(libc, netns));
     this.resolver = resolver;

@@ -39,6 +39,6 @@ export function isCommitted(
   const committed = endpoint.given ?? endpoint;
   const names = [committed.name, ...committed.aliases];
   const hasNames = [name ?? committed.name, ...aliases].every((each) => names.includes(each));
-  const hasService = service === undefined || service === committed.service;
+  const hasService = service === undefined || service === (committed.service ?? endpoint.oneOffOf);
   return hasNames && hasService && (readiness ?? 'ready') === (endpoint.unready ?? 'ready');
 }

@@ -120,7 +120,7 @@ export const describeOwnContract = defineContract({
   service,
   verb: 'describe-own',
   description:
-    'Updates names, labels, container, sandbox, readiness, default routes and health checks of an endpoint of the requesting host. Absent fields stay unchanged. Names that other endpoints hold are shared with them, and returned.',
+    'Updates names, labels, container, sandbox, readiness, default routes and health checks of an endpoint of the requesting host. Absent fields stay unchanged, but a request with container and aliases also removes an absent service. Names that other endpoints hold are shared with them, and returned.',
   request: z.strictObject({
     host: idSchema,
     network: referenceSchema,

@@ -47,6 +47,8 @@ export const shareEndpointSchema = z.object({
   name: nameSchema,
   aliases: z.array(nameSchema),
   service: nameSchema.optional(),
+  /** In place of `service`, for a container of `compose run`: its flows count for the service, but it is no backend. */
+  oneOffOf: endpointNameSchema.optional(),
   addresses: z.array(cidrSchema),
   mac: macSchema,
   allowedAddresses: z.array(cidrSchema).optional(),
@@ -91,8 +93,8 @@ function isWhole(value: unknown): boolean {
 function isPlain(value: Partial<ShareEndpoint> | null): boolean {
   if (typeof value !== 'object' || value === null) return false;
   const { id, networkId, host, name, mac, addresses, aliases } = value;
-  const { service, sandbox, engine, given, unready } = value;
-  const isBare = (service ?? sandbox ?? engine ?? given ?? unready) === undefined;
+  const { service, oneOffOf, sandbox, engine, given, unready } = value;
+  const isBare = (service ?? oneOffOf ?? sandbox ?? engine ?? given ?? unready) === undefined;
   return (
     isBare &&
     isText(id, plainId) &&

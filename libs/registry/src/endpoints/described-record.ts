@@ -16,12 +16,23 @@ export interface TakenName {
 }
 
 export function describedRecord(
-  { shared, unready, defaultRoutes, hostPorts, checks, checkFaults, ...record }: EndpointRecord,
+  {
+    service: former,
+    shared,
+    unready,
+    defaultRoutes,
+    hostPorts,
+    checks,
+    checkFaults,
+    ...record
+  }: EndpointRecord,
   description: Description,
   holderOf: (name: string) => string | undefined,
 ): { readonly next: EndpointRecord; readonly taken: TakenName[] } {
+  // Only then has the runtime told everything. Before, the service was a guess from the labels.
+  const isComplete = description.container !== undefined && description.aliases !== undefined;
   const {
-    service,
+    service = isComplete ? undefined : former,
     labels,
     container,
     sandbox,

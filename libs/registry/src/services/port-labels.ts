@@ -5,6 +5,7 @@ import { SkeinError } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
 import {
   formatPort,
+  isOneOff,
   parsePorts,
   portsOverlap,
   publishLabel,
@@ -66,10 +67,10 @@ export class PortLabels {
     return this.#faults.get(id) ?? [];
   }
 
-  /** The endpoints whose labels ask for ports, by the id of their service. */
+  /** The endpoints whose labels ask for ports, by the id of their service. `compose run` copies the label, but publishes no ports. */
   asking(): Map<string, Asking> {
     const asking = new Map<string, EndpointEntry[]>();
-    const all = this.#options.view.endpointsWithPublishLabel();
+    const all = this.#options.view.endpointsWithPublishLabel().filter((each) => !isOneOff(each));
     all.sort((a, b) => b.created.at - a.created.at || (a.id < b.id ? -1 : 1));
     for (const endpoint of all) {
       const id = serviceId(endpoint.networkId, this.#serviceOf(endpoint));

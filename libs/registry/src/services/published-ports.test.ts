@@ -203,6 +203,11 @@ describe('the label skein.publish', () => {
     expect(await stop('v3')).toEqual([]);
   });
 
+  it('has no effect on a one-off container of Compose', async () => {
+    const labels = { 'skein.publish': '80', 'com.docker.compose.oneoff': 'True' };
+    expect(await run('job', undefined, 'web', { service: 'app', labels })).toEqual([]);
+  });
+
   it('keeps its ports for a day after the last backend', async () => {
     await run('v1', '80');
     await stop('v1');

@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
+import { matches } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import { context, World } from '../../test/world';
 import { ServiceCatalog } from './service-catalog';
@@ -63,6 +64,58 @@ describe('services', () => {
         { name: 'a', state: 'suspended', reason: 'stopping' },
         { name: 'b', state: 'live' },
       ],
+    });
+  });
+
+  describe('of Compose', () => {
+    const labelsOf = (more: Record<string, string>) =>
+      Object.fromEntries(
+        Object.entries({ project: 'shop', ...more }).map(([key, value]) => [
+          `com.docker.compose.${key}`,
+          value,
+        ]),
+      );
+    const backends = async () => (await show('api')).backends.map(({ name }) => name);
+    async function start(name: string, description: object) {
+      const { ownEndpoints } = world.domain;
+      const endpoint = { host: 'h1', network: 'web', endpointId: name };
+      await ownEndpoints.attach({ ...endpoint, engine: 'docker', waitMs: 300 }, context());
+      await ownEndpoints.describe({ ...endpoint, name, waitMs: 300, ...description }, context());
+    }
+
+    it('have a one-off container as a backend only by its alias, and rules match it all the same', async () => {
+      const oneOff = { service: 'api', labels: labelsOf({ oneoff: 'True' }) };
+      await world.host('h1', { features: ['ports'] });
+      await start('a', { service: 'api' });
+      await start('job', oneOff);
+      await start('aliased', { ...oneOff, aliases: ['api'] });
+      expect(await backends()).toEqual(['a', 'aliased']);
+      const shared = world
+        .agent('h1')
+        .kept.toShare()
+        .endpoints.find(({ id }) => id === 'job');
+      expect([shared?.service, shared?.oneOffOf]).toEqual([undefined, 'api']);
+      const job = world.view.state.endpoint('job');
+      expect(job && matches({ service: 'api' }, job)).toBe(true);
+    });
+
+    it('lose a container whose complete description has no service', async () => {
+      for (const name of ['a', 'b']) await start(name, { service: 'api' });
+      await start('a', { aliases: [] });
+      await start('b', { aliases: [], container: { runtime: 'docker', id: 'b' } });
+      expect(await backends()).toEqual(['a']);
+    });
+
+    it('warn of hosts with different definitions', async () => {
+      for (const host of ['h1', 'h2']) {
+        const labels = labelsOf({ 'config-hash': `of-${host}` });
+        await world.attach('web', host, { name: `on-${host}`, service: 'api', labels });
+      }
+      expect((await show('api')).faults).toEqual([
+        expect.stringContaining(
+          'Hosts h1 and h2 define the service api of the Compose project shop',
+        ),
+      ]);
     });
   });
 

@@ -2,7 +2,12 @@
 
 import { addressesOfEachService } from '@skein/address-service';
 import { maxListedBackends, type Backend, type ServiceView } from '@skein/contracts';
-import { faultsOfLabels, usedAddressesOf, type ServiceBackend } from '@skein/share';
+import {
+  composeWarnings,
+  faultsOfLabels,
+  usedAddressesOf,
+  type ServiceBackend,
+} from '@skein/share';
 import type { EndpointEntry, KnownService, NetworkEntry } from '../state/entries';
 
 const maxFaults = 10;
@@ -71,5 +76,7 @@ function faultsOf(
   for (const { endpoint } of backends) {
     for (const fault of faultsOfLabels(endpoint.labels)) faults.add(fault.slice(0, 512));
   }
+  for (const warning of composeWarnings(backends.map(({ endpoint }) => endpoint)))
+    faults.add(warning);
   return [...faults].slice(0, maxFaults);
 }

@@ -2,6 +2,7 @@
 
 import type { BackendState, EndpointFact, HostFact, UnreadyFact } from '../facts';
 import { sharedNamesOf } from '../items';
+import { isOneOff } from './compose-labels';
 import type { ServiceOptions } from './service-options';
 
 /** `check_pending`: its check has no result yet, and another backend passes. */
@@ -15,9 +16,13 @@ export interface ServiceBackend<Endpoint extends EndpointFact = EndpointFact> {
 }
 
 /** The services that an endpoint implies: its own, and each name that it shares with the name's holder. */
-export function serviceNamesOf(endpoint: Pick<EndpointFact, 'service' | 'shared'>): string[] {
+export function serviceNamesOf(
+  endpoint: Pick<EndpointFact, 'service' | 'shared' | 'labels'>,
+): string[] {
   const shared = sharedNamesOf(endpoint);
-  return endpoint.service === undefined ? shared : [endpoint.service, ...shared];
+  return endpoint.service === undefined || isOneOff(endpoint)
+    ? shared
+    : [endpoint.service, ...shared];
 }
 
 interface Candidates<Endpoint> {

@@ -60,7 +60,7 @@ export class FlowPeers {
   }
 
   put(endpoint: ShareEndpoint): void {
-    const { name, service } = endpoint.given ?? endpoint;
+    const { name, service = endpoint.oneOffOf } = endpoint.given ?? endpoint;
     const isLocal = endpoint.host === this.#hostId;
     for (const text of addressesOf(endpoint)) {
       const held = this.#held.get(text);

@@ -220,7 +220,7 @@ export class ContainerInterfaces {
       return;
     const find = async () => {
       const labels = await podmanLabels(podmanSocket, containerId);
-      const { names } = endpointNames({ name: '', aliases: [], labels: labels ?? {} });
+      const { names } = endpointNames({ name: '', labels: labels ?? {} });
       return labels && { service: names.service, labels: { ...names.labels, ...given } };
     };
     await endpoints.introduce(endpoint, find, this.#withinLimit(isWanted));

@@ -66,6 +66,15 @@ it('reports only what has changed among 1,000 containers, and nothing of other r
   ]);
 });
 
+it('takes neither service nor labels of Compose from an image that Compose has built', async () => {
+  const built = { 'com.docker.compose.service': 'web', 'com.docker.compose.version': '5.5.1' };
+  const [sent] = await reported(
+    ['job'],
+    [container('job', { Labels: { ...built, tier: 'back' } })],
+  );
+  expect(sent).toEqual(expect.objectContaining({ service: undefined, labels: { tier: 'back' } }));
+});
+
 it('reports a pod by its name, with the health of its running containers', async () => {
   const pod = { Pod: 'p1', PodName: 'shop' };
   const containers = [

@@ -9,7 +9,6 @@ import type { Time } from '@skein/basics';
 import { Client } from 'undici';
 import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
-import { endpointLabels } from '../container-labels';
 import { containerReadiness } from '../container-readiness';
 import { describeEndpoint, isCommitted } from '../describe-endpoint';
 import type { HostEndpoints } from '../host-endpoints';
@@ -98,7 +97,6 @@ export class PodmanReporter implements RuntimePlugin {
       } = container;
       const { names } = endpointNames({
         name: isInfra ? pod : name,
-        aliases: [],
         labels: labels ?? {},
       });
       const members = isInfra
@@ -160,9 +158,8 @@ function withContainers(
 
 /** Undefined if the container has no label, so that it causes no write. A pod has those of all its containers. */
 function labelsOf({ Ports: ports }: Container, members: readonly Container[]) {
-  const own = endpointLabels(
-    Object.fromEntries(members.flatMap(({ Labels }) => Object.entries(Labels ?? {}))),
-  );
+  const labels = Object.fromEntries(members.flatMap(({ Labels }) => Object.entries(Labels ?? {})));
+  const own = endpointNames({ name: '', labels }).names.labels;
   if (Object.keys(own).length === 0) return undefined;
   return { ...own, ...portLabels((ports ?? []).flatMap(portsOf)) };
 }

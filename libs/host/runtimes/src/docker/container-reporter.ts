@@ -16,7 +16,7 @@ import { routesField } from '../default-routes';
 import { describeEndpoint, isCommitted, type Description } from '../describe-endpoint';
 import { portLabels } from '../services/published-ports';
 import type { Container, ContainerSummary, EngineApi, EngineEvent } from './engine-api';
-import { endpointNames, type Hold, type PluginState } from './plugin-core';
+import { endpointNames, localNames, type Hold, type PluginState } from './plugin-core';
 import { StopSignals } from './stop-signals';
 
 export interface ContainerReporterOptions {
@@ -24,6 +24,8 @@ export interface ContainerReporterOptions {
   readonly api: EngineApi;
   readonly messenger: Pick<Messenger, 'request'>;
   readonly pluginState: PluginState;
+  /** Saves the plugin's state, and passes it to the resolver. */
+  readonly save: () => void;
   readonly share: () => Share | undefined;
   /** An endpoint of this host's share. */
   readonly committed: (endpointId: string) => ShareEndpoint | undefined;
@@ -129,6 +131,8 @@ export class ContainerReporter {
     if (this.#paused.has(containerId) && (await this.#reportPaused(containerId))) return;
     const container = await api.container(containerId);
     if (container?.State.Running !== true) return;
+    // First, because the container's queries wait only for its description.
+    this.#noteLocalNames(container);
     for (const { EndpointID: engineId, Aliases, DNSNames } of container.NetworkSettings.Networks) {
       const hold = this.#holdOf(engineId);
       const aliases = [...(Aliases ?? []), ...(DNSNames ?? [])];
@@ -139,6 +143,17 @@ export class ContainerReporter {
       });
     }
     onRunning(container);
+  }
+
+  #noteLocalNames({ NetworkSettings: settings }: Container): void {
+    const { pluginState, save } = this.#options;
+    for (const { EndpointID: engineId, network, Links } of settings.Networks) {
+      const hold = this.#holdOf(engineId);
+      const names = localNames(network, Links ?? []);
+      if (hold === undefined || JSON.stringify(hold.localNames) === JSON.stringify(names)) continue;
+      pluginState.put({ ...hold, localNames: names });
+      save();
+    }
   }
 
   /**

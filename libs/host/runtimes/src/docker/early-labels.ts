@@ -22,6 +22,6 @@ export async function joiningContainer(
   if (name === undefined) throw new Error('the engine does not list the endpoint');
   const [container] = await api.listed({ name: [`^/${name.replaceAll('.', '\\.')}$`] }, answerMs);
   if (container === undefined) throw new Error(`the engine does not list the container ${name}`);
-  const { names } = endpointNames({ name, aliases: [], labels: container.Labels });
+  const { names } = endpointNames({ name, labels: container.Labels });
   return { ...names, readiness: 'starting' };
 }

@@ -101,12 +101,16 @@ const attachmentSchema = z.object({
   Aliases: z.array(z.string()).nullish(),
   /** Since 25, all names that the engine resolves. Earlier engines resolve the aliases. */
   DNSNames: z.array(z.string()).nullish(),
+  /** `CONTAINER:ALIAS`, or only the container. */
+  Links: z.array(z.string()).nullish(),
 });
 
 const attachmentsSchema = z
   .record(z.string(), attachmentSchema)
   .nullish()
-  .transform((given) => Object.values(given ?? {}));
+  .transform((given) =>
+    Object.entries(given ?? {}).map(([network, attachment]) => ({ network, ...attachment })),
+  );
 
 const containerSummarySchema = z.object({
   Id: z.string(),

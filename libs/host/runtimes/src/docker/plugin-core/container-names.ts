@@ -1,14 +1,19 @@
 // Derives the names and labels of an endpoint from its container: all names that the engine's own resolver knows. Pure.
 
-import { newEndpointNameSchema } from '@skein/contracts';
+import { anyCaseNameSchema, newEndpointNameSchema } from '@skein/contracts';
+import { composeLabel, composeLabelPrefix, isOneOff } from '@skein/share';
 import { endpointLabels } from '../../container-labels';
+import type { Hold } from './plugin-state';
+
+type Labels = Readonly<Record<string, string>>;
 
 /** A container's attachment to one network object. */
 export interface ContainerAttachment {
   /** With or without the engine's leading slash. */
   readonly name: string;
-  readonly aliases: readonly string[];
-  readonly labels: Readonly<Record<string, string>>;
+  /** Absent if they are not known. */
+  readonly aliases?: readonly string[];
+  readonly labels: Labels;
 }
 
 export interface EndpointNames {
@@ -18,8 +23,6 @@ export interface EndpointNames {
   readonly labels: Record<string, string>;
 }
 
-/** Labels with the name of a container's service, set by Compose and by Swarm. */
-const serviceLabels = ['com.docker.compose.service', 'com.docker.swarm.service.name'];
 const maxAliases = 16;
 
 /** `refused` lists names that cannot be resolved, with the reason. */
@@ -27,7 +30,7 @@ export function endpointNames(attachment: ContainerAttachment): {
   readonly names: EndpointNames;
   readonly refused: readonly string[];
 } {
-  const { labels } = attachment;
+  const labels = withoutInherited(attachment);
   const refused: string[] = [];
   const usable = (text: string): string | undefined => {
     const { data, error } = newEndpointNameSchema.safeParse(text);
@@ -35,26 +38,70 @@ export function endpointNames(attachment: ContainerAttachment): {
     return data;
   };
   const name = usable(attachment.name.replace(/^\//, ''));
-  const serviceLabel = serviceLabels
-    .map((label) => labels[label])
-    .find((text) => text !== undefined);
+  const serviceLabel = composeServiceOf({ ...attachment, labels }) ?? swarmServiceOf(attachment);
   const service = serviceLabel === undefined ? undefined : usable(serviceLabel);
-  // Compose gives all containers of a service its name as an alias.
-  const aliases = [...new Set([...attachment.aliases, ...nameInStack(labels)])]
-    .flatMap((alias) => usable(alias) ?? [])
-    .filter((alias) => alias !== name && alias !== service);
+  // Compose gives all backends the name of their service as an alias. A one-off container is a backend only by that alias.
+  const implied = isOneOff({ labels }) ? [name] : [name, service];
+  const given = [...(attachment.aliases ?? []), ...nameInStack(attachment)];
+  const aliases = [...new Set(given.flatMap((alias) => usable(alias) ?? []))].filter(
+    (alias) => !implied.includes(alias),
+  );
+  for (const alias of aliases.splice(maxAliases)) {
+    refused.push(`${alias}: a container has at most ${maxAliases} aliases`);
+  }
   const names = {
     ...(name === undefined ? {} : { name }),
-    aliases: [...new Set(aliases)].slice(0, maxAliases),
+    aliases,
     ...(service === undefined ? {} : { service }),
     labels: endpointLabels(labels),
   };
   return { names, refused: [...new Set(refused)] };
 }
 
+/** The names that only this container resolves. A link may also have the form `/db:/web/database`. */
+export function localNames(network: string, links: readonly string[]): Hold['localNames'] {
+  const pairs = links.map((link) => {
+    const [target = '', alias = target] = link
+      .toLowerCase()
+      .split(':')
+      .map((part) => part.replace(/^.*\//, ''));
+    return { alias, target };
+  });
+  return { network: anyCaseNameSchema.safeParse(network).data, links: pairs };
+}
+
+/**
+ * A container has the labels of its image too. `compose build` leaves project, service and version there, and `docker commit` all labels
+ * of Compose. A label that was given by hand comes without a version.
+ */
+function withoutInherited(attachment: ContainerAttachment): Labels {
+  const isOwn = isMadeByCompose(attachment) && swarmServiceOf(attachment) === undefined;
+  if (isOwn || composeLabel(attachment, 'version') === undefined) return attachment.labels;
+  const all = Object.entries(attachment.labels);
+  return Object.fromEntries(all.filter(([key]) => !key.startsWith(composeLabelPrefix)));
+}
+
+function isMadeByCompose(attachment: ContainerAttachment): boolean {
+  return ['container-number', 'oneoff'].some((key) => composeLabel(attachment, key) !== undefined);
+}
+
+/** Without the alias, Compose has not connected the container to this network, and Docker does not resolve its service there. */
+function composeServiceOf(attachment: ContainerAttachment): string | undefined {
+  const service = composeLabel(attachment, 'service');
+  const needsAlias = isMadeByCompose(attachment) && !isOneOff(attachment);
+  return needsAlias && attachment.aliases?.includes(service ?? '') === false ? undefined : service;
+}
+
+/** Swarm names each task after its service. Other containers have the label from their image. */
+function swarmServiceOf({ name, labels }: ContainerAttachment): string | undefined {
+  const service = labels['com.docker.swarm.service.name'];
+  return service && name.replace(/^\//, '').startsWith(`${service}.`) ? service : undefined;
+}
+
 /** `docker stack deploy` gives the service `shop_db` the alias `db`, but engines do not report the aliases of tasks. */
-function nameInStack(labels: Readonly<Record<string, string>>): string[] {
-  const { 'com.docker.stack.namespace': stack, 'com.docker.swarm.service.name': service } = labels;
+function nameInStack(attachment: ContainerAttachment): string[] {
+  const stack = attachment.labels['com.docker.stack.namespace'];
+  const service = swarmServiceOf(attachment);
   if (stack === undefined || service?.startsWith(`${stack}_`) !== true) return [];
   return [service.slice(stack.length + 1)];
 }

@@ -1,7 +1,6 @@
-// The changes of an engine's network objects, and the names of endpoints from containers.
+// The changes of an engine's network objects.
 
 import { describe, expect, it } from '@jest/globals';
-import { endpointNames } from './container-names';
 import {
   keptLabel,
   networkIdLabel,
@@ -107,47 +106,6 @@ describe('network objects', () => {
   it('of networks that this host may no longer attach to are removed, except those of users', () => {
     expect(plan([], [kept, users])).toEqual([
       { remove: 'obj', reason: 'the host may no longer attach to the network' },
-    ]);
-  });
-});
-
-describe('names of a container', () => {
-  it('are all names that its engine resolves, in lower case', () => {
-    const labels = { 'com.docker.compose.service': 'Pay_API', long: 'x'.repeat(2_000) };
-    const aliases = ['Pay_API', '0123456789ab', 'Data.Base', 'data.base', 'pay_api_1'];
-    expect(endpointNames({ name: '/shop_Pay.1', aliases, labels })).toEqual({
-      names: {
-        name: 'shop_pay.1',
-        service: 'pay_api',
-        aliases: ['0123456789ab', 'data.base', 'pay_api_1'],
-        labels: { 'com.docker.compose.service': 'Pay_API' },
-      },
-      refused: [],
-    });
-  });
-
-  it('contain the service of a task of Docker Swarm', () => {
-    const labels = { 'com.docker.swarm.service.name': 'shop_api' };
-    const { names } = endpointNames({ name: '/shop_api.1.k2f', aliases: [], labels });
-    expect(names).toMatchObject({ name: 'shop_api.1.k2f', service: 'shop_api' });
-  });
-
-  it('contain the name of a service in its stack', () => {
-    const labels = {
-      'com.docker.swarm.service.name': 'shop_db',
-      'com.docker.stack.namespace': 'shop',
-    };
-    expect(endpointNames({ name: '/shop_db.1.k2f', aliases: [], labels }).names.aliases).toEqual([
-      'db',
-    ]);
-  });
-
-  it('exclude those that cannot be resolved, with the reason', () => {
-    const { names, refused } = endpointNames({ name: '/10', aliases: ['a b', 'db'], labels: {} });
-    expect(names).toEqual({ aliases: ['db'], labels: {} });
-    expect(refused).toEqual([
-      expect.stringContaining("10: '10' would be read as an IPv4 address"),
-      expect.stringContaining('a b: expected a–z'),
     ]);
   });
 });

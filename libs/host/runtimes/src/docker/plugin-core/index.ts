@@ -8,7 +8,12 @@ export { PluginCore } from './plugin-core';
 export { addressSpace, fixedReply } from './fixed-replies';
 export type { FindNetwork, KnownNetwork } from './networks';
 export { errorBody, isMethod, readCall, type Call, type Method, type ReadCall } from './protocol';
-export { endpointNames, type ContainerAttachment, type EndpointNames } from './container-names';
+export {
+  endpointNames,
+  localNames,
+  type ContainerAttachment,
+  type EndpointNames,
+} from './container-names';
 export {
   keptLabel,
   namedNetwork,

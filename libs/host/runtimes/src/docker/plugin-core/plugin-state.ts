@@ -35,6 +35,13 @@ export const holdSchema = z.object({
   sandbox: z.string().optional(),
   /** Number of the endpoint's route to the resolver, unique in the sandbox. */
   resolverRoute: z.int().optional(),
+  /** For the container's resolver: Docker's name of the network, and the container's links. */
+  localNames: z
+    .object({
+      network: z.string().optional(),
+      links: z.array(z.object({ alias: z.string(), target: z.string() })),
+    })
+    .optional(),
   /** Set during the attach: the endpoint that this one replaces. */
   instead: z.string().optional(),
 });
@@ -73,9 +80,10 @@ export class PluginState {
   /** The sandboxes with a joined endpoint. */
   sandboxes(): Sandbox[] {
     const found = new Map<string, Sandbox['endpoints']>();
-    for (const { id, sandbox: key = '', engineId, network: networkId } of this.holds.values()) {
+    for (const hold of this.holds.values()) {
+      const { id, sandbox: key = '', engineId, network: networkId, localNames } = hold;
       if (key === '' || engineId === undefined) continue;
-      found.set(key, [...(found.get(key) ?? []), { id, engineId, networkId }]);
+      found.set(key, [...(found.get(key) ?? []), { id, engineId, networkId, localNames }]);
     }
     return [...found].map(([key, endpoints]) => ({ key, endpoints }));
   }

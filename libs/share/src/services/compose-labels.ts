@@ -1,0 +1,73 @@
+// What the labels of Compose say about the containers of a service.
+
+import type { EndpointFact } from '../facts';
+
+type Labeled = Pick<EndpointFact, 'labels'>;
+type Backend = Pick<EndpointFact, 'host' | 'service' | 'labels'>;
+
+export const composeLabelPrefix = 'com.docker.compose.';
+
+/** Undefined if it is absent or empty. */
+export function composeLabel({ labels }: Labeled, key: string): string | undefined {
+  return labels?.[`${composeLabelPrefix}${key}`] || undefined;
+}
+
+/** A container of `compose run`. Rules count it to its service, but it is no backend. */
+export function isOneOff(endpoint: Labeled): boolean {
+  return composeLabel(endpoint, 'oneoff') === 'True';
+}
+
+/**
+ * A sentence for each service that hosts run under one project name from different definitions. It is only a hint: Compose's hash of a
+ * definition also covers variables and absolute paths.
+ */
+export function composeWarnings(endpoints: readonly Backend[]): string[] {
+  const services = new Map<string, Backend[]>();
+  for (const endpoint of endpoints) {
+    const project = composeLabel(endpoint, 'project');
+    if (!project || !endpoint.service || !hashOf(endpoint) || isOneOff(endpoint)) continue;
+    const subject = `service ${endpoint.service} of the Compose project ${project}`;
+    if (!services.get(subject)?.push(endpoint)) services.set(subject, [endpoint]);
+  }
+  return [...services].flatMap(([subject, backends]) => {
+    const [one, other] = differingHosts(backends) ?? [];
+    if (one === undefined || other === undefined) return [];
+    return `Hosts ${placeOf(one)} and ${placeOf(other)} define the ${subject} differently, and its name leads to both. If these are different applications, give one another project name. Other variables or paths, or an unfinished update, also cause this`;
+  });
+}
+
+/** Each host is compared by one container, so that the work does not grow with the square of the backends. */
+function differingHosts(backends: readonly Backend[]): [Backend, Backend] | undefined {
+  const hosts = new Map<string, { readonly sample: Backend; readonly hashes: Set<unknown> }>();
+  for (const backend of backends) {
+    const host = hosts.get(backend.host) ?? { sample: backend, hashes: new Set() };
+    host.hashes.add(hashOf(backend));
+    hosts.set(backend.host, host);
+  }
+  // A host with several definitions is in the middle of an update.
+  const settled = [...hosts.values()].filter(({ hashes }) => hashes.size === 1);
+  const samples = settled.map(({ sample }) => sample).sort((a, b) => (a.host < b.host ? -1 : 1));
+  const firstOfVersion = new Map<string | undefined, Backend>();
+  for (const sample of samples) {
+    const first = [...firstOfVersion.values()].find((each) => differ(each, sample));
+    if (first !== undefined) return [first, sample];
+    if (!firstOfVersion.has(versionOf(sample))) firstOfVersion.set(versionOf(sample), sample);
+  }
+  return undefined;
+}
+
+/** Releases of Compose compute different hashes for one file. Then only the projects' folders are left to compare. */
+function differ(one: Backend, other: Backend): boolean {
+  if (hashOf(one) === hashOf(other)) return false;
+  return versionOf(one) === versionOf(other) || folderOf(one) !== folderOf(other);
+}
+
+function placeOf(backend: Backend): string {
+  const folder = folderOf(backend);
+  return folder === undefined ? backend.host : `${backend.host} (in ${folder})`;
+}
+
+const hashOf = (backend: Backend): string | undefined => composeLabel(backend, 'config-hash');
+const versionOf = (backend: Backend): string | undefined => composeLabel(backend, 'version');
+const folderOf = (backend: Backend): string | undefined =>
+  composeLabel(backend, 'project.working_dir');
