@@ -12,6 +12,7 @@ import { imageName, lackingForEngines } from '@skein/docker-engines';
 import { eventually, lastingProblems } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
+import { describeBridgeComparison } from './bridge/comparison';
 import { describeComposeProjects } from './compose-projects';
 import { DockerStack, type HostId } from './docker-stack';
 import { whyKept } from './kept-network';
@@ -81,18 +82,6 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
 
   it('a container that restarts keeps its address while that is free', () =>
     keepAddressesOfDocker(docker));
-
-  it('a container on another host is found by its name and by its alias', async () => {
-    await docker.run('h2', 'named', ...on('--network-alias', 'shop'));
-    const address = await docker.addressOf('h2', 'named', 'web');
-    for (const name of ['named', 'shop', 'named.web']) {
-      await eventually(async () => {
-        const { stdout } = await docker.engines.h1.try('exec', 'one', 'nslookup', name);
-        expect(stdout).toContain(`Address: ${address}\n`);
-      });
-    }
-    await docker.engines.h2.run('rm', '-f', 'named');
-  });
 
   it('a container starts only when the other hosts of its network can reach it', async () => {
     const { control } = docker.stack.cluster;
@@ -261,6 +250,8 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
   });
 
   describeComposeProjects(() => docker);
+
+  describeBridgeComparison(() => docker);
 
   it('an internal network has no default route, and a network that is not attachable refuses containers', async () => {
     await docker.network('vault', '10.81.0.0/24', { internal: true });

@@ -1,9 +1,6 @@
-// Names of containers across hosts: every name that Docker's own resolver finds on one host is found from another host, also after a
-// container has left its first network. Then the table of cases for all runtimes.
+// Names across hosts after a container has left its first network, and their check by doctor. Then the table of cases for all runtimes.
+// bridge/comparison.ts has the forms of names.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { imageName, lackingForCni, lackingForEngines } from '@skein/docker-engines';
 import { agentNetnsPrefix } from '@skein/local-cluster';
@@ -17,7 +14,7 @@ import { testNamesTable } from './names-table';
 import { chosenEngine } from './tested-engine';
 
 const engine = chosenEngine();
-const lacking = engine.lacking ?? lackingForEngines(engine.path, ['docker-compose']);
+const lacking = engine.lacking ?? lackingForEngines(engine.path);
 
 describeWherePossible(lacking, 'names of containers', () => {
   let docker: DockerStack;
@@ -41,37 +38,6 @@ describeWherePossible(lacking, 'names of containers', () => {
       }
       return problems;
     });
-
-  it('with underscores, dots and capitals, as well as aliases, hostnames and ids, are found from another host', async () => {
-    const more = ['--network-alias', 'Pay_API', '--hostname', 'ledger'];
-    const id = await docker.run('h2', 'My_db.1', '--network', 'first', ...more);
-    const address = await docker.addressOf('h2', 'My_db.1', 'first');
-    const names = ['my_db.1', 'MY_DB.1.first', 'pay_api', 'Pay_Api.First', 'ledger'];
-    expect(await notFound('h1', 'asker', [...names, id.slice(0, 12)], address)).toEqual([]);
-    const endpoints = await docker.endpoints('first');
-    const container = { runtime: 'docker', id };
-    expect(endpoints).toContainEqual(expect.objectContaining({ name: 'my_db.1', container }));
-    await docker.engines.h2.run('rm', '-f', 'My_db.1');
-  });
-
-  it('of a compose service with an underscore are found from another host', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'skein-names-'));
-    const service = { image: imageName, command: 'sleep 86400', init: true, networks: ['first'] };
-    const services = { pay_api: service };
-    const file = { version: '3.7', services, networks: { first: { external: true } } };
-    writeFileSync(join(folder, 'docker-compose.yml'), JSON.stringify(file));
-    const compose = (...args: string[]) => docker.engines.h2.compose(folder, '-p', 'shop', ...args);
-    try {
-      expect(await compose('up', '-d')).toMatchObject({ code: 0 });
-      const container = await docker.engines.h2.run('ps', '-q', '--filter', 'name=shop');
-      const address = await docker.addressOf('h2', container, 'first');
-      const names = ['pay_api', 'tasks.pay_api', 'pay_api.first'];
-      expect(await notFound('h1', 'asker', names, address)).toEqual([]);
-    } finally {
-      await compose('down', '-t', '2');
-      rmSync(folder, { recursive: true, force: true });
-    }
-  });
 
   it('are found by a container that has left its first network', async () => {
     await docker.run('h2', 'there', '--network', 'second');

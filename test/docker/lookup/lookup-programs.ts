@@ -16,7 +16,7 @@ export const outside = {
   'wiki.corp.test': '198.51.100.3',
 } as const;
 
-const nameServer = '192.0.2.254';
+export const nameServer = '192.0.2.254';
 const source = (name: string): string => new URL(name, import.meta.url).pathname;
 const run = promisify(execFile);
 
@@ -49,22 +49,37 @@ export function lookupCommand(folder: string, names: readonly string[]): string[
   ];
 }
 
-/** The server ends with the cluster, and the file is mounted only in the cluster and its engines. */
-export async function useOutsideServer({ stack }: DockerStack, folder: string): Promise<void> {
-  const { control, record } = stack.cluster;
-  const inCluster = (script: string, ...args: readonly string[]): Promise<string> =>
-    output(control.call('run', { world: true, argv: ['sh', '-ec', script, ...args] }));
-  const file = join(folder, 'resolv.conf');
-  writeFileSync(file, `nameserver ${nameServer}\nsearch corp.test\n`);
+function inCluster(
+  { stack }: DockerStack,
+  script: string,
+  ...args: readonly string[]
+): Promise<string> {
+  return output(
+    stack.cluster.control.call('run', { world: true, argv: ['sh', '-ec', script, ...args] }),
+  );
+}
+
+/** It ends with the cluster. */
+export async function startOutsideServer(docker: DockerStack, folder: string): Promise<void> {
   await inCluster(
+    docker,
     '"$@" >"$0" 2>&1 & until [ -s "$0" ]; do sleep 0.05; done; grep listening "$0"',
     ...[join(folder, 'name-server.log'), process.execPath, source('name-server.mjs'), nameServer],
     ...Object.entries(outside).map((pair) => pair.join('=')),
   );
-  await inCluster('mount --bind "$0" /etc/resolv.conf', file);
+}
+
+/** The file is mounted only in the cluster and its engines. */
+export async function useOutsideServer(docker: DockerStack, folder: string): Promise<void> {
+  const { record } = docker.stack.cluster;
+  const file = join(folder, 'resolv.conf');
+  writeFileSync(file, `nameserver ${nameServer}\nsearch corp.test\n`);
+  await startOutsideServer(docker, folder);
+  await inCluster(docker, 'mount --bind "$0" /etc/resolv.conf', file);
   for (const host of hostIds) {
     const { pidFile } = enginePaths(record.dataDir, host);
     await inCluster(
+      docker,
       'nsenter -m -t "$(cat "$1")" mount --bind "$0" /etc/resolv.conf',
       file,
       pidFile,
