@@ -12,13 +12,14 @@ for (const app of readdirSync(`${root}apps`)) {
   if (existsSync(main)) entryPoints[app] = main;
 }
 // The worker threads of the Raft log, the history and netlink; the supervisor of a local cluster and its proxy to the outside; the proxy that holds Docker's
-// plugin calls while the agent restarts; the DNS resolver, which outlives the agent too.
+// plugin calls while the agent restarts; the DNS resolver and the socket for proxies, which outlive the agent too.
 entryPoints['raft-log-worker'] = `${root}libs/consensus/raft-sqlite/src/log-worker.ts`;
 entryPoints['history-worker'] = `${root}apps/registry/src/history/history-worker.ts`;
 entryPoints['netlink-worker'] = `${root}libs/host/netlink/src/netlink-worker.ts`;
 entryPoints['local-supervisor'] = `${root}libs/local-cluster/src/supervisor-main.ts`;
 entryPoints['plugin-proxy'] = `${root}libs/host/runtimes/src/docker/plugin-proxy-main.ts`;
 entryPoints['resolver'] = `${root}libs/host/resolver/src/resolver-main.ts`;
+entryPoints['discovery'] = `${root}libs/host/discovery/src/discovery-main.ts`;
 entryPoints['local-outside-proxy'] = `${root}libs/local-cluster/src/outside-proxy-main.ts`;
 // Commands that need a clone. Releases leave them out, with all that they alone load.
 entryPoints['lab'] = `${root}lab/commands/src/index.ts`;

@@ -14,6 +14,7 @@ import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 import { describeBridgeComparison } from './bridge/comparison';
 import { describeComposeProjects } from './compose-projects';
+import { testDiscovery } from './discovery';
 import { DockerStack, type HostId } from './docker-stack';
 import { whyKept } from './kept-network';
 import { leaveOutGatewayBridge, openInternet } from './outside';
@@ -252,6 +253,8 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
   describeComposeProjects(() => docker);
 
   describeBridgeComparison(() => docker);
+
+  testDiscovery(() => docker, path);
 
   it('an internal network has no default route, and a network that is not attachable refuses containers', async () => {
     await docker.network('vault', '10.81.0.0/24', { internal: true });

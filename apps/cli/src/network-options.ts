@@ -1,6 +1,6 @@
 // The options of a network that hosts put into effect: their flags, and their lines in the output.
 
-import type { HostOptions } from '@skein/share';
+import { parseVariableNames, type HostOptions } from '@skein/share';
 import { InvalidArgumentError } from 'commander';
 import type { SkeinCommand } from './skein-command';
 
@@ -10,6 +10,8 @@ interface NetworkOption {
   readonly help: string;
   /** The first is the default. Absent: the option is on or off. */
   readonly values?: readonly [string, ...string[]];
+  /** For an option that takes a list of names. Returns undefined if the text is invalid. */
+  readonly parse?: (text: string) => string | undefined;
   /** How it is shown when it is off, and when it is on. Default: no and yes. */
   readonly shown?: readonly [string, string];
 }
@@ -43,6 +45,12 @@ const networkOptions: Record<keyof HostOptions, NetworkOption> = {
     values: ['allow', 'audit', 'deny'],
   },
   flows: { flag: 'flows', help: 'count who connects to whom' },
+  discovery: { flag: 'discovery', help: 'show its containers to proxies such as Traefik' },
+  discoveryEnv: {
+    flag: 'discovery-env',
+    help: "environment variables that proxies may see, separated by commas; '' for none",
+    parse: parseVariableNames,
+  },
 };
 
 export function oneOf(values: readonly string[]): (text: string) => string {
@@ -60,9 +68,15 @@ export function mtuOrAuto(text: string): number | 'auto' {
   throw new InvalidArgumentError('Expected a number of bytes, or auto.');
 }
 
+function refuseNames(): never {
+  throw new InvalidArgumentError('Expected names separated by commas, such as VIRTUAL_HOST.');
+}
+
 export function withNetworkOptions(command: SkeinCommand): SkeinCommand {
-  for (const { flag, help, values } of Object.values(networkOptions)) {
-    if (values === undefined) {
+  for (const { flag, help, values, parse } of Object.values(networkOptions)) {
+    if (parse !== undefined) {
+      command.option(`--${flag} <names>`, help, (text) => parse(text) ?? refuseNames());
+    } else if (values === undefined) {
       command.option(`--${flag}`, help).option(`--no-${flag}`, `turn --${flag} off`);
     } else command.option(`--${flag} <${values.join('|')}>`, help, oneOf(values));
   }
@@ -70,8 +84,9 @@ export function withNetworkOptions(command: SkeinCommand): SkeinCommand {
 }
 
 export function optionLines(options: HostOptions): [string, string | boolean][] {
-  return Object.entries(networkOptions).map(([name, { flag, values, shown }]) => {
-    const value = options[name as keyof HostOptions] ?? values?.[0] ?? false;
+  return Object.entries(networkOptions).map(([name, { flag, values, shown, parse }]) => {
+    const off = values?.[0] ?? (parse === undefined ? false : 'none');
+    const value = options[name as keyof HostOptions] || off;
     return [flag.replaceAll('-', ' '), shown?.[Number(value)] ?? value];
   });
 }

@@ -7,6 +7,7 @@ import { groupCommands } from './help/command-groups';
 import { helpTopics } from './help/topics';
 import { registerCniCommands } from './cni-commands';
 import { registerContextCommands } from './context-commands';
+import { registerDiscoveryCommands } from './discovery-commands';
 import { registerDockerCommands } from './docker-commands';
 import { registerBenchCommands } from './bench-commands';
 import { registerEndpointCommands } from './endpoint-commands';
@@ -52,6 +53,7 @@ export async function makeProgram(wanted?: string): Promise<SkeinCommand> {
     registerAgentCommands,
     registerCniCommands,
     registerDockerCommands,
+    registerDiscoveryCommands,
     registerHistoryCommands,
     registerOperatorCommands,
     registerStoreCommands,

@@ -82,6 +82,8 @@ export const hostAgentConfigSchema = z.object({
   cniDir: absolutePath.optional(),
   /** Socket of Podman's API: `/run/podman/podman.sock`. Used while it exists. */
   podmanSocket: socketPath.optional(),
+  /** Folder for `docker.sock`, which lists the containers of networks with `discovery`. Without it, there is no such socket. */
+  discoveryDir: absolutePath.optional(),
   /** Folder for the state of the Docker plugin. It must survive reboots of the host. */
   stateDir: absolutePath.default('/var/lib/skein'),
 });

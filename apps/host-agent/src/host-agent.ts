@@ -22,6 +22,7 @@ import {
   type Repair,
 } from '@skein/agent';
 import { kernelRepairedEvent, type SkeinError } from '@skein/contracts';
+import { DiscoveryFeed, DiscoveryProcess } from '@skein/discovery';
 import { Messenger, type Logger } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
 import { tunnelNetns } from '@skein/kernel';
@@ -65,6 +66,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly report: AgentReport;
   readonly #sites: Sites;
   readonly #gossip: Gossip;
+  readonly #discovery: DiscoveryFeed | undefined;
   readonly #heartbeats: HeartbeatLoop;
   readonly #guard: LeaseGuard;
   readonly #prober: Prober;
@@ -186,11 +188,15 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       tunnel: this.tunnel,
       onRepair: (repair) => this.#reportRepair(repair),
       onTaken: (changes) => this.#runtimes.shareChanged(changes),
-      onProgrammed: () => this.#guard.refresh().then(() => this.#hostServices.programmed()),
+      onProgrammed: async () => {
+        await this.#guard.refresh();
+        await Promise.all([this.#hostServices.programmed(), this.#discovery?.started()]);
+      },
       onShare: (changes) => {
         this.#ledger.follow(changes?.endpoints ?? null);
         this.serviceLedger.follow(changes?.services ?? null);
         this.flows.follow(changes);
+        this.#discovery?.follow(changes?.endpoints ?? null);
       },
       hostFaults: () => [
         ...tunnelFaults(),
@@ -218,10 +224,23 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       keysFile: config.gossipKeysFile,
       detour: this.#sites.sockets,
       share: () => this.#programmer.share,
-      onLostHosts: (lost) => this.#programmer.avoid(lost),
+      isListed: (host) => this.#discovery?.hasEndpointsOn(host) === true,
+      onLostHosts: (lost) => {
+        this.#discovery?.avoid(lost);
+        this.#programmer.avoid(lost);
+      },
       time: systemTime,
       logger,
     });
+    this.#discovery =
+      config.discoveryDir === undefined
+        ? undefined
+        : new DiscoveryFeed({
+            server: new DiscoveryProcess(config.discoveryDir, config.hostName, logger),
+            share: () => this.#programmer.share,
+            checkSuspects: () => this.#gossip.checkSuspects(),
+            time: systemTime,
+          });
     this.report = new AgentReport({
       config,
       programmer: this.#programmer,
@@ -272,6 +291,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     this.#watch.stop();
     this.#prober.stop();
     this.#names.stop();
+    this.#discovery?.stop();
     await Promise.all([this.#gossip.stop(), this.tunnelStart.end(), this.#kernel.close()]);
   }
 

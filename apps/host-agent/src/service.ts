@@ -1,5 +1,6 @@
 // Runs on every host, in its network namespace: programs the kernel with the state that the registry sends, and reports the result.
 
+import { makeDiscoveryFolder } from '@skein/discovery';
 import { service, tellSystemd } from '@skein/service-boot';
 import { systemTime } from '@skein/machine';
 import { NameFeed } from '@skein/resolver';
@@ -22,6 +23,7 @@ export const hostAgent = service({
   prepare: async (config, logger) => {
     const names = new NameFeed(config, logger);
     const [runtimes] = await Promise.all([Runtimes.start(config, logger, names), names.start()]);
+    if (config.discoveryDir !== undefined) makeDiscoveryFolder(config.discoveryDir, logger);
     await tellSystemd(logger);
     const unsaved = new UnsavedFiles(systemTime, logger);
     if (config.identityDir !== undefined) {

@@ -15,6 +15,7 @@ import { loadBalancer } from './load-balancer-step';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
 import { podman } from './podman-step';
 import { policy } from './policy-step';
+import { proxy } from './proxy-step';
 import { replaceSecrets } from './secrets-step';
 import { restore } from './restore-step';
 import {
@@ -60,6 +61,7 @@ const steps = [
   restore,
   fullDisk,
   clusterTest,
+  proxy,
   podman,
   powerCut,
   uninstall,

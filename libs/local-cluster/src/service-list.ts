@@ -311,6 +311,7 @@ function agentEnv({ layout, dataDir }: ProcessListOptions, host: LocalHost) {
     ...(layout.gossipKey === undefined ? {} : { SKEIN_GOSSIP_KEYS: layout.gossipKey }),
     SKEIN_BOOT_ID: bootIdOf(layout, host.id),
     SKEIN_CNI_DIR: join(identityDir(dataDir, host.id), 'cni'),
+    SKEIN_DISCOVERY_DIR: join(identityDir(dataDir, host.id), 'discovery'),
     ...(layout.engines === true ? pluginEnv(dataDir, host.id) : {}),
   };
 }

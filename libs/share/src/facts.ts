@@ -1,6 +1,7 @@
 // The records from which shares are derived, their changes, and the items in a share. Only the fields that matter here, so that this
 // core needs neither contracts nor store.
 
+import type { Listings } from './discovery/listing';
 import type { HostOptions } from './host-options';
 import type { PolicyRule } from './policy/policy';
 import type { PublishedPort, SharedPort } from './services/published-port';
@@ -35,6 +36,7 @@ export interface NetworkFact extends Readonly<HostOptions> {
   readonly timesDecrypted?: number | undefined;
   /** The configured MTU. Absent: derived from the underlay. */
   readonly mtu?: number | undefined;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
 }
 
 /** A committed host. */
@@ -81,6 +83,7 @@ export interface EndpointFact {
   /** The results of the health checks of its services, by their names. */
   readonly checks?: Readonly<Record<string, 'passing' | 'failing'>> | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly listings?: Listings | undefined;
   readonly created?: { readonly at: number } | undefined;
 }
 
@@ -145,6 +148,10 @@ export interface SharedNetwork extends HostOptions {
   subnets: SubnetFact[];
   /** The hosts that accept a published port of this network, sorted. Absent: none. */
   entryHosts?: string[] | undefined;
+  /** Only with `discovery`: the name under which an engine has declared it. */
+  engineName?: string | undefined;
+  /** Only with `discovery`: its hosts whose agents are too old to report listings, sorted. Absent: none. */
+  hostsWithoutDiscovery?: string[] | undefined;
 }
 
 export interface SharedEndpoint {
@@ -170,6 +177,9 @@ export interface SharedEndpoint {
   engine?: 'docker' | undefined;
   defaultRoutes?: AddressFamily[] | undefined;
   hostPorts?: SharedPort[] | undefined;
+  listings?: Listings | undefined;
+  /** Only with `listings`: the health check of one of its services fails. */
+  failsCheck?: true | undefined;
 }
 
 /** `draining`: it gets no new connections, and open ones stay. `gone`: its connections are reset. */

@@ -1,8 +1,9 @@
 // The options of a network that hosts put into effect. Requests, the stored record, the cluster's defaults and the share all take them from
-// this one list. An option is off if it is absent, false, or the first value of its enum.
+// this one list. An option is off if it is absent, false, empty, or the first value of its enum.
 // Make a new one optional, since older records lack it, and give it a row in `featureNeeds`, since older agents drop it.
 
 import * as z from 'zod';
+import { variableNamesSchema } from './discovery/listing';
 
 export const hostOptionsSchema = z.object({
   /** Broadcast and multicast reach endpoints on other hosts, not only those on the same host. */
@@ -23,6 +24,10 @@ export const hostOptionsSchema = z.object({
   policy: z.enum(['allow', 'audit', 'deny']).optional(),
   /** Hosts count the connections that are allowed. */
   flows: z.boolean().optional(),
+  /** Its hosts list its containers for proxies. It has no row in `featureNeeds`: the containers of older agents are left out. */
+  discovery: z.boolean().optional(),
+  /** The environment variables that those lists show, separated by commas. */
+  discoveryEnv: variableNamesSchema.optional(),
 });
 
 type Shape = typeof hostOptionsSchema.shape;
@@ -37,6 +42,7 @@ export const sharedOptionsShape = Object.fromEntries(
 
 function offValueOf(name: keyof HostOptions): unknown {
   const schema = hostOptionsSchema.shape[name].unwrap();
+  if (schema instanceof z.ZodString) return '';
   return schema instanceof z.ZodEnum ? schema.options[0] : false;
 }
 

@@ -5,6 +5,7 @@ export { serviceNamesOf, type ServiceBackend } from './services/backends';
 export * from './services/compose-labels';
 export { lackedForPorts, selects } from './services/entry-hosts';
 export * from './overlay/allowed-addresses';
+export * from './discovery/listing';
 export * from './facts';
 export * from './policy/flows';
 export type { ServiceState } from './services/service-state';

@@ -1,5 +1,6 @@
 // Converts committed records to the items of a share. Only the endpoint's own host gets its sandbox and engine (P5).
 
+import { dockerNetworkLabel } from './discovery/listing';
 import { floatingAddressesOf } from './overlay/allowed-addresses';
 import type {
   BackendState,
@@ -83,6 +84,19 @@ export function sharedNetwork(network: NetworkFact, mtu: number): SharedNetwork 
   };
 }
 
+/** The further fields of a network with `discovery`. `hosts` are those with endpoints in it. */
+export function discoveryFields(
+  { labels }: NetworkFact,
+  hosts: readonly HostFact[],
+): Pick<SharedNetwork, 'engineName' | 'hostsWithoutDiscovery'> {
+  const engineName = labels?.[dockerNetworkLabel];
+  const older = hosts.filter(({ features }) => features?.includes('discovery') !== true);
+  return {
+    ...(engineName !== undefined && { engineName }),
+    ...(older.length > 0 && { hostsWithoutDiscovery: older.map(({ id }) => id).sort() }),
+  };
+}
+
 /** For a host that accepts ports of the network but has no endpoint in it. It needs no option that concerns endpoints. */
 export function entryNetwork(network: SharedNetwork, hostId: string): SharedNetwork {
   const { id, name, vni, mtu, internal, subnets, services, policy, flows } = network;
@@ -124,6 +138,10 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   if (engine !== undefined && host === hostId) item.engine = engine;
   if (defaultRoutes !== undefined && host === hostId) item.defaultRoutes = defaultRoutes;
   if (hostPorts !== undefined && host === hostId) item.hostPorts = hostPorts;
+  if (endpoint.listings !== undefined) {
+    item.listings = endpoint.listings;
+    if (Object.values(endpoint.checks ?? {}).includes('failing')) item.failsCheck = true;
+  }
   if (endpoint.allowedAddresses !== undefined) {
     const allowed = host === hostId ? endpoint.allowedAddresses : floatingAddressesOf(endpoint);
     if (allowed.length > 0) item.allowedAddresses = [...allowed];

@@ -15,7 +15,7 @@ import {
 } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, SharedNetwork } from './facts';
 import type { PortsFact, ServiceFact, SharedRoute } from './facts';
-import { networkMtu, sharedEndpoint, sharedNetwork, usedAddressesOf } from './items';
+import { discoveryFields, networkMtu, sharedEndpoint, sharedNetwork, usedAddressesOf } from './items';
 import { PolicyState } from './policy/policy-state';
 import { ServiceState, type Surroundings } from './services/service-state';
 import type { TouchedByHost } from './touched';
@@ -89,6 +89,10 @@ export class NetworkState<
     if (this.shared && this.entryHosts.size > 0)
       this.shared.entryHosts = [...this.entryHosts].sort();
     if (this.shared && this.#floating.size > 0) this.shared.hasFloatingAddresses = true;
+    if (this.shared && this.record?.discovery === true) {
+      const withEndpoints = hosts.filter(({ id }) => this.participants.has(id));
+      Object.assign(this.shared, discoveryFields(this.record, [...new Set(withEndpoints)]));
+    }
     const routes = this.#routes();
     if (this.shared && routes.length > 0) this.shared.routes = routes;
     if (canonicalJson(before) === canonicalJson(this.shared)) return false;

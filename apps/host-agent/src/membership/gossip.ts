@@ -24,6 +24,7 @@ export interface GossipOptions {
   /** To the hosts of other sites. */
   readonly detour?: Detour;
   readonly share: () => Pick<Share, 'hosts' | 'services' | 'peers'>;
+  readonly isListed?: LostHostsOptions['isListed'];
   readonly onLostHosts: LostHostsOptions['onChange'];
   readonly time: Time;
   readonly logger: Logger;
@@ -49,6 +50,7 @@ export class Gossip {
       time,
       logger,
       services: () => share().services ?? [],
+      isListed: options.isListed,
       suspects: () => this.#suspects(),
       answers: (address) => kernelAnswers(address, answerMs, options.detour),
     });
@@ -95,6 +97,11 @@ export class Gossip {
     );
     const others = addresses.filter((text) => parseAddress(text) !== null && !alive.has(text));
     if (others.length > 0) this.#swim?.join(others);
+  }
+
+  /** Resolves when the hosts that are suspected now have answered, or count as lost. */
+  checkSuspects(): Promise<void> {
+    return this.#lostHosts.check();
   }
 
   get localHealth(): number {

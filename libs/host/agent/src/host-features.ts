@@ -47,6 +47,7 @@ export function hostFeatures(facts: HostFacts): Feature[] {
   const has: Partial<Record<Feature, boolean>> = {
     'big-tcp': limitOf(facts, 'gsoMaxBytes') !== null,
     'big-tcp-capable': limitOf(facts, 'tsoMaxBytes') !== null,
+    discovery: true,
     encryption: facts.wireguard !== undefined,
     fencing: facts.canFence,
     ipv6: facts.hasIpv6,

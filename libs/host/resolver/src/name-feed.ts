@@ -207,7 +207,7 @@ export class NameFeed implements Names {
     if (endpoints === null || put.length + removed.length === 0) return;
     for (const id of removed) endpoints.delete(id);
     for (const endpoint of put) endpoints.set(endpoint.id, endpoint);
-    this.#link.send({ kind: 'names', netns, put, removed });
+    this.#link.send({ kind: 'names', netns, put: put.map(withoutListings), removed });
   }
 
   #changeServices({ netns, services }: Entry, put: ShareService[], removed: string[]): void {
@@ -267,7 +267,13 @@ function liveHosts({ hosts }: Share, self: string): ReadonlySet<string> {
 }
 
 function wholeNames(netns: string, endpoints: ReadonlyMap<string, ShareEndpoint>): ResolverChange {
-  return { kind: 'names', netns, put: [...endpoints.values()], removed: 'others' };
+  const put = [...endpoints.values()].map(withoutListings);
+  return { kind: 'names', netns, put, removed: 'others' };
+}
+
+/** They are large, and have no names. */
+function withoutListings(endpoint: ShareEndpoint): ShareEndpoint {
+  return endpoint.listings === undefined ? endpoint : { ...endpoint, listings: undefined };
 }
 
 function wholeServices({ netns, services }: Entry): ResolverChange {

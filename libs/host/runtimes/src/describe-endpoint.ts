@@ -8,10 +8,11 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
+import { canonicalJson } from '@skein/share';
 
 export type Description = RequestOf<typeof describeOwnContract>;
 
-/** Older registries refuse readiness and default routes. They still get the names. */
+/** Older registries refuse listings, and the first ones also readiness and default routes. They still get the names. */
 export async function describeEndpoint(
   messenger: Pick<Messenger, 'request'>,
   description: Description,
@@ -25,17 +26,22 @@ export async function describeEndpoint(
       const { service: _service, aliases: _aliases, ...own } = description;
       await messenger.request(describeOwnContract, own);
     }
+    const { listings, ...unlisted } = description;
+    if (listings !== undefined && code === 'invalid_request')
+      return describeEndpoint(messenger, unlisted);
     const { readiness, defaultRoutes: _, ...older } = description;
     if (readiness === undefined || code !== 'invalid_request') throw thrown;
     return messenger.request(describeOwnContract, older);
   }
 }
 
-/** Whether the endpoint in this host's share has these names and this readiness. */
+/** Whether the endpoint in this host's share has these names, these listings and this readiness. */
 export function isCommitted(
-  { name, aliases = [], service, readiness }: Description,
+  { name, aliases = [], service, readiness, listings }: Description,
   endpoint: ShareEndpoint,
 ): boolean {
+  if (listings !== undefined && canonicalJson(listings) !== canonicalJson(endpoint.listings))
+    return false;
   const committed = endpoint.given ?? endpoint;
   const names = [committed.name, ...committed.aliases];
   const hasNames = [name ?? committed.name, ...aliases].every((each) => names.includes(each));

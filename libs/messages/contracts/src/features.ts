@@ -92,9 +92,12 @@ export const featureNeeds = [
   },
 ] as const satisfies readonly FeatureNeed[];
 
-/** The features that this release knows. No option needs BIG TCP or the module of WireGuard: they only make a host faster. */
+/**
+ * The features that this release knows. No option needs BIG TCP or the module of WireGuard: they only make a host faster. A host without
+ * `discovery` can use such a network, but its containers are not listed.
+ */
 export type Feature =
-  (typeof featureNeeds)[number]['feature'] | 'big-tcp' | 'big-tcp-capable' | 'wireguard-module';
+  (typeof featureNeeds)[number]['feature'] | 'big-tcp' | 'big-tcp-capable' | 'discovery' | 'wireguard-module';
 
 export function needOf(feature: (typeof featureNeeds)[number]['feature']): FeatureNeed {
   return featureNeeds.find((need) => need.feature === feature) as FeatureNeed;

@@ -43,6 +43,7 @@ export * from './services';
 export * from './published-ports';
 export * from './policies';
 export * from './own-endpoints';
+export * from './discovery';
 export * from './docker-swarm';
 export * from './access';
 export * from './joining';

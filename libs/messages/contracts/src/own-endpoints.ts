@@ -2,7 +2,7 @@
 // container engine. The host's credential allows these requests only for the host itself.
 
 import * as z from 'zod';
-import { sharedOptionsShape } from '@skein/share';
+import { dockerNetworkLabel, listingsSchema, sharedOptionsShape } from '@skein/share';
 import { defineContract } from './contract';
 import { endpointFaultSchema, networkFaultSchema } from './faults';
 import { createNetworkContract } from './ipam';
@@ -135,6 +135,8 @@ export const describeOwnContract = defineContract({
     isIpv6Disabled: z.literal(true).optional(),
     defaultRoutes: defaultRoutesSchema.optional(),
     hostPorts: hostPortsSchema.optional(),
+    /** Null removes them. */
+    listings: listingsSchema.nullish(),
     /** Replace all earlier results. */
     checks: checksSchema.optional(),
     checkFaults: checkFaultsSchema.optional(),
@@ -182,8 +184,7 @@ export const declareNetworkContract = defineContract({
   idempotent: true,
 });
 
-/** Label of a network that is deleted when no engine has an object for it. The value is the object's name. */
-export const dockerNetworkLabel = 'skein.docker-network';
+export { dockerNetworkLabel };
 
 export function goesWithLastUser({ labels }: Pick<EnrolledNetwork, 'labels'>): boolean {
   return labels[dockerNetworkLabel] !== undefined;

@@ -78,7 +78,8 @@ export const endpointSpecSchema = z.strictObject({
 });
 export type EndpointSpec = z.output<typeof endpointSpecSchema>;
 
-export const endpointViewSchema = endpointRecordSchema.extend({
+/** Without the listings, which may have secrets. */
+export const endpointViewSchema = endpointRecordSchema.omit({ listings: true }).extend({
   network: nameSchema,
   /** `suspended` while its host is down. */
   state: z.enum(['live', 'suspended']),

@@ -4,6 +4,7 @@
 
 import * as z from 'zod';
 import { serviceOptionsSchema, sharedOptionsShape, sharedPortSchema } from '@skein/share';
+import { listingsSchema } from '@skein/share';
 import { encryptionStageSchema, policyRuleSchema, tunnelPeerSchema } from '@skein/share';
 import {
   addressSchema,
@@ -37,6 +38,10 @@ export const shareNetworkSchema = z.object({
   timesDecrypted: z.int().optional(),
   /** The hosts that accept a published port of this network. */
   entryHosts: z.array(idSchema).optional(),
+  /** Only with `discovery`: the name under which an engine has declared it. */
+  engineName: z.string().optional(),
+  /** Only with `discovery`: its hosts whose agents are too old to report listings. */
+  hostsWithoutDiscovery: z.array(idSchema).optional(),
 });
 export type ShareNetwork = z.output<typeof shareNetworkSchema>;
 
@@ -77,6 +82,9 @@ export const shareEndpointSchema = z.object({
   /** Only for the endpoint's own host: the families in which the container's default route uses it. */
   defaultRoutes: z.array(z.enum(['ipv4', 'ipv6'])).optional(),
   hostPorts: z.array(sharedPortSchema).optional(),
+  listings: listingsSchema.optional(),
+  /** Only with `listings`: the health check of one of its services fails. */
+  failsCheck: z.literal(true).optional(),
 });
 export type ShareEndpoint = z.output<typeof shareEndpointSchema>;
 
@@ -93,8 +101,8 @@ function isWhole(value: unknown): boolean {
 function isPlain(value: Partial<ShareEndpoint> | null): boolean {
   if (typeof value !== 'object' || value === null) return false;
   const { id, networkId, host, name, mac, addresses, aliases } = value;
-  const { service, oneOffOf, sandbox, engine, given, unready } = value;
-  const isBare = (service ?? oneOffOf ?? sandbox ?? engine ?? given ?? unready) === undefined;
+  const { service, oneOffOf, sandbox, engine, given, unready, listings } = value;
+  const isBare = (service ?? oneOffOf ?? sandbox ?? engine ?? given ?? unready ?? listings) === undefined;
   return (
     isBare &&
     isText(id, plainId) &&

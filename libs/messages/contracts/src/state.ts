@@ -6,6 +6,7 @@ import * as z from 'zod';
 import {
   sharedPortSchema,
   hostOptionsSchema,
+  listingsSchema,
   publicKeySchema,
   policyRuleSchema,
   publishedPortSchema,
@@ -230,6 +231,8 @@ export const endpointRecordSchema = z.object({
   engine: engineSchema.optional(),
   /** Absent: it was attached by an API request, or by an agent of release 0.1.0. */
   container: containerSchema.optional(),
+  /** Only in a network with `discovery`. */
+  listings: listingsSchema.optional(),
   labels: labelsSchema,
   created: causeSchema,
 });

@@ -24,6 +24,7 @@ export function describedRecord(
     hostPorts,
     checks,
     checkFaults,
+    listings: formerListings,
     ...record
   }: EndpointRecord,
   description: Description,
@@ -37,6 +38,7 @@ export function describedRecord(
     container,
     sandbox,
     isIpv6Disabled,
+    listings = formerListings,
     readiness = unready ?? 'ready',
   } = description;
   const name = description.name ?? shared?.name ?? record.name;
@@ -58,6 +60,7 @@ export function describedRecord(
     ...(container === undefined ? {} : { container }),
     ...(sandbox === undefined ? {} : { sandbox }),
     ...(isIpv6Disabled === undefined ? {} : { isIpv6Disabled }),
+    ...(listings && { listings }),
     ...(readiness === 'ready' ? {} : { unready: readiness }),
     ...withoutEmpty({
       defaultRoutes: description.defaultRoutes?.toSorted() ?? defaultRoutes,

@@ -130,13 +130,14 @@ export class OwnEndpoints {
   async #describe(request: Describe, context: RequestContext): Promise<Described> {
     const { view, send, time } = this.#options;
     const { deadline } = context;
-    const { id: networkId } = await view.findNetwork(request.network, deadline);
+    const { id: networkId, discovery } = await view.findNetwork(request.network, deadline);
+    const description = discovery === true ? request : { ...request, listings: null };
     const holderOf = (name: string): string | undefined => view.endpointNamed(networkId, name)?.id;
     return withAttempts(maxAttempts, async () => {
       const known = await view.findEndpoint(networkId, request.endpointId, deadline);
       this.#demandOwn(known, request);
       const { revision: before, ...record } = known;
-      const { next, taken } = describedRecord(record, request, holderOf);
+      const { next, taken } = describedRecord(record, description, holderOf);
       if (canonicalJson(next) === canonicalJson(record)) return { endpoint: known, taken };
       const cause = { request: context.requestId, at: time.wallMs() };
       try {

@@ -43,7 +43,7 @@ export function demandAsDeclared(network: NetworkRecord, spec: NetworkSpec): voi
   for (const option of compared) {
     const [has = optionsOff[option] ?? 'auto', asked] = [network[option], spec[option]];
     if (asked !== undefined && asked !== has)
-      throw differs(`${option} ${has}, not ${asked}`, option, asked);
+      throw differs(`${option} ${has === '' ? 'empty' : has}, not ${asked}`, option, asked);
   }
 }
 

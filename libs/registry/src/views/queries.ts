@@ -141,7 +141,7 @@ export class Queries {
     };
   }
 
-  endpoint(endpoint: EndpointEntry): EndpointView {
+  endpoint({ listings: _, ...endpoint }: EndpointEntry): EndpointView {
     const { state } = this.#view;
     const isLive = state.host(endpoint.host)?.state === 'up';
     const network = state.network(endpoint.networkId);

@@ -1,4 +1,4 @@
-// Finds the hosts of backends that this host cannot reach, so that its balancer avoids them. It needs no registry for that, which is slower,
+// Finds the hosts of backends that this host cannot reach, so that its balancer and proxies avoid them. It needs no registry for that, which is slower,
 // and never notices a broken path between two hosts.
 //
 // Gossip suspects a host, and the registry marks it as down, also if only its agent is away. Its containers then run on (P4). So a host is
@@ -12,6 +12,8 @@ export interface LostHostsOptions {
   /** The gossip addresses of the other hosts that are suspect, dead or down, by id. */
   readonly suspects: () => ReadonlyMap<string, string>;
   readonly services: () => readonly OverlayService[];
+  /** Whether proxies are offered containers of this host. */
+  readonly isListed?: ((host: string) => boolean) | undefined;
   /** Whether the kernel at this address accepts or refuses a connection. Never rejects. */
   readonly answers: (address: string) => Promise<boolean>;
   readonly onChange: (lost: ReadonlySet<string>) => void;
@@ -41,9 +43,9 @@ export class LostHosts {
 
   /** Also to be called when gossip begins to suspect a host. */
   async check(): Promise<void> {
-    const { suspects, services, answers } = this.#options;
+    const { suspects, services, isListed, answers } = this.#options;
     const addresses = suspects();
-    const used = new Map<string, string>();
+    const used = new Map([...addresses].filter(([host]) => isListed?.(host)));
     for (const { backends } of addresses.size === 0 ? [] : services()) {
       for (const { host, state } of backends) {
         const address = addresses.get(host);

@@ -1,4 +1,4 @@
-// Reports what Podman does not tell its network plugin: whether a container can serve, its Compose service, its labels, and a new name. Reads the list
+// Reports what Podman does not tell its network plugin: whether a container can serve, its Compose service, its labels, its listings, and a new name. Reads the list
 // of containers from Podman's API again and again, because Podman has no event for the start of a stop.
 
 import { existsSync } from 'node:fs';
@@ -10,17 +10,19 @@ import { Client } from 'undici';
 import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
 import { containerReadiness } from '../container-readiness';
+import { listingsField } from '../container-listing';
 import { describeEndpoint, isCommitted } from '../describe-endpoint';
 import type { HostEndpoints } from '../host-endpoints';
 import { portLabels } from '../services/published-ports';
 import type { ClusterSide, RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { idStart, interfaceDigest, interfaceDigestIn } from './container-interfaces';
 import { portsOf, portsSchema } from './netavark-call';
+import { PodmanInspections } from './podman-inspections';
 
 export interface PodmanReporterOptions {
   readonly hostId: string;
   readonly socket: string;
-  readonly endpoints: Pick<HostEndpoints, 'list'>;
+  readonly endpoints: Pick<HostEndpoints, 'list' | 'network'>;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -49,6 +51,7 @@ const aliveStates: ReadonlySet<string> = new Set(['running', 'paused', 'stopping
 export class PodmanReporter implements RuntimePlugin {
   readonly #options: PodmanReporterOptions;
   readonly #client: Client;
+  readonly #inspections = new PodmanInspections((path) => this.#get(path));
   #cancel: (() => void) | undefined;
   #listed = 0;
   /** The labels that were sent, by endpoint. The share has none. */
@@ -88,6 +91,7 @@ export class PodmanReporter implements RuntimePlugin {
     this.#sentLabels = new Map([...this.#sentLabels].filter(([id]) => ids.has(id)));
     if (own.length === 0) return;
     const containers = await this.#containers().catch((thrown: unknown) => this.#log(thrown));
+    if (containers !== undefined) this.#inspections.keepOnly(containers);
     for (const [endpoint, container] of withContainers(own, containers ?? [])) {
       const {
         IsInfra: isInfra,
@@ -110,6 +114,7 @@ export class PodmanReporter implements RuntimePlugin {
         service: names.service,
         labels: labelsOf(container, members),
         readiness: readinessOf(container, members),
+        ...(await this.#listingsOf(endpoint, members)),
       };
       const text = JSON.stringify(description.labels ?? {});
       const hasLabels = (this.#sentLabels.get(endpoint.id) ?? '{}') === text;
@@ -123,14 +128,33 @@ export class PodmanReporter implements RuntimePlugin {
     }
   }
 
+  /** If Podman cannot inspect a container, the endpoint keeps the listings that it has. */
+  async #listingsOf(
+    endpoint: ShareEndpoint,
+    members: readonly Container[],
+  ): Promise<ReturnType<typeof listingsField>> {
+    const network = this.#options.endpoints.network(endpoint.networkId);
+    const alive = members.filter(({ State }) => network?.discovery && aliveStates.has(State));
+    try {
+      const { containers, engineName } = await this.#inspections.of(alive, endpoint.mac);
+      return listingsField(network, endpoint, containers, engineName);
+    } catch (thrown) {
+      return this.#log(thrown) ?? {};
+    }
+  }
+
   async #containers(): Promise<Container[]> {
-    const path = '/v4.0.0/libpod/containers/json?all=true';
+    const containers = z.array(containerSchema).parse(await this.#get('containers/json?all=true'));
+    this.#listed = containers.length;
+    return containers;
+  }
+
+  async #get(route: string): Promise<unknown> {
+    const path = `/v4.0.0/libpod/${route}`;
     const { statusCode, body } = await this.#client.request({ method: 'GET', path });
     const text = await body.text();
     if (statusCode !== 200) throw new Error(`Podman answered ${statusCode}: ${text.slice(0, 500)}`);
-    const containers = z.array(containerSchema).parse(JSON.parse(text));
-    this.#listed = containers.length;
-    return containers;
+    return JSON.parse(text);
   }
 
   #log(thrown: unknown): undefined {

@@ -11,6 +11,7 @@ import {
 import type { Logger, Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { isNamespace } from '@skein/netlink';
+import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
 import { routesField } from '../default-routes';
 import { describeEndpoint, isCommitted, type Description } from '../describe-endpoint';
@@ -34,6 +35,8 @@ export interface ContainerReporterOptions {
   readonly onFault: (thrown: unknown) => void;
   readonly logger: Logger;
 }
+
+type Attachment = Container['NetworkSettings']['Networks'][number];
 
 /** The engine sends the events of a connect and a pause some milliseconds before it has finished them. */
 const finishMs = 25;
@@ -133,11 +136,11 @@ export class ContainerReporter {
     if (container?.State.Running !== true) return;
     // First, because the container's queries wait only for its description.
     this.#noteLocalNames(container);
-    for (const { EndpointID: engineId, Aliases, DNSNames } of container.NetworkSettings.Networks) {
+    for (const attachment of container.NetworkSettings.Networks) {
+      const { EndpointID: engineId } = attachment;
       const hold = this.#holdOf(engineId);
-      const aliases = [...(Aliases ?? []), ...(DNSNames ?? [])];
       if (hold === undefined) continue;
-      await this.#describe(hold, container, aliases).catch((thrown: unknown) => {
+      await this.#describe(hold, container, attachment).catch((thrown: unknown) => {
         // Otherwise the container has just left the network.
         if (this.#holdOf(engineId) !== undefined) throw thrown;
       });
@@ -175,9 +178,10 @@ export class ContainerReporter {
     return true;
   }
 
-  async #describe(hold: Hold, container: Container, aliases: readonly string[]): Promise<void> {
+  async #describe(hold: Hold, container: Container, attachment: Attachment): Promise<void> {
     const { hostId: host, messenger, committed, share } = this.#options;
     const { Id: id, Name: name, Config: config } = container;
+    const aliases = [...(attachment.Aliases ?? []), ...(attachment.DNSNames ?? [])];
     const { names, refused } = endpointNames({ name, aliases, labels: config.Labels });
     const netns = sandboxPath(container);
     const network = share()?.networks.find((each) => each.id === hold.network);
@@ -194,6 +198,7 @@ export class ContainerReporter {
       // With the names, so that a backend's first connections show their clients.
       ...(await routesField(network, netns, hold.mac)),
       readiness: this.#readinessOf(container, hold),
+      ...listingsField(network, committed(hold.id), [container], attachment.network),
     };
     const text = JSON.stringify(description);
     const endpoint = committed(hold.id);

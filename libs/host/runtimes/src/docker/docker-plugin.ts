@@ -3,6 +3,7 @@
 // during an outage.
 
 import { randomBytes } from 'node:crypto';
+import type { ShareChanges } from '@skein/agent';
 import { SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
@@ -45,6 +46,7 @@ export interface DockerPluginOptions {
 
 interface ReachedCluster {
   readonly enrolment: Enrolment;
+  readonly share: ClusterSide['share'];
   readonly engine: EngineLink | undefined;
 }
 
@@ -66,6 +68,8 @@ export class DockerPlugin implements RuntimePlugin {
   readonly #reached: Promise<ReachedCluster>;
   #resolveReached: (cluster: ReachedCluster) => void = () => undefined;
   #cluster: ReachedCluster | undefined;
+  /** The networks with discovery and their variables, as last seen. */
+  #discoveryOptions = '';
   readonly #failedStarts: FailedStarts | undefined;
   readonly #released = new ReleasedAddresses();
   /** Attaches in progress, by the endpoint's id. */
@@ -112,7 +116,7 @@ export class DockerPlugin implements RuntimePlugin {
       joined: () => side.share().networks,
       onChange: () => this.#cluster?.engine?.compare(),
     });
-    this.#cluster = { enrolment, engine: this.#linkTo(side, enrolment) };
+    this.#cluster = { enrolment, share: side.share, engine: this.#linkTo(side, enrolment) };
     // First, because the waiting calls may request the same addresses.
     await this.#detachPostponed();
     this.#resolveReached(this.#cluster);
@@ -122,6 +126,15 @@ export class DockerPlugin implements RuntimePlugin {
 
   resume(): void {
     void this.#detachPostponed();
+  }
+
+  /** Running containers are reported at once when a network turns discovery on or off, or names other variables. */
+  shareChanged(changes?: ShareChanges | null): void {
+    if (changes) return;
+    const listed = (this.#cluster?.share().networks ?? []).filter(({ discovery }) => discovery);
+    const options = listed.map(({ id, discoveryEnv }) => `${id} ${discoveryEnv}`).join();
+    if (options !== this.#discoveryOptions) this.#cluster?.engine?.compare();
+    this.#discoveryOptions = options;
   }
 
   sendAgain(): void {

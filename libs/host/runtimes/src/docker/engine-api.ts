@@ -140,6 +140,7 @@ const portsSchema = z
 const containerSchema = z.object({
   Id: z.string(),
   Name: z.string(),
+  Created: z.string().default(''),
   State: z.object({
     Running: z.boolean(),
     Paused: z.boolean().default(false),
@@ -148,7 +149,10 @@ const containerSchema = z.object({
     Health: z.object({ Status: z.string() }).nullish(),
   }),
   Config: z.object({
+    Image: z.string().default(''),
     Labels: textMap,
+    Env: z.array(z.string()).nullish(),
+    ExposedPorts: z.record(z.string(), z.unknown()).nullish(),
     StopSignal: z.string().default(''),
     /** In seconds. */
     StopTimeout: z.int().nullish(),

@@ -4,7 +4,7 @@
 import { plainValue } from '@skein/basics';
 import { networkSpecSchema } from '@skein/contracts';
 import { parseAddress, parseCidr } from '@skein/ip';
-import { hostOptionsSchema, parseSwitch, sharedOptionsOf, type HostOptions } from '@skein/share';
+import { hostOptionsSchema, parseSwitch, parseVariableNames, sharedOptionsOf, type HostOptions } from '@skein/share';
 import { networkOptions } from './networks';
 import { refuse, type Refusal } from './plugin-state';
 
@@ -50,6 +50,7 @@ const readers: Readonly<Record<string, Reader>> = {
   mtu: wholeNumber('mtu', '576 to 65485'),
   label: { expected: 'NAME=VALUE', read: labelOf },
   ...Object.fromEntries(hostNames.map((name) => [name, hostReader(name)])),
+  discoveryEnv: { expected: 'names of variables, separated by commas', read: parseVariableNames },
   // As in Swarm, it needs no value, and any value turns it on. But `false` turns it off.
   encrypted: { ...onOrOff, read: (text) => parseSwitch(text) ?? true },
 };

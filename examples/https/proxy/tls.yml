@@ -1,0 +1,4 @@
+tls:
+  certificates:
+    - certFile: /proxy/cert.pem
+      keyFile: /proxy/key.pem

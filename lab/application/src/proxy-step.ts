@@ -1,0 +1,254 @@
+// The real Traefik on the socket for proxies. Runs examples/https with the commands of docs/https-for-many-applications.md.
+
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import type { DiscoveryReport } from '@skein/contracts';
+import { readOwnFile } from '@skein/machine';
+import { demand, demandEqual, soon, within } from './checks';
+import { rates } from './client';
+import { hostIds, internetAddress, type HostId } from './hosts';
+import { HttpsClient } from './https-client';
+import type { Operator, Step } from './step';
+import { distributions } from './systems';
+
+const proxyHosts = ['h1', 'h2'] as const;
+const requests = 10_000;
+/** From a container's first healthy check to its first answer. */
+const firstAnswerMs = 1_000;
+/** Gossip and the check of the kernel take two to four seconds, as for service addresses. */
+const lostSeconds = 6;
+/** Long enough for Traefik to try its socket again several times. */
+const stoppedSeconds = 15;
+const appImage = 'docker.io/library/python:3-slim';
+
+const homeOf = ({ sources }: Operator): string => join(sources.example, '../..');
+const certificateOf = (operator: Operator): Promise<string> =>
+  operator.hosts.outside('echo "$world/h1/root/root/https/proxy/cert.pem"');
+
+export const proxy: Step = {
+  name: 'proxy',
+  title: 'route with Traefik to containers of Docker and Podman on other hosts',
+  isFor: ({ distribution }) => distributions[distribution].hasPodman5,
+  // Traefik takes port 80 from the shop.
+  interrupts: true,
+  prepare: prepareHosts,
+  run: async (operator) => {
+    await operator.compose('h1', 'rm --stop --force nginx');
+    try {
+      await start(operator);
+      return [
+        await routes(operator),
+        ...(await withClient(operator, 'hello', (client) => redeploy(operator, client))),
+        ...(await withClient(operator, 'hello', (client) => restartAgents(operator, client))),
+        ...(await withClient(operator, 'blog', (client) => stopSkein(operator, client))),
+        await loseHost(operator),
+      ];
+    } finally {
+      await remove(operator);
+      await operator.compose('h1', 'up -d nginx');
+    }
+  },
+  tidy: async ({ hosts }) => {
+    for (const host of proxyHosts) await hosts.on(host, 'docker rmi traefik:v3.7');
+    await hosts.on('h3', `podman rmi ${appImage}`);
+  },
+};
+
+/** No registry can be reached, so the example's images are made from that of the shop. */
+async function prepareHosts(operator: Operator): Promise<void> {
+  const { hosts, sources } = operator;
+  const home = homeOf(operator);
+  const folders = [join(home, '.skein/tools/clients/bin'), ...(process.env['PATH'] ?? '').split(delimiter)];
+  const traefik = folders.map((folder) => join(folder, 'traefik')).find((each) => existsSync(each));
+  demand(traefik !== undefined, 'Traefik is missing: run node tools/setup/provide.mjs clients');
+  const makeCertificate = inGuide(
+    operator,
+    "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=example.com -addext 'subjectAltName=DNS:*.example.com' -keyout proxy/key.pem -out proxy/cert.pem",
+  );
+  await hosts.outside(
+    `cd "$world/h1/root/root"; cp -r "$1" https; (cd https; ${makeCertificate})
+     for host in h2 h3; do cp -r https "$world/$host/root/root"; done
+     for host in h1 h2; do cp "$2" "$world/$host/root/root/traefik"; done
+     tar -C "$3" -cf "$world/h3/root/root/app.tar" .`,
+    join(home, 'examples/https'),
+    traefik,
+    sources.image,
+  );
+  const makeImages = `docker create --name base shop traefik; docker cp /root/traefik base:/usr/bin/traefik
+    docker commit --change 'ENTRYPOINT ["traefik"]' base traefik:v3.7; docker rm base; rm /root/traefik
+    docker tag shop ${appImage}`;
+  await Promise.all([
+    ...proxyHosts.map((host) => hosts.on(host, makeImages)),
+    hosts.on('h3', `podman import -q /root/app.tar ${appImage}; rm /root/app.tar`),
+  ]);
+}
+
+/** Returns the command. Throws if the guide does not have it. */
+function inGuide(operator: Operator, command: string): string {
+  const guide = readOwnFile(join(homeOf(operator), 'docs/https-for-many-applications.md'));
+  demand(guide.includes(command), `the guide does not have the command: ${command}`);
+  return command;
+}
+
+/** Debian calls Compose `docker-compose`. */
+function type(operator: Operator, host: HostId, command: string): Promise<string> {
+  const line = inGuide(operator, command).replace('docker compose', 'docker-compose');
+  return operator.hosts.on(host, `cd /root/https; ${line}`);
+}
+
+async function start(operator: Operator): Promise<void> {
+  await operator.skein(inGuide(operator, 'network create web --discovery'));
+  for (const host of proxyHosts)
+    await type(operator, host, 'docker compose -f proxy/compose.yml up -d');
+  await type(operator, 'h2', 'docker compose -f apps/compose.yml up -d --scale hello=2 --wait hello');
+  await type(operator, 'h3', 'podman-compose -f apps/compose.yml up -d blog');
+}
+
+async function remove(operator: Operator): Promise<void> {
+  await type(operator, 'h2', 'docker compose -f apps/compose.yml down');
+  await type(operator, 'h3', 'podman-compose -f apps/compose.yml down');
+  for (const host of proxyHosts)
+    await type(operator, host, 'docker compose -f proxy/compose.yml down');
+  await soon(() => operator.skein(inGuide(operator, 'network delete web')));
+}
+
+/** Each name through each host, and the redirection of port 80. */
+async function routes(operator: Operator): Promise<string> {
+  const { hosts } = operator;
+  const replicas = {
+    hello: await hosts.on('h2', 'docker ps -q --filter name=apps-hello'),
+    blog: await hosts.on('h3', "podman ps -q --filter name=apps_blog"),
+  };
+  const curl = inGuide(
+    operator,
+    'curl --cacert proxy/cert.pem --resolve hello.example.com:443:ADDRESS https://hello.example.com/',
+  );
+  for (const [name, ids] of Object.entries(replicas)) {
+    const expected = ids.split('\n').map((id) => `${id} greets ${internetAddress}`);
+    const one = curl.replaceAll('hello', name).replace('ADDRESS', '192.0.2.$at');
+    // Often enough to reach both Traefiks and all replicas.
+    const script = `cd "$world/h1/root/root/https"; for at in ${'1 2 3 '.repeat(6)}; do ${one} -s -m 5 --noproxy '*' || echo failed; done | sort -u`;
+    await soon(async () =>
+      demandEqual(`the answers of ${name}`, await hosts.outside(script), expected.sort().join('\n')),
+    );
+  }
+  const redirection = await hosts.outside(
+    `curl -s -m 5 --noproxy '*' -o /dev/null -w '%{redirect_url}' --resolve hello.example.com:80:192.0.2.3 http://hello.example.com/`,
+  );
+  demandEqual('the redirection', redirection, 'https://hello.example.com/');
+  demand((await type(operator, 'h1', 'skein discovery list')).includes('apps_blog_1'), 'blog is not listed');
+  const asNobody = `setpriv --reuid 65534 ls /run/skein/discovery`;
+  demand((await hosts.try('h1', asNobody)).code !== 0, "the host's users can reach the socket");
+  await hosts.on(
+    'h1',
+    'docker run --rm --user 65534 -v /run/skein/discovery:/discovery:ro --network none shop curl -fsS --unix-socket /discovery/docker.sock http://docker/_ping',
+  );
+  const version = await hosts.on('h1', "docker exec proxy-traefik-1 traefik version | awk 'NR == 1 { print $2 }'");
+  return `Traefik ${version} routes by name to containers of Docker and Podman, and they see the client's address`;
+}
+
+/** Runs the work while a client asks the application. Throws if a request fails. `work` returns what it has done, and further lines. */
+async function withClient(
+  operator: Operator,
+  application: string,
+  work: (client: HttpsClient) => Promise<readonly [string, ...string[]]>,
+): Promise<string[]> {
+  const client = new HttpsClient(operator.hosts, {
+    home: homeOf(operator),
+    certificate: await certificateOf(operator),
+    name: `${application}.example.com`,
+    rate: rates.busy,
+  });
+  try {
+    await client.untilEnded(rates.busy);
+    const [done, ...more] = await work(client);
+    const { ended, failed } = await client.untilEnded(rates.busy);
+    const failures = Object.entries(failed).map(([reason, count]) => `${count} ${reason}`);
+    demand(failures.length === 0, `of ${ended} requests ${done}, these failed: ${failures.join(', ')}`);
+    return [`none of ${ended} requests failed ${done}`, ...more];
+  } finally {
+    client.end();
+  }
+}
+
+async function redeploy(operator: Operator, client: HttpsClient): Promise<[string, string]> {
+  const { hosts } = operator;
+  const stop = inGuide(operator, 'docker stop apps-hello-1 && docker rm apps-hello-1');
+  const list = "docker ps --filter name=apps-hello --format '{{.Names}}'";
+  const delaysMs: number[] = [];
+  while ((await client.report()).ended < requests) {
+    await hosts.on('h2', stop.replaceAll('apps-hello-1', await hosts.on('h2', `${list} | tail -n 1`)));
+    await type(operator, 'h2', 'docker compose -f apps/compose.yml up -d --no-recreate --scale hello=2 --wait hello');
+    const id = await hosts.on('h2', 'docker ps -q --filter name=apps-hello | head -n 1');
+    const healthyNs = await hosts.on(
+      'h2',
+      `docker events --since 1 --until 0s --filter container=${id} --format '{{.TimeNano}} {{.Action}}' | grep ': healthy'`,
+    );
+    const answeredAt = await soon(async () => {
+      const at = (await client.report()).firstAt[`${id} greets ${internetAddress}`];
+      demand(at !== undefined, `the new replica ${id} gets no requests`);
+      return at;
+    });
+    delaysMs.push(Math.round(answeredAt - Number.parseInt(healthyNs) / 1e6));
+  }
+  const range = `${Math.min(...delaysMs)} to ${Math.max(...delaysMs)} ms`;
+  const line = `new replicas answered ${range} after they were healthy`;
+  demand(delaysMs.every((ms) => ms >= 0 && ms <= firstAnswerMs), line);
+  return [`while ${delaysMs.length} replicas were replaced`, line];
+}
+
+async function restartAgents({ hosts }: Operator, client: HttpsClient): Promise<[string]> {
+  const inode = 'stat -c %i /run/skein/discovery/docker.sock';
+  const ways = ['systemctl restart skein-agent', 'systemctl kill --kill-whom=main -s KILL skein-agent'];
+  let rounds = 0;
+  for (; rounds < ways.length || (await client.report()).ended < requests; rounds += 1) {
+    for (const host of hostIds) {
+      const before = await hosts.on(host, `${inode}; ${ways[rounds % ways.length]}`);
+      await soon(() => hosts.on(host, `[ "$(${inode})" != ${before} ]`));
+      // Until Traefik has read the new socket.
+      await client.untilEnded(3 * rates.busy);
+    }
+  }
+  await soon(() => hosts.onAll("[ $(pgrep -fc 'dist/[d]iscovery.js') = 1 ]"));
+  return [`while each agent was restarted or killed ${rounds} times`];
+}
+
+/** The containers that the proxy of h1 gets. */
+async function listed({ hosts }: Operator): Promise<string[]> {
+  const { containers } = JSON.parse(await hosts.on('h1', 'skein discovery list --json')) as DiscoveryReport;
+  return containers.flatMap(({ name, reason }) => (reason === undefined ? name : []));
+}
+
+/** First only the agent of the application's host, which the cluster then marks as down. */
+async function stopSkein(operator: Operator, client: HttpsClient): Promise<[string]> {
+  const { hosts } = operator;
+  const before = String(await listed(operator));
+  try {
+    await hosts.on('h3', 'systemctl stop skein-agent');
+    await soon(async () => demand((await operator.hostStates()).includes('h3 down'), 'h3 is up'));
+    await client.untilEnded(3 * rates.busy);
+    await hosts.onAll('systemctl stop skein.target');
+    await client.untilEnded(stoppedSeconds * rates.busy);
+    demandEqual('the containers without Skein', String(await listed(operator)), before);
+  } finally {
+    await hosts.onAll('systemctl start skein.target');
+  }
+  await operator.untilHealthy();
+  return ["while the application's host was down without its agent, and while all of Skein was stopped"];
+}
+
+async function loseHost(operator: Operator): Promise<string> {
+  const { hosts } = operator;
+  const untilBlog = (isWanted: boolean): Promise<void> =>
+    soon(async () => {
+      const isListed = (await listed(operator)).includes('apps_blog_1');
+      demand(isListed === isWanted, `blog is ${isListed ? 'still' : 'not'} listed`);
+    });
+  try {
+    await hosts.outside('ip link set to-h3 down');
+    return await within(lostSeconds, 'the container of a host that was cut off was withdrawn', () => untilBlog(false));
+  } finally {
+    await hosts.outside('ip link set to-h3 up');
+    await untilBlog(true);
+  }
+}

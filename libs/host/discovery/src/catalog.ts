@@ -1,0 +1,165 @@
+// The containers of this host's networks with `discovery`, and which of them proxies get. Pure. A change of endpoints costs the same among
+// any number of containers.
+
+import type {
+  DiscoveredContainer,
+  LeftOutReason,
+  ShareEndpoint,
+  ShareNetwork,
+} from '@skein/contracts';
+import { isOneOff, namedVariables, type Listing } from '@skein/share';
+
+/** Absent fields stay as they are. */
+export interface CatalogUpdate {
+  readonly networks?: readonly ShareNetwork[];
+  readonly lostHosts?: readonly string[];
+  readonly put?: readonly ShareEndpoint[];
+  readonly removed?: readonly string[];
+}
+
+/** A container in one network. */
+export interface Attachment {
+  readonly network: ShareNetwork;
+  readonly endpoint: ShareEndpoint;
+  readonly listing: Listing;
+}
+
+export interface Container extends Omit<Listing, 'network'> {
+  readonly host: string;
+  /** Sorted by the names of their networks. */
+  readonly attachments: readonly Attachment[];
+  /** Why proxies do not get it. Undefined: they do. */
+  readonly reason: LeftOutReason | undefined;
+}
+
+/** Undefined where the container is not known. */
+export interface ContainerChange {
+  readonly before: Container | undefined;
+  readonly after: Container | undefined;
+}
+
+export class Catalog {
+  #networks = new Map<string, ShareNetwork>();
+  #lostHosts: ReadonlySet<string> = new Set();
+  readonly #endpoints = new Map<string, ShareEndpoint>();
+  /** The ids of each container's endpoints. Invariant: no set is empty. */
+  readonly #endpointIds = new Map<string, Set<string>>();
+  /** By id. A changed container is another object. */
+  readonly #containers = new Map<string, Container>();
+
+  get networks(): ShareNetwork[] {
+    return [...this.#networks.values()];
+  }
+
+  /** Those that can serve. */
+  get offered(): Container[] {
+    return [...this.#containers.values()].filter(({ reason }) => reason === undefined);
+  }
+
+  /**
+   * By id, name or a unique start of the id. Also finds those that cannot serve: a proxy looks itself up before it is healthy. Hosts may
+   * use the same name, which then means any of their containers.
+   */
+  find(reference: string): Container | undefined {
+    const exact = this.#containers.get(reference);
+    if (exact !== undefined) return exact;
+    const all = [...this.#containers.values()];
+    const begun = all.filter(({ id }) => id.startsWith(reference));
+    return all.find(({ name }) => name === reference) ?? (begun.length > 1 ? undefined : begun[0]);
+  }
+
+  /** Returns the containers that may have changed. */
+  apply({ networks, lostHosts, put = [], removed = [] }: CatalogUpdate): ContainerChange[] {
+    if (networks) this.#networks = new Map(networks.map((network) => [network.id, network]));
+    if (lostHosts) this.#lostHosts = new Set(lostHosts);
+    const touched = new Set<string>((networks ?? lostHosts) && this.#endpointIds.keys());
+    for (const id of [...removed, ...put.map((endpoint) => endpoint.id)]) this.#remove(id, touched);
+    for (const endpoint of put) this.#add(endpoint, touched);
+    return [...touched].map((id) => {
+      const change = { before: this.#containers.get(id), after: this.#containerOf(id) };
+      if (change.after === undefined) this.#containers.delete(id);
+      else this.#containers.set(id, change.after);
+      return change;
+    });
+  }
+
+  /** Every endpoint, whether or not proxies get its container. */
+  rows(): DiscoveredContainer[] {
+    return [...this.#endpoints.values()].flatMap((endpoint): DiscoveredContainer[] => {
+      const { host, given, name, listings } = endpoint;
+      const network = this.#networks.get(endpoint.networkId);
+      if (network === undefined) return [];
+      const addresses = endpoint.addresses.map((text) => text.replace(/\/.*/, ''));
+      const place = { host, network: network.name, addresses };
+      const isOlder = hasOlderAgent(network, host);
+      if (isOlder || listingsOf(endpoint).length === 0) {
+        const missing = listings === 'too-large' ? 'too_large' : endpoint.unready;
+        const reason = isOlder ? 'older_agent' : (missing ?? 'not_reported');
+        return [{ name: given?.name ?? name, ...place, ports: [], reason }];
+      }
+      return listingsOf(endpoint).map((listing) => {
+        const container = this.#containers.get(listing.id);
+        const reason = container?.host === host ? container.reason : 'duplicate_id';
+        return { id: listing.id, name: listing.name, ...place, ports: listing.ports, reason };
+      });
+    });
+  }
+
+  #add(endpoint: ShareEndpoint, touched: Set<string>): void {
+    this.#endpoints.set(endpoint.id, endpoint);
+    for (const { id } of listingsOf(endpoint)) {
+      this.#endpointIds.set(id, (this.#endpointIds.get(id) ?? new Set<string>()).add(endpoint.id));
+      touched.add(id);
+    }
+  }
+
+  #remove(endpointId: string, touched: Set<string>): void {
+    for (const { id } of listingsOf(this.#endpoints.get(endpointId))) {
+      const ids = this.#endpointIds.get(id);
+      ids?.delete(endpointId);
+      if (ids?.size === 0) this.#endpointIds.delete(id);
+      touched.add(id);
+    }
+    this.#endpoints.delete(endpointId);
+  }
+
+  #containerOf(id: string): Container | undefined {
+    const all = [...(this.#endpointIds.get(id) ?? [])].flatMap((endpointId): Attachment[] => {
+      const endpoint = this.#endpoints.get(endpointId);
+      const network = this.#networks.get(endpoint?.networkId ?? '');
+      const listing = listingsOf(endpoint).find((each) => each.id === id);
+      if (!endpoint || !network || !listing || hasOlderAgent(network, endpoint.host)) return [];
+      return [{ network, endpoint, listing }];
+    });
+    // Copies of a machine have the same containers. The labels of one must never get the address of another.
+    const [host] = all.map(({ endpoint }) => endpoint.host).sort();
+    const attachments = all
+      .filter(({ endpoint }) => endpoint.host === host)
+      .sort((a, b) => (a.network.name < b.network.name ? -1 : 1));
+    const [first] = attachments;
+    if (first === undefined || host === undefined) return undefined;
+    // Its host may not have heard yet that a network has stopped naming a variable.
+    const env = attachments.flatMap(({ network, listing }) =>
+      namedVariables(listing.env, network.discoveryEnv),
+    );
+    const reason = this.#lostHosts.has(host) ? 'host_lost' : reasonOf(attachments);
+    return { ...first.listing, env: [...new Set(env)], host, attachments, reason };
+  }
+}
+
+/** A host reports the endpoints of a container one after the other. The first one that cannot serve withdraws it. */
+function reasonOf(attachments: readonly Attachment[]): LeftOutReason | undefined {
+  if (attachments.some(({ listing }) => isOneOff(listing))) return 'one_off';
+  const unready = attachments.find(({ endpoint }) => endpoint.unready)?.endpoint.unready;
+  if (unready !== undefined) return unready;
+  return attachments.some(({ endpoint }) => endpoint.failsCheck) ? 'check_failing' : undefined;
+}
+
+function listingsOf(endpoint: ShareEndpoint | undefined): readonly Listing[] {
+  return Array.isArray(endpoint?.listings) ? endpoint.listings : [];
+}
+
+/** After a downgrade its endpoints may still have listings, but nobody keeps them up to date. */
+function hasOlderAgent({ hostsWithoutDiscovery: older }: ShareNetwork, host: string): boolean {
+  return older?.includes(host) === true;
+}

@@ -1,0 +1,69 @@
+// The inspections of Podman's containers, for networks with `discovery`: its list lacks variables and exposed ports. These never change, so
+// a container is inspected again only for an endpoint that its last inspection did not have.
+
+import * as z from 'zod';
+import type { Inspected } from '../container-listing';
+
+/** A container in Podman's list. */
+interface Listed {
+  readonly Id: string;
+  readonly Names: readonly string[];
+  /** The result of its health check. */
+  readonly Status: string;
+}
+
+const portsSchema = z.record(z.string(), z.unknown()).nullish();
+const inspectionSchema = z.object({
+  Created: z.string(),
+  Config: z.object({
+    Image: z.string().default(''),
+    Labels: z.record(z.string(), z.string()).nullish(),
+    Env: z.array(z.string()).nullish(),
+    /** Older releases of Podman lack it. */
+    ExposedPorts: portsSchema,
+  }),
+  NetworkSettings: z.object({
+    /** Published and exposed ones. */
+    Ports: portsSchema,
+    Networks: z.record(z.string(), z.object({ MacAddress: z.string().default('') })).nullish(),
+  }),
+});
+type Inspection = z.output<typeof inspectionSchema>;
+
+export class PodmanInspections {
+  /** By container, with the MAC addresses of the endpoints for which it was inspected. */
+  #known = new Map<string, { readonly inspection: Inspection; readonly macs: string[] }>();
+
+  constructor(private readonly get: (route: string) => Promise<unknown>) {}
+
+  keepOnly(containers: readonly Listed[]): void {
+    const ids = new Set(containers.map(({ Id }) => Id));
+    this.#known = new Map([...this.#known].filter(([id]) => ids.has(id)));
+  }
+
+  /** The containers of one endpoint in a fixed order, and Podman's name for its network. */
+  async of(
+    members: readonly Listed[],
+    mac: string,
+  ): Promise<{ containers: Inspected[]; engineName: string | undefined }> {
+    const containers: Inspected[] = [];
+    let engineName: string | undefined;
+    for (const { Id, Names, Status } of members.toSorted((a, b) => (a.Id < b.Id ? -1 : 1))) {
+      const { Created, Config: config, NetworkSettings: settings } = await this.#inspect(Id, mac);
+      const networks = Object.entries(settings.Networks ?? {});
+      engineName ??= networks.find(([, { MacAddress }]) => MacAddress === mac)?.[0];
+      const ExposedPorts = { ...settings.Ports, ...config.ExposedPorts };
+      const Config = { ...config, Labels: config.Labels ?? {}, ExposedPorts };
+      containers.push({ Id, Name: Names[0] ?? Id, Created, State: { Health: { Status } }, Config });
+    }
+    return { containers, engineName };
+  }
+
+  async #inspect(id: string, mac: string): Promise<Inspection> {
+    const known = this.#known.get(id);
+    if (known?.macs.includes(mac)) return known.inspection;
+    const inspection = inspectionSchema.parse(await this.get(`containers/${id}/json`));
+    this.#known.set(id, { inspection, macs: [...(known?.macs ?? []), mac] });
+    return inspection;
+  }
+}

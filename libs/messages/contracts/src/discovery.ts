@@ -1,0 +1,38 @@
+// What the socket for proxies tells `skein discovery list` on its own machine.
+
+import type { UnreadyFact } from '@skein/share';
+
+/** In the agent's folder `discoveryDir`. */
+export const discoverySocketName = 'docker.sock';
+/** The only path of that socket that Docker does not have. */
+export const discoveryReportPath = '/skein/containers';
+
+export type LeftOutReason =
+  | UnreadyFact
+  | 'host_lost'
+  | 'older_agent'
+  | 'not_reported'
+  | 'too_large'
+  | 'one_off'
+  | 'check_failing'
+  | 'duplicate_id';
+
+/** A container in one network. */
+export interface DiscoveredContainer {
+  /** Absent if it has not been reported. The name is then that of its endpoint. */
+  readonly id?: string | undefined;
+  readonly name: string;
+  readonly host: string;
+  readonly network: string;
+  readonly addresses: readonly string[];
+  readonly ports: readonly string[];
+  /** Why proxies do not get it. Absent: they do. */
+  readonly reason?: LeftOutReason | undefined;
+}
+
+export interface DiscoveryReport {
+  /** False: the list is as the last agent has left it. */
+  readonly hasAgent: boolean;
+  readonly networks: readonly string[];
+  readonly containers: readonly DiscoveredContainer[];
+}

@@ -1,0 +1,47 @@
+// What a network with `discovery` tells its hosts about a container, for proxies that route by labels.
+// Invariant: a listing is whole or absent. It is one field, which an older release drops as a whole.
+
+import * as z from 'zod';
+
+/** Label of a network that is deleted when no engine has an object for it. The value is the object's name. */
+export const dockerNetworkLabel = 'skein.docker-network';
+
+/** For one endpoint, as JSON. Each host of the network keeps them in memory, and gets them again with each change of health. */
+export const maxListingBytes = 65_536;
+
+export const listingSchema = z.object({
+  id: z.string().regex(/^[\w-]{12,128}$/),
+  name: z.string().min(1),
+  /** The name that its runtime has for the network. */
+  network: z.string().optional(),
+  image: z.string(),
+  createdAt: z.int().min(0).max(8.64e15),
+  hasHealthCheck: z.boolean(),
+  labels: z.record(z.string(), z.string()),
+  /** The exposed ones. */
+  ports: z.array(z.string().regex(/^\d{1,5}\/[a-z]+$/)),
+  /** `NAME=VALUE`, only of the variables that the network names. */
+  env: z.array(z.string()),
+});
+export type Listing = z.output<typeof listingSchema>;
+
+/** The containers that use an endpoint. Only a pod has several. */
+export const listingsSchema = z.union([z.array(listingSchema), z.literal('too-large')]);
+export type Listings = z.output<typeof listingsSchema>;
+
+export const variableNamesSchema = z
+  .string()
+  .max(1_024)
+  .regex(/^([\w.-]+(,[\w.-]+)*)?$/, 'expected names of variables, separated by commas');
+
+/** Accepts spaces too, and sorts the names, so that hosts that declare them in another order agree. Undefined if the text is invalid. */
+export function parseVariableNames(text: string): string | undefined {
+  const names = new Set(text.split(/[\s,]+/).filter(Boolean));
+  return variableNamesSchema.safeParse([...names].sort().join(',')).data;
+}
+
+/** Those of the entries `NAME=VALUE` that a network's option `discoveryEnv` names. */
+export function namedVariables(env: readonly string[], names = ''): string[] {
+  const starts = names === '' ? [] : names.split(',').map((name) => `${name}=`);
+  return env.filter((entry) => starts.some((start) => entry.startsWith(start)));
+}
