@@ -25,7 +25,7 @@ export {
   usedAddressesOf,
 } from './items';
 export * from './policy/policy';
-export { matches, unmatchedSelectors, type SelectedFacts } from './policy/policy-match';
+export { append, matches, unmatchedSelectors, type SelectedFacts } from './policy/policy-match';
 export * from './policy/policy-text';
 export * from './policy/policy-verdict';
 export * from './services/port-text';

@@ -1,6 +1,6 @@
 // skein flows and skein policy suggest: who has talked to whom, and the rules that would allow it.
 
-import type { FlowCoverage, FlowList } from '@skein/contracts';
+import type { FlowCoverage, FlowList, LeftOutFlow } from '@skein/contracts';
 import { colors, counted, time, type Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { coverageWarnings, verdictText } from '@skein/gateway-client';
@@ -94,17 +94,28 @@ async function follow(
   }
 }
 
+function flowText(flow: Flow): string {
+  return printableLine(`${peerText(flow.from)} → ${peerText(flow.to)} ${flowPortText(flow)}`);
+}
+
 function flowLine(flow: Flow): string {
-  const way = printableLine(`${peerText(flow.from)} → ${peerText(flow.to)} ${flowPortText(flow)}`);
-  return `${colors.dim(time(flow.lastAt) ?? '')}  ${way}  ${coloredVerdict(flow)}  ${flow.count} in all`;
+  return `${colors.dim(time(flow.lastAt) ?? '')}  ${flowText(flow)}  ${coloredVerdict(flow)}  ${flow.count} in all`;
 }
 
 export async function suggest({ api, out }: Session, network: string, query: { denied?: boolean }) {
   const path = '/v1/networks/{network}/policy/suggestion';
   const suggestion = await api.get(path, { network, ...query });
   out.show(suggestion, ({ rules }) => policyFileText(rules).trimEnd());
-  const { rules, added } = suggestion;
+  const { rules, added, leftOut = [] } = suggestion;
   out.note(`${counted(added.length, 'new rule')}, ${rules.length - added.length} kept`);
   for (const note of [...sinceNote(suggestion), ...coverageNotes(suggestion, network)])
     out.note(note);
+  for (const note of leftOutNotes(leftOut)) out.note(note);
+}
+
+function leftOutNotes(all: readonly LeftOutFlow[]): string[] {
+  return [...new Set(all.map(({ detail }) => detail))].flatMap((detail) => [
+    `${colors.yellow('left out:')} ${printableLine(detail)}`,
+    ...all.filter((flow) => flow.detail === detail).map((flow) => `  ${flowText(flow)}`),
+  ]);
 }

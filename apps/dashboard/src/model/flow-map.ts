@@ -35,7 +35,7 @@ export interface FlowMap {
 export const isRefused = ({ verdict, rule }: Flow): boolean =>
   verdict !== 'allowed' && rule === undefined;
 
-const keyOf = ({ kind, name }: FlowPeer): string => `${kind} ${name}`;
+const keyOf = (peer: FlowPeer): string => `${peer.kind} ${peerText(peer)}`;
 
 export function flowMapOf(all: readonly Flow[]): FlowMap {
   const flows = all

@@ -54,11 +54,13 @@ export class FlowsController {
     role: 'viewer',
     params: networkParams,
     query: suggestionQuery,
-    returns: 'The existing rules and the suggested ones, whose names are in `added`.',
+    returns:
+      'The existing rules and the suggested ones, whose names are in `added`. `leftOut` has the flows that `deny` would still refuse.',
     reply: suggestPolicyContract.reply,
     example: {
       rules: [{ name: 'web-to-db-5432', from: 'service=web', to: 'service=db', ports: ['5432'] }],
       added: ['web-to-db-5432'],
+      leftOut: [],
       ...coverage,
     },
     errors: ['network_not_found', 'limit_reached'],

@@ -13,10 +13,16 @@ export interface Dial extends Port {
   readonly address: string;
   /** A TCP connection that gets an answer stays open under this id. */
   readonly keep?: string | undefined;
+  /** The client's address. */
+  readonly source?: string | undefined;
+  /** `address` is a multicast or broadcast address. The answer is a flow of its own, so the client's port is fixed. */
+  readonly isToGroup?: boolean | undefined;
 }
 
 const [AF_INET, AF_INET6, SOCK_STREAM] = [2, 10, 1];
 const dialsAtOnce = 32;
+/** On the server's port, the client would hear its own question. */
+const groupPortOffset = 1_000;
 const patienceMs = 4_000;
 const refusals = ['ECONNREFUSED', 'ECONNRESET', 'EPIPE'];
 
@@ -46,8 +52,8 @@ export class Dialer {
   constructor(private readonly libc: Libc) {}
 
   /** Its servers answer each message with `name`. */
-  async serve(name: string, netns: string): Promise<void> {
-    const servers = ports.map(async ({ protocol, port }) => {
+  async serve(name: string, netns: string, served: readonly Port[] = ports): Promise<void> {
+    const servers = served.map(async ({ protocol, port }) => {
       if (protocol === 'udp') {
         const socket = this.#bind(netns, true, port);
         return socket.on('message', (_, from) => socket.send(name, from.port, from.address));
@@ -121,12 +127,12 @@ export class Dialer {
   }
 
   /** With a look-up that answers at once, Node creates the socket before it leaves the namespace. */
-  #bind(netns: string, isIpv6: boolean, port: number): UdpSocket {
+  #bind(netns: string, isIpv6: boolean, port: number, source?: string): UdpSocket {
     const socket = createSocket({
       type: isIpv6 ? 'udp6' : 'udp4',
       lookup: (address, _, done) => done(null, address, isIpv6 ? 6 : 4),
     });
-    return inNamespace(this.libc, netns, () => socket.bind(port));
+    return inNamespace(this.libc, netns, () => socket.bind(port, source));
   }
 
   async #say(id: string): Promise<string> {
@@ -136,18 +142,22 @@ export class Dialer {
     return outcomeOf(socket, patienceMs);
   }
 
-  async #dial({ netns, address, protocol, port, keep }: Dial, limitMs: number): Promise<string> {
+  async #dial(dial: Dial, limitMs: number): Promise<string> {
+    const { netns, address, protocol, port, keep, source, isToGroup } = dial;
     const isIpv6 = address.includes(':');
     if (protocol === 'udp') {
-      const socket = this.#bind(netns, isIpv6, 0);
+      const socket = this.#bind(netns, isIpv6, isToGroup ? port + groupPortOffset : 0, source);
       const outcome = outcomeOf(socket, limitMs);
-      socket.once('connect', () => socket.send('?')).connect(port, address);
+      if (isToGroup) {
+        socket.setBroadcast(true);
+        socket.send('?', port, address);
+      } else socket.once('connect', () => socket.send('?')).connect(port, address);
       return outcome.finally(() => socket.close());
     }
     const family = isIpv6 ? AF_INET6 : AF_INET;
     const fd = inNamespace(this.libc, netns, () => openSocket(this.libc, family, SOCK_STREAM));
     const socket = new Socket({ fd }).on('error', () => undefined);
-    socket.connect(port, address, () => socket.write('?'));
+    socket.connect({ port, host: address, localAddress: source }, () => socket.write('?'));
     const outcome = await outcomeOf(socket, limitMs);
     if (keep !== undefined && this.#servers.has(outcome)) this.#kept.set(keep, socket);
     else socket.destroy();

@@ -1,5 +1,6 @@
 // Checks P10 on real processes: makes random changes of rules, containers and the network's policy, some while an agent is killed. After
-// each, it tries every pair and port in every way, and compares that with a plain model and with `explain`.
+// each, it tries every pair and port in every way, and compares that with a plain model and with `explain`. A run of more than 0 seconds
+// ends with the way from an audit to `deny` (learning.ts).
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { underlayAddress } from '@skein/local-cluster';
@@ -13,6 +14,7 @@ import { inWorld, type ChaosOptions } from '../run';
 import type { World } from '../world';
 import type { Dialer } from './dialer-main';
 import { Judge } from './judge';
+import { Learning } from './learning';
 import { randomContainer, randomRule, type Policy, type Rule } from './model';
 import { hostIds, networkPath, Scene } from './scene';
 
@@ -53,6 +55,7 @@ class Run {
   readonly #random: Random;
   readonly #scene: Scene;
   readonly #judge: Judge;
+  readonly #learning: Learning;
   readonly #changes = new Map<string, number>();
   readonly #wrongAnswers: string[] = [];
   #policy: Policy = { mode: 'allow', rules: [] };
@@ -66,6 +69,7 @@ class Run {
     this.#random = new Random(options.seed);
     this.#scene = new Scene(world, dialer);
     this.#judge = new Judge(this.#scene, dialer, this.#random.fork());
+    this.#learning = new Learning(world, this.#scene, dialer);
   }
 
   async execute(): Promise<PolicyReport> {
@@ -93,9 +97,12 @@ class Run {
       at(Math.min(seconds, Math.round(spent())), seconds, kind);
     }
     const probes = seconds > 0 ? [await this.#probes()] : [];
+    if (seconds > 0) step('learning rules from an audit');
+    const learned = seconds > 0 ? await this.#learning.proofs() : [];
     const proofs = [
       ...this.#judge.proofs(),
       ...probes,
+      ...learned,
       proof(
         'an answer lists exactly the hosts that lack the change',
         'with and without a dead agent',

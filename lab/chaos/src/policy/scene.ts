@@ -10,7 +10,7 @@ import { ports, services, type Container, type Party } from './model';
 export const hostIds = ['h1', 'h2', 'h3'];
 export const networkPath = '/v1/networks/shop';
 /** That of the cluster itself, in which the dialer runs. */
-const outsideNetns = '/proc/self/ns/net';
+export const outsideNetns = '/proc/self/ns/net';
 const firstPublished = 18_080;
 
 export type Placed = Container & { readonly netns: string; readonly addresses: readonly string[] };

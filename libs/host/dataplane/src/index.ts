@@ -13,6 +13,7 @@ export {
 } from './overlay/fencing';
 export { receivedIn, strangersIn } from './overlay/member-filter';
 export { policyPurpose, policyTable } from './policy/policy';
+export { addressKindsIn } from './policy/policy-lookup';
 export type { Narrowed } from './policy/policies';
 export { probeDevice, probeOf, probePort, probePrefix, type Probe } from './overlay/probes';
 export { spoofedIn } from './overlay/source-filter';

@@ -1,6 +1,6 @@
 // Requests to `registry` about the rules of a network. Selectors and ports travel as the text that people type.
 
-import { hostOptionsSchema, policyLimits } from '@skein/share';
+import { flowSchema, hostOptionsSchema, policyLimits } from '@skein/share';
 import * as z from 'zod';
 import { defineContract } from './contract';
 import { networkFaultSchema } from './faults';
@@ -89,6 +89,16 @@ export const changePolicyContract = defineContract({
   timeoutMs: 15_000,
 });
 
+const leftOutFlowSchema = flowSchema.extend({
+  reason: z.string().meta({
+    description:
+      '`link_local`, `unknown_address`, `no_endpoint`, `floating_address` or `no_route`.',
+  }),
+  /** The reason and its remedy, in words. */
+  detail: z.string(),
+});
+export type LeftOutFlow = z.output<typeof leftOutFlowSchema>;
+
 export const suggestPolicyContract = defineContract({
   service,
   verb: 'suggest-policy',
@@ -103,6 +113,8 @@ export const suggestPolicyContract = defineContract({
     rules: z.array(ruleTextSchema),
     /** The names of the new ones. */
     added: z.array(z.string()),
+    /** The flows that `deny` would refuse in spite of these rules. Older registries don't tell. */
+    leftOut: z.array(leftOutFlowSchema).optional(),
   }),
   idempotent: true,
   timeoutMs: 9_000,

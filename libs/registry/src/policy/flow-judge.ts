@@ -1,24 +1,41 @@
 // Which rules allow flows that hosts have seen. A flow has only names, and its endpoints may be gone: a replica then counts as one of those
 // that its service has now, since rules are for the next connection.
 
-import { cidr, formatAddress, lastAddress, networkAddress } from '@skein/ip';
-import { prefixOfPeer, RuleIndex } from '@skein/share';
-import type { Connection, Flow, FlowPeer, Peer, PolicyRule, SelectedFacts } from '@skein/share';
+import { append, floatingAddressesOf, matches, peerKey } from '@skein/share';
+import { RuleIndex, selectorOfPeer } from '@skein/share';
+import type { Connection, EndpointFact, Flow, FlowPeer, Peer, PolicyRule } from '@skein/share';
+import type { SelectedFacts, Selector } from '@skein/share';
+
+export type JudgedEndpoint = SelectedFacts & Pick<EndpointFact, 'allowedAddresses'>;
 
 export class FlowJudge {
   readonly #index: RuleIndex;
-  readonly #byName = new Map<string, SelectedFacts>();
+  /** Several containers may share a name. */
+  readonly #byName = new Map<string, SelectedFacts[]>();
   readonly #byService = new Map<string, SelectedFacts[]>();
+  readonly #byFloatingAddress = new Map<string, SelectedFacts[]>();
   readonly #peers = new Map<string, readonly Peer[]>();
 
-  constructor(rules: readonly PolicyRule[], endpoints: Iterable<SelectedFacts>) {
+  constructor(rules: readonly PolicyRule[], endpoints: Iterable<JudgedEndpoint>) {
     this.#index = new RuleIndex(rules);
     for (const endpoint of endpoints) {
-      const { name, service } = endpoint;
-      this.#byName.set(name, endpoint);
-      if (service === undefined) continue;
-      if (!this.#byService.get(service)?.push(endpoint)) this.#byService.set(service, [endpoint]);
+      const { name, service, shared } = endpoint;
+      append(this.#byName, name, endpoint);
+      if (shared?.name !== undefined) append(this.#byName, shared.name, endpoint);
+      if (service !== undefined) append(this.#byService, service, endpoint);
+      for (const text of floatingAddressesOf(endpoint))
+        append(this.#byFloatingAddress, text, endpoint);
     }
+  }
+
+  /** What a new rule for the peer selects. Undefined: nothing short of `any` or a label. */
+  selectorOf(peer: FlowPeer, end: 'from' | 'to'): Selector | undefined {
+    const holders = this.#byFloatingAddress.get(peer.floating ?? '');
+    if (holders?.[0] === undefined) return selectorOfPeer(peer, end);
+    const { name, service, aliases, shared } = holders[0];
+    const own = service === undefined ? { name: shared?.name ?? name } : { service };
+    const others = [...aliases, ...(shared?.aliases ?? [])].map((alias) => ({ service: alias }));
+    return [own, ...others].find((each) => holders.every((holder) => matches(each, holder)));
   }
 
   /** One of the rules, if every connection that the flow may stand for is allowed. */
@@ -39,7 +56,7 @@ export class FlowJudge {
   }
 
   #peersOf(peer: FlowPeer): readonly Peer[] {
-    const key = `${peer.kind} ${peer.name} ${peer.service}`;
+    const key = peerKey(peer);
     const peers = this.#peers.get(key) ?? this.#find(peer);
     this.#peers.set(key, peers);
     return peers;
@@ -53,12 +70,11 @@ export class FlowJudge {
         return [{ host: true }];
       case 'multicast':
         return [{ selectors: [] }];
-      case 'outside': {
-        const prefix = cidr(prefixOfPeer(peer));
-        const ends = [networkAddress(prefix), lastAddress(prefix)].map(formatAddress);
-        return [...new Set(ends)].map((outside) => ({ outside }));
-      }
+      case 'outside':
+        return [{ outside: peer.name }];
       default: {
+        const holders = this.#byFloatingAddress.get(peer.floating ?? '');
+        if (holders !== undefined) return [{ selectors: this.#commonSelectors(holders) }];
         // Most replicas have the same selectors.
         const peers = this.#factsOf(peer).map((facts) => this.#index.peerOf(facts));
         return [...new Map(peers.map((each) => [JSON.stringify(each), each])).values()];
@@ -66,11 +82,18 @@ export class FlowJudge {
     }
   }
 
+  /** As on the hosts, a floating address matches a selector only if all its endpoints do. */
+  #commonSelectors(holders: readonly SelectedFacts[]): readonly string[] {
+    return holders
+      .map((holder) => this.#index.peerOf(holder).selectors)
+      .reduce((common, keys) => common.filter((key) => keys.includes(key)));
+  }
+
   #factsOf({ kind, name, service }: FlowPeer): readonly SelectedFacts[] {
-    const named = this.#byName.get(name);
     if (kind === 'service')
       return this.#byService.get(name) ?? [{ name, aliases: [], service: name }];
-    if (named !== undefined && named.service === service) return [named];
+    const named = this.#byName.get(name)?.filter((each) => each.service === service) ?? [];
+    if (named.length > 0) return named;
     const others = service === undefined ? undefined : this.#byService.get(service);
     return (others ?? [{ service }]).map((other) => ({ aliases: [], ...other, name }));
   }

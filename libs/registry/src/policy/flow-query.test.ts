@@ -87,6 +87,8 @@ it('asks a host that has left the network until it has nothing more', async () =
   await settled();
   answers['h3'] = { flows: [flow('job', 25, 'denied')], since: 9, missed: 0 };
   expect(lines(await list())).toContain('web 25 denied 2 -');
+  delete answers['h3'];
+  expect(await list()).toMatchObject({ silent: ['h3'] });
   answers['h3'] = { flows: [], missed: 0 };
   expect(await list()).toMatchObject({ silent: [] });
   asked = [];

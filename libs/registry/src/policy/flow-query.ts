@@ -11,12 +11,15 @@ import {
   type ReplyOf,
   type suggestPolicyContract,
 } from '@skein/contracts';
+import { cidr, containsCidr } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import { byRuleName, collectedFlows, flowsByService, hasPolicy, peerText } from '@skein/share';
-import { policyLimits, ruleText, type Flow, type FlowPeer, type PolicyRule } from '@skein/share';
+import { policyLimits, prefixOfPeer, ruleText } from '@skein/share';
+import type { Flow, FlowPeer, PolicyRule } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { FlowJudge } from './flow-judge';
+import { unroutedTest, withReason } from './left-out-flows';
 import { suggestedRules } from './suggested-rules';
 
 export interface FlowQueryOptions {
@@ -26,8 +29,8 @@ export interface FlowQueryOptions {
 
 /** Hosts that do not answer in this time are listed as silent. */
 const agentTimeoutMs = 5_000;
-/** Its answer needs room for the rules too. */
-const maxInDryRun = 200;
+/** The answers of a dry run and of a suggestion need room for the rules too. */
+const maxBesideRules = 200;
 
 export class FlowQuery {
   readonly #options: FlowQueryOptions;
@@ -64,7 +67,7 @@ export class FlowQuery {
     const { flows, ...coverage } = await this.#gather(network, context);
     const judged = this.#judged(network, flows, rules, true);
     const refused = judged.filter(({ verdict }) => verdict === 'audited');
-    return listOf(flowsByService(refused), coverage, maxInDryRun);
+    return listOf(flowsByService(refused), coverage, maxBesideRules);
   }
 
   async suggest(
@@ -78,19 +81,30 @@ export class FlowQuery {
       const message = `Network ${network.name} collects no flows: ${remedy}`;
       throw new SkeinError('invalid_request', message, { field: 'network' });
     }
-    const { flows, ...coverage } = await this.#gather(network, context);
+    // An earlier registry may have met hosts that have left the network since.
+    const everyHost = view.state.hosts().map(({ id }) => id);
+    const { flows, ...coverage } = await this.#gather(network, context, everyHost);
     const wanted = flows.filter(({ verdict }) => asked.denied === true || verdict !== 'denied');
     const existing = this.#rulesOf(network);
-    const added = suggestedRules(wanted, existing, [
-      ...view.state.endpointsOf(network.id).values(),
-    ]);
+    const endpoints = [...view.state.endpointsOf(network.id).values()];
+    const added = suggestedRules(wanted, existing, endpoints);
     const rules = [...existing, ...added].sort(byRuleName);
     const limit = policyLimits.rulesOfNetwork;
     if (rules.length > limit) {
       const message = `The flows of ${network.name} need ${rules.length} rules, and the limit is ${limit}: give the containers services, or allow some by label first`;
       throw new SkeinError('limit_reached', message, { facts: { limit, wanted: rules.length } });
     }
-    return { rules: rules.map(ruleText), added: added.map(({ name }) => name), ...coverage };
+    const isUnrouted = unroutedTest(view.state.sharedNetwork(network.id) ?? {}, endpoints);
+    const refused = this.#judged(network, wanted, rules, true).filter(
+      (flow) => flow.rule === undefined || isUnrouted(flow),
+    );
+    const { flows: leftOut, ...whole } = listOf(flowsByService(refused), coverage, maxBesideRules);
+    return {
+      rules: rules.map(ruleText),
+      added: added.map(({ name }) => name),
+      leftOut: leftOut.map((flow) => withReason(flow, isUnrouted(flow))),
+      ...whole,
+    };
   }
 
   #rulesOf({ id }: NetworkEntry): readonly PolicyRule[] {
@@ -111,7 +125,12 @@ export class FlowQuery {
     });
   }
 
-  async #gather(network: NetworkEntry, { requestId }: RequestContext): Promise<FlowList> {
+  /** `others`: further hosts to ask, whose silence means nothing. */
+  async #gather(
+    network: NetworkEntry,
+    { requestId }: RequestContext,
+    others: readonly string[] = [],
+  ): Promise<FlowList> {
     const { view, messenger } = this.#options;
     const { id: networkId } = network;
     const collected = collectedFlows(network) ?? 'none';
@@ -122,22 +141,32 @@ export class FlowQuery {
       ...state.participantsOf(networkId).keys(),
       ...state.entryHostsOf(networkId),
     ]);
+    const met = this.#met.get(networkId) ?? new Set<string>();
+    this.#met.set(networkId, met);
     const ask = async (instance: string) => {
       const { name = instance, state: hostState } = state.host(instance) ?? {};
       const options = { instance, timeoutMs: agentTimeoutMs, requestId };
       const asking =
         hostState === 'up' && messenger.request(agentFlowsContract, { networkId }, options);
       const answer = await Promise.resolve(asking).catch(() => false as const);
-      if (answer && answer.since !== undefined) return [{ ...answer, since: answer.since, name }];
-      if (present.has(instance)) silent.push(name);
-      // It has left the network, and has nothing of it any more.
-      else if (answer || hostState === undefined) this.#met.get(networkId)?.delete(instance);
+      if (answer && answer.since !== undefined) {
+        met.add(instance);
+        return [{ ...answer, since: answer.since, name }];
+      }
+      // A host that has left the network may have nothing of it any more.
+      if (!present.has(instance) && (answer || hostState === undefined)) met.delete(instance);
+      if (present.has(instance) || met.has(instance)) silent.push(name);
       return [];
     };
-    const hosts = new Set([...present, ...(this.#met.get(networkId) ?? [])]);
+    const hosts = new Set([...present, ...met, ...others]);
     const answers = (await Promise.all([...hosts].map(ask))).flat();
-    // Containers that share a name have generated ones of their own.
+    const subnets = network.subnets.map((subnet) => cidr(subnet.cidr));
     const named = (peer: FlowPeer): FlowPeer => {
+      // The network may have got its subnet later.
+      const outside = peer.kind === 'outside' && cidr(prefixOfPeer(peer));
+      if (outside && subnets.some((subnet) => containsCidr(subnet, outside)))
+        return { ...peer, kind: 'unknown' };
+      // Containers that share a name have generated ones of their own.
       const isAlone = peer.kind === 'endpoint' && peer.service === undefined;
       const name = isAlone ? view.endpointNamed(networkId, peer.name)?.shared?.name : undefined;
       return name === undefined ? peer : { ...peer, name };

@@ -1,8 +1,8 @@
 // The fewest rules that allow the given flows and little else: one for each pair of services, with the ports that were used. Pure.
 
-import { byRuleName, newRuleName, policyLimits, selectorKey, selectorOfPeer } from '@skein/share';
-import type { Flow, PolicyRule, RulePort, SelectedFacts, Selector } from '@skein/share';
-import { FlowJudge } from './flow-judge';
+import { byRuleName, newRuleName, policyLimits, selectorKey, selectsEndpoints } from '@skein/share';
+import type { Flow, PolicyRule, RulePort, Selector } from '@skein/share';
+import { FlowJudge, type JudgedEndpoint } from './flow-judge';
 
 /** A service that reaches more outside addresses at one port uses a name, whose addresses change. */
 const maxDestinations = 3;
@@ -13,16 +13,16 @@ interface Pair {
   readonly flows: Flow[];
 }
 
-/** The rules to add to `existing`, sorted by name. No rule can allow a flow with an unknown peer. */
+/** The rules to add to `existing`, sorted by name. left-out-flows.ts says which flows get none. */
 export function suggestedRules(
   flows: readonly Flow[],
   existing: readonly PolicyRule[],
-  endpoints: readonly SelectedFacts[],
+  endpoints: readonly JudgedEndpoint[],
 ): PolicyRule[] {
   const before = new FlowJudge(existing, endpoints);
   const refused = flows.filter((flow) => before.ruleOf(flow) === undefined);
   const names = new Set(existing.map(({ name }) => name));
-  const rules = pairsOf(refused).flatMap(({ from, to, flows: own }) =>
+  const rules = pairsOf(refused, before).flatMap(({ from, to, flows: own }) =>
     portListsOf(own).map((ports) => {
       const rule = { from, to, ...(ports && { ports }) };
       const name = newRuleName(rule, names);
@@ -35,10 +35,10 @@ export function suggestedRules(
   return needed(rules.sort(byRuleName), choices);
 }
 
-function pairsOf(flows: readonly Flow[]): Pair[] {
+function pairsOf(flows: readonly Flow[], judge: FlowJudge): Pair[] {
   const sided = flows.flatMap((flow) => {
-    const [from, to] = [selectorOfPeer(flow.from, 'from'), selectorOfPeer(flow.to, 'to')];
-    if (from === undefined || to === undefined) return [];
+    const [from, to] = [judge.selectorOf(flow.from, 'from'), judge.selectorOf(flow.to, 'to')];
+    if (from === undefined || to === undefined || ![from, to].some(selectsEndpoints)) return [];
     return { flow, from, to, way: `${selectorKey(from)} ${flow.protocol} ${flow.port}` };
   });
   const destinations = new Map<string, Set<string>>();

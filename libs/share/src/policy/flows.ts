@@ -6,12 +6,14 @@ import { cidr, cidrAround, cidrText, containsCidr, networkAddress } from '@skein
 import type { Selector } from './policy';
 
 export const flowPeerSchema = z.object({
-  /** `service`: some of its endpoints. `unknown`: an address of the network that no endpoint held. `multicast` includes broadcast. */
+  /** `service`: some of its endpoints. `unknown`: a link-local address, or one of the network that no endpoint held. `multicast` includes broadcast. */
   kind: z.enum(['endpoint', 'service', 'outside', 'host', 'multicast', 'unknown']),
   /** For `outside`, an address or the smallest prefix around several. */
   name: z.string(),
   /** Of an endpoint. */
   service: z.string().optional(),
+  /** The floating address that was used. `name` is then one of the endpoints that may hold it. */
+  floating: z.string().optional(),
 });
 export type FlowPeer = z.output<typeof flowPeerSchema>;
 
@@ -42,13 +44,15 @@ export function collectedFlows(network: {
   return network.policy === 'deny' ? 'denied' : undefined;
 }
 
-const peerKey = ({ kind, name, service = '' }: FlowPeer): string => `${kind}/${name}/${service}`;
+export const peerKey = ({ kind, name, service = '', floating = '' }: FlowPeer): string =>
+  `${kind}/${name}/${service}/${floating}`;
 
 export function flowKey({ from, to, protocol, port, verdict, rule }: Flow): string {
   return [peerKey(from), peerKey(to), protocol, port, verdict, rule].join(' ');
 }
 
-export function peerText({ kind, name }: FlowPeer): string {
+export function peerText({ kind, name, floating }: FlowPeer): string {
+  if (floating !== undefined) return `${name} at ${floating}`;
   return ['outside', 'multicast', 'unknown'].includes(kind) ? `${kind} ${name}` : name;
 }
 
@@ -80,7 +84,7 @@ export function mergeFlows(flows: Iterable<Flow>, end?: 'from' | 'to'): Flow[] {
 }
 
 /** An address or a prefix, with prefix length. */
-export function prefixOfPeer({ name }: FlowPeer): string {
+export function prefixOfPeer({ name }: Pick<FlowPeer, 'name'>): string {
   return name.includes('/') ? name : `${name}/${name.includes(':') ? 128 : 32}`;
 }
 
@@ -112,8 +116,8 @@ function around(one: FlowPeer, other: FlowPeer): FlowPeer {
   return { kind: 'outside', name: cidrText(outer) };
 }
 
-const serviceOf = (peer: FlowPeer): FlowPeer =>
-  peer.service === undefined ? peer : { kind: 'service', name: peer.service };
+const serviceOf = ({ service, ...peer }: FlowPeer): FlowPeer =>
+  service === undefined ? peer : { ...peer, kind: 'service', name: service };
 
 /** The replicas of a service are one peer, and so are the outside clients of a port. */
 export function flowsByService(flows: readonly Flow[]): Flow[] {

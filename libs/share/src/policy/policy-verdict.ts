@@ -1,12 +1,14 @@
 // Decides which rule allows a connection. `explain`, dry runs, suggestions and the agents that end connections all ask here.
 
-import { cidr, contains, parseAddress } from '@skein/ip';
+import { cidr, containsCidr, parseCidr } from '@skein/ip';
+import { prefixOfPeer } from './flows';
 import { prefixesOf, selectorKey, type PolicyRule, type RulePort, type Selector } from './policy';
 import { append, groupsOf, SelectorIndex, type SelectedFacts } from './policy-match';
 
 /** One end of a connection. An endpoint or a backend of a share is one as it is. */
 export type Peer =
   | { readonly selectors?: readonly string[] | undefined }
+  /** An address, or a prefix, which one rule must allow as a whole. */
   | { readonly outside: string }
   | { readonly host: true };
 
@@ -34,7 +36,7 @@ export class RuleIndex<Rule extends PolicyRule = PolicyRule> {
   }
 
   /** A committed endpoint as these rules see it. */
-  peerOf(endpoint: SelectedFacts): Peer {
+  peerOf(endpoint: SelectedFacts): { readonly selectors: readonly string[] } {
     this.#selectors ??= new SelectorIndex(groupsOf(this.#rules));
     return { selectors: this.#selectors.keysOf(endpoint) };
   }
@@ -83,6 +85,6 @@ function covers({ protocol, from, to = from }: RulePort, { port = 0, ...asked }:
 
 function isInPrefix(selector: Selector, peer: Peer): boolean {
   if (!('outside' in selector && 'outside' in peer)) return true;
-  const parsed = parseAddress(peer.outside);
-  return parsed.ok && prefixesOf(selector).some((prefix) => contains(cidr(prefix), parsed.value));
+  const parsed = parseCidr(prefixOfPeer({ name: peer.outside }));
+  return parsed.ok && prefixesOf(selector).some((each) => containsCidr(cidr(each), parsed.value));
 }

@@ -182,8 +182,13 @@ describe('in a network that audits', () => {
     expect(await seen({ elements })).toEqual(['shop-web-1 > db 80/tcp allowed 2']);
   });
 
-  it('lists open connections when collecting begins, without health checks, and does not count them again', async () => {
-    const open = [counted('10.1.0.3', '10.1.0.2', 5432, 10), counted('10.1.0.1', '10.1.0.2', 5432)];
+  it('lists open connections when collecting begins, without health checks and names, and does not count them again', async () => {
+    const open = [
+      counted('10.1.0.3', '10.1.0.2', 5432, 10),
+      counted('10.1.0.1', '10.1.0.2', 5432),
+      counted('10.1.0.2', '169.254.83.107', 53),
+      counted('246.0.0.3', '192.0.2.53', 53),
+    ];
     expect(await seen({ open })).toEqual(['web-1 > db 5432/tcp allowed 10']);
     await seen();
     now += 7 * 86_400_000;

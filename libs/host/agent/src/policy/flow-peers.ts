@@ -2,9 +2,8 @@
 // gone, since a container can come and go between two readings.
 
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
-import { address, broadcastAddress, cidr, contains, formatAddress, type Cidr } from '@skein/ip';
-import type { FlowPeer } from '@skein/share';
-import { bareAddress, isUplinkAddress } from '@skein/dataplane';
+import { floatingAddressesOf, type FlowPeer } from '@skein/share';
+import { addressKindsIn, bareAddress } from '@skein/dataplane';
 
 export interface Holder {
   /** Flows refer to this object, so they get a name that the container's runtime reports later. */
@@ -18,15 +17,13 @@ interface Held extends Holder {
   goneAt?: number;
 }
 
-const linkLocal = ['169.254.0.0/16', 'fe80::/10'];
-const multicast = ['224.0.0.0/3', 'ff00::/8'].map(cidr);
-
 export class FlowPeers {
   readonly #hostId: string;
   readonly #held = new Map<string, Held>();
   readonly #gone = new Set<string>();
-  #inside: readonly Cidr[] = [];
-  #broadcasts: readonly string[] = [];
+  /** By floating address, and then by id: all endpoints that may hold it. */
+  readonly #floating = new Map<string, Map<string, ShareEndpoint>>();
+  #kindOf = addressKindsIn({ subnets: [] });
   #readings = 0;
 
   constructor(hostId: string) {
@@ -34,10 +31,8 @@ export class FlowPeers {
   }
 
   replace({ id, subnets }: ShareNetwork, { endpoints, services = [] }: Share): void {
-    this.#inside = [...subnets.map((subnet) => subnet.cidr), ...linkLocal].map(cidr);
-    this.#broadcasts = subnets
-      .flatMap((subnet) => broadcastAddress(cidr(subnet.cidr)) ?? [])
-      .map(formatAddress);
+    this.#kindOf = addressKindsIn({ subnets });
+    this.#floating.clear();
     for (const text of this.#held.keys()) this.#release(text);
     for (const endpoint of endpoints) if (endpoint.networkId === id) this.put(endpoint);
     for (const service of services) if (service.networkId === id) this.putBackends(service);
@@ -60,21 +55,18 @@ export class FlowPeers {
   }
 
   put(endpoint: ShareEndpoint): void {
-    const { name, service } = endpoint.given ?? endpoint;
-    const isLocal = endpoint.host === this.#hostId;
-    for (const text of addressesOf(endpoint)) {
-      const held = this.#held.get(text);
-      const known = held?.endpointId === endpoint.id ? held.peer : undefined;
-      // Several endpoints may hold a floating address. This host sees its own use it.
-      if (known === undefined && held?.isLocal && held.goneAt === undefined && !isLocal) continue;
-      const named = { kind: 'endpoint', name, ...(service !== undefined && { service }) } as const;
-      const peer = Object.assign(known ?? {}, named);
-      this.#held.set(text, { endpointId: endpoint.id, peer, isLocal });
+    for (const text of endpoint.addresses) this.#hold(bareAddress(text), endpoint);
+    for (const text of floatingAddressesOf(endpoint)) {
+      const holders = this.#floating.get(text) ?? new Map<string, ShareEndpoint>();
+      this.#floating.set(text, holders.set(endpoint.id, endpoint));
+      this.#hold(text, endpoint);
     }
   }
 
   remove(endpoint: ShareEndpoint): void {
-    for (const text of addressesOf(endpoint)) {
+    for (const text of [...endpoint.addresses.map(bareAddress), ...floatingAddressesOf(endpoint)]) {
+      const holders = this.#floating.get(text);
+      if (holders?.delete(endpoint.id) && holders.size === 0) this.#floating.delete(text);
       if (!this.#isOther(text, endpoint.id)) this.#release(text);
     }
   }
@@ -88,19 +80,30 @@ export class FlowPeers {
         if (goneAt === number) continue;
         if (goneAt !== undefined) this.#held.delete(text);
         this.#gone.delete(text);
+        for (const other of this.#floating.get(text)?.values() ?? []) this.#hold(text, other);
       }
     };
   }
 
+  /** As the rules see it, so that a rule for the peer matches the address. */
   holderOf(text: string): Holder {
     const held = this.#held.get(text);
     if (held !== undefined) return held;
-    if (isUplinkAddress(text)) return { peer: { kind: 'host', name: 'host' }, isLocal: false };
-    const parsed = address(text);
-    const isIn = (prefixes: readonly Cidr[]) => prefixes.some((each) => contains(each, parsed));
-    const isMulticast = isIn(multicast) || this.#broadcasts.includes(text);
-    const kind = isMulticast ? 'multicast' : isIn(this.#inside) ? 'unknown' : 'outside';
-    return { peer: { kind, name: text }, isLocal: false };
+    const found = this.#kindOf(text) ?? 'unknown';
+    const kind = found === 'group' ? 'multicast' : found;
+    return { peer: { kind, name: kind === 'host' ? kind : text }, isLocal: false };
+  }
+
+  #hold(text: string, endpoint: ShareEndpoint): void {
+    const { name, service } = endpoint.given ?? endpoint;
+    const isLocal = endpoint.host === this.#hostId;
+    const held = this.#held.get(text);
+    const known = held?.endpointId === endpoint.id ? held.peer : undefined;
+    // Several endpoints may hold a floating address. This host sees its own use it.
+    if (known === undefined && held?.isLocal && held.goneAt === undefined && !isLocal) return;
+    const floating = this.#floating.has(text) ? text : undefined;
+    const peer = Object.assign(known ?? {}, { kind: 'endpoint', name, service, floating } as const);
+    this.#held.set(text, { endpointId: endpoint.id, peer, isLocal });
   }
 
   #isOther(text: string, endpointId: string): boolean {
@@ -116,9 +119,4 @@ export class FlowPeers {
     if (held !== undefined) held.goneAt ??= this.#readings;
     this.#gone.add(text);
   }
-}
-
-function addressesOf({ addresses, allowedAddresses = [] }: ShareEndpoint): string[] {
-  const single = allowedAddresses.filter((text) => /^[^/]+$|^[\d.]+\/32$|\/128$/.test(text));
-  return [...addresses, ...single].map(bareAddress);
 }

@@ -1,9 +1,11 @@
 // The flows of one network on this host, from readings of the kernel. Both hosts of a connection see it pass, so only the host of its
-// destination keeps it. A denied connection gets no further than the first host.
+// destination keeps it, or else that of its source. One without an endpoint at either end is kept by each host that sees it. A denied
+// connection gets no further than the first host.
 
 import { maxFlows } from '@skein/contracts';
 import type { CountedFlow, FlowElement, FlowReading } from '@skein/kernel';
-import { addFlow, fewerFlows, flowKey, type Flow } from '@skein/share';
+import { resolverAddress } from '@skein/names';
+import { addFlow, fewerFlows, flowKey, type Flow, type FlowPeer } from '@skein/share';
 import type { FlowPeers } from './flow-peers';
 
 /** Long enough for a weekly job. */
@@ -68,10 +70,12 @@ export class FlowTable {
     else addFlow(known, flow);
   }
 
-  /** The namespace's own connections, for names and health checks, have an unknown peer. */
+  /** No rule applies to the namespace's own connections, for names and health checks. The gateway is an unknown peer. */
   #addOpen(counted: CountedFlow, now: number): void {
     const flow = this.#named(counted, false, now);
-    if (flow === undefined || flow.from.kind === 'unknown' || flow.to.kind === 'unknown') return;
+    if (flow === undefined || counted.destination === resolverAddress) return;
+    const ends = [flow.from, flow.to];
+    if (!ends.some(isEndpoint) || ends.some(({ kind }) => kind === 'unknown')) return;
     const known = this.#flows.get(flowKey(flow))?.count ?? 0;
     // Those that began while the kernel was counting are known already.
     this.#add({ ...flow, count: Math.max(0, flow.count - known) });
@@ -81,8 +85,8 @@ export class FlowTable {
   #named(counted: CountedFlow, isDenied: boolean, now: number): Flow | undefined {
     const { source, destination, protocol, port, count } = counted;
     const [from, to] = [this.#peers.holderOf(source), this.#peers.holderOf(destination)];
-    const isToEndpoint = to.peer.kind === 'endpoint' || to.peer.kind === 'service';
-    if (!isDenied && !(isToEndpoint ? to : from).isLocal) return undefined;
+    const keeper = [to, from].find(({ peer }) => isEndpoint(peer));
+    if (!isDenied && keeper?.isLocal === false) return undefined;
     return {
       from: from.peer,
       to: to.peer,
@@ -95,6 +99,8 @@ export class FlowTable {
     };
   }
 }
+
+const isEndpoint = ({ kind }: FlowPeer): boolean => kind === 'endpoint' || kind === 'service';
 
 function elementKey({ set, source, destination, protocol, port }: FlowElement): string {
   return `${set} ${source} ${destination} ${protocol} ${port}`;

@@ -13,12 +13,13 @@ import {
 } from '@skein/share';
 import {
   addressElements,
-  kindOfAddress,
+  addressKindsIn,
   lookupObjects,
   prefixElement,
   routerElement,
   ruleElements,
   selectorNumbers,
+  type AddressKind,
   type LookupShape,
   type Side,
 } from './policy-lookup';
@@ -45,6 +46,7 @@ class Uses<Value> extends Map<Value, number> {
 export class NetworkPolicy {
   readonly #kernel: KernelState;
   readonly #place: InNetwork;
+  readonly #kindOf: (address: string) => AddressKind;
   readonly #rules = new Set<PolicyRule>();
   /** By address: the selectors of each endpoint that may hold it. */
   readonly #holders = new Map<string, Keys[]>();
@@ -63,6 +65,7 @@ export class NetworkPolicy {
   constructor(kernel: KernelState, place: InNetwork) {
     this.#kernel = kernel;
     this.#place = place;
+    this.#kindOf = addressKindsIn(place.network);
   }
 
   deriveEndpoint(verb: Verb, endpoint: OverlayEndpoint): void {
@@ -128,7 +131,7 @@ export class NetworkPolicy {
   #peerAt(address: string): Peer | undefined {
     const selectors = this.#keysOf(address);
     if (selectors !== undefined) return { selectors };
-    const kind = kindOfAddress(this.#place, address);
+    const kind = this.#kindOf(address);
     const peers = { group: {}, host: { host: true }, outside: { outside: address } } as const;
     return kind && peers[kind];
   }

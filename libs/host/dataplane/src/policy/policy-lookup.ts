@@ -4,10 +4,11 @@
 // Each selector has a number. The selectors of an address form a linked list, (address, 0) → first, (address, first) → second, which ends
 // with `any`. The client's list is walked in the packet's mark and the server's in its priority, and each pair is looked up with the port.
 
-import { cidr, cidrText, familyBits, formatAddress, lastAddress } from '@skein/ip';
+import { address as parsedAddress, cidr, cidrText, contains, familyBits } from '@skein/ip';
+import { formatAddress, lastAddress, type Cidr } from '@skein/ip';
 import { markText, type Family, type KernelObject } from '@skein/kernel';
-import type { RulePort } from '@skein/share';
-import type { InNetwork } from '../share';
+import { prefixOfPeer, type RulePort } from '@skein/share';
+import type { InNetwork, OverlayNetwork } from '../share';
 import { familyOfAddress, nftNames, uplinkName, uplinkRanges } from '../uplink/uplink-plan';
 import { policyChains, policyPurpose, policyTable } from './policy';
 
@@ -106,19 +107,15 @@ function walk(
   const set = (number: number): string => `${variable} set ${markText(number)}`;
   const step = (key: string): string =>
     `${variable} set ${key} . ${variable} map @sk-${side}-${family}`;
-  const subnets = network.subnets.flatMap((each) =>
-    familyOfAddress(each.cidr) === family ? cidr(each.cidr) : [],
-  );
   const isOpening = side === 'servers' && field === 'daddr';
-  const broadcasts = family === 'ipv4' ? subnets.map(lastAddress).map(formatAddress) : [];
   const first = [
     `${set(0)} ${step(address)} goto ${name}-list`,
     // Any endpoint may receive it.
-    ...(isOpening ? [...multicast[family], ...broadcasts] : []).map(
+    ...(isOpening ? groupsIn(network, family) : []).map(
       (group) => `${address} ${group} ${set(selectorNumbers.any)} goto ${next}`,
     ),
     `${address} ${uplinkRanges[family]} ${set(selectorNumbers.host)} goto ${next}`,
-    ...[...subnets.map(cidrText), ...neverOutside[family]].map((own) => `${address} ${own} return`),
+    ...insideOf(network, family).map((own) => `${address} ${own} return`),
     // An endpoint would accept a packet to an address that it has in another network.
     ...(isOpening ? [`oifname != "${uplinkName}" ether daddr != @sk-routers return`] : []),
     ...shape.lengths[`${side} ${family}`].map(
@@ -208,22 +205,37 @@ function blocksOf(from: number, to: number): [first: number, size: number][] {
   return blocks;
 }
 
-/** What an address is if no endpoint has it, as the chains decide it. Undefined: no rule selects it. */
-export function kindOfAddress(
-  { network }: InNetwork,
-  address: string,
-): 'group' | 'host' | 'outside' | undefined {
-  const family = familyOfAddress(address);
-  const { value } = cidr(`${address}/${family === 'ipv4' ? 32 : 128}`);
-  const isIn = (prefix: string): boolean => {
-    if (!prefix.includes('/')) return prefix === address;
-    const parsed = cidr(prefix);
-    return parsed.value <= value && value <= lastAddress(parsed).value;
+/** Undefined: no rule selects it. */
+export type AddressKind = 'group' | 'host' | 'outside' | undefined;
+
+/** Tells what an address is if no endpoint has it, as the chains decide it. */
+export function addressKindsIn(
+  network: Pick<OverlayNetwork, 'subnets'>,
+): (text: string) => AddressKind {
+  const prefixes = (texts: (family: Family) => string[]): Cidr[] =>
+    families.flatMap(texts).map((name) => cidr(prefixOfPeer({ name })));
+  const groups = prefixes((family) => groupsIn(network, family));
+  const hosts = prefixes((family) => [uplinkRanges[family]]);
+  const inside = prefixes((family) => insideOf(network, family));
+  return (text) => {
+    const parsed = parsedAddress(text);
+    const hasIt = (prefix: Cidr): boolean => contains(prefix, parsed);
+    if (groups.some(hasIt)) return 'group';
+    if (hosts.some(hasIt)) return 'host';
+    return inside.some(hasIt) ? undefined : 'outside';
   };
-  if (multicast[family].some(isIn)) return 'group';
-  if (isIn(uplinkRanges[family])) return 'host';
-  const subnets = network.subnets.flatMap((each) =>
-    familyOfAddress(each.cidr) === family ? each.cidr : [],
-  );
-  return [...subnets, ...neverOutside[family]].some(isIn) ? undefined : 'outside';
+}
+
+function subnetsOf({ subnets }: Pick<OverlayNetwork, 'subnets'>, family: Family): Cidr[] {
+  return subnets.flatMap((each) => (familyOfAddress(each.cidr) === family ? cidr(each.cidr) : []));
+}
+
+/** Multicast prefixes and broadcast addresses. */
+function groupsIn(network: Pick<OverlayNetwork, 'subnets'>, family: Family): string[] {
+  const subnets = family === 'ipv4' ? subnetsOf(network, family) : [];
+  return [...multicast[family], ...subnets.map(lastAddress).map(formatAddress)];
+}
+
+function insideOf(network: Pick<OverlayNetwork, 'subnets'>, family: Family): string[] {
+  return [...subnetsOf(network, family).map(cidrText), ...neverOutside[family]];
 }
