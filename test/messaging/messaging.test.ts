@@ -419,6 +419,20 @@ describe('connection', () => {
     expect(states).toEqual(['disconnected', 'connected']);
   });
 
+  it('stops a service and closes while the server does not answer', async () => {
+    const provider = await open('provider');
+    const serving = provider.serve(echo, ({ text }) => ({ text }));
+    await provider.flush();
+    process.kill(server.pid, 'SIGSTOP');
+    try {
+      await serving.stop();
+      expect(provider.connected).toBe(true);
+      await provider.drain();
+    } finally {
+      process.kill(server.pid, 'SIGCONT');
+    }
+  });
+
   it('loses no request when it reconnects for a new credential', async () => {
     const { client, provider } = await openPair();
     let release: () => void = () => undefined;

@@ -2,6 +2,7 @@
 
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Contract, ReplyOf, RequestOf } from '@skein/contracts';
+import { systemTime } from '@skein/machine';
 import {
   followStatus,
   isAccepted,
@@ -16,6 +17,7 @@ import { natsTransport } from './nats-transport';
 import { OwnServer } from './own-server';
 import type { RequestOptions } from './requester';
 import type { NatsSettings } from './settings';
+import { drainOrEnd } from './subscription';
 
 /** How long a reconnection waits for pending replies, and the interval of its checks. */
 const pendingTimeoutMs = 5_000;
@@ -138,7 +140,10 @@ export class Messenger extends Conversations {
   async #drain(): Promise<void> {
     if (this.connected) await Promise.all(this.services.map((service) => service.stop()));
     if (this.#connection.isClosed()) return;
-    await (this.connected ? this.#connection.drain() : this.#connection.close());
+    await drainOrEnd(
+      { time: systemTime, isConnected: () => this.connected },
+      { drain: () => this.#connection.drain(), end: () => this.#connection.close() },
+    );
   }
 
   #changed(status: ConnectionStatus): void {

@@ -3,6 +3,9 @@
 import type { Logger } from './logger';
 import type { Message, Transport } from './transport';
 
+/** A service that stops drains three times, and has five seconds in all. */
+const drainLimitMs = 1_000;
+
 export interface Subscription {
   /** Ends immediately. Drops messages that were received but not handled. */
   unsubscribe(): void;
@@ -37,9 +40,28 @@ export function subscribeGuarded(
     },
     drain: async () => {
       if (subscription.isClosed() || transport.isClosed()) return;
-      await subscription.drain();
+      await drainOrEnd(transport, {
+        drain: () => subscription.drain(),
+        end: () => subscription.unsubscribe(),
+      });
     },
   };
+}
+
+/** A drain needs an answer of the server, which may be gone without notice. */
+export async function drainOrEnd(
+  transport: Pick<Transport, 'time' | 'isConnected'>,
+  { drain, end }: { readonly drain: () => Promise<void>; readonly end: () => unknown },
+): Promise<void> {
+  const isDrained =
+    transport.isConnected() &&
+    (await new Promise<boolean>((resolve, reject) => {
+      const cancel = transport.time.after(drainLimitMs, () => resolve(false));
+      drain()
+        .then(() => resolve(true), reject)
+        .finally(cancel);
+    }));
+  if (!isDrained) await end();
 }
 
 /** Drops requests whose reply may not go where they ask. Logs only the first, since anyone who can connect could fill the log. */
