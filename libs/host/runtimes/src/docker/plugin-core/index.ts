@@ -22,7 +22,6 @@ export {
   networkIdLabel,
   planObjects,
   type EngineNetwork,
-  type NetworkObject,
   type ObjectChange,
   type SwarmObject,
   type WantedNetwork,
@@ -37,3 +36,4 @@ export {
 export { planSwarmObjects, type SwarmEngine } from './swarm-objects';
 export { OrphanWatch, type Inventory, type Orphans } from './orphans';
 export { readOptions } from './network-options';
+export type { NetworkObject } from './object-body';

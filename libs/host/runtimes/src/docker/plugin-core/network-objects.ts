@@ -4,6 +4,7 @@
 import { goesWithLastUser } from '@skein/contracts';
 import type { KnownNetwork } from './networks';
 import { isVersion6, referenceIn } from './networks';
+import type { NetworkObject } from './object-body';
 
 export interface EngineSubnet {
   readonly cidr: string;
@@ -33,29 +34,6 @@ export interface EngineNetwork {
 
 export interface WantedNetwork extends KnownNetwork {
   readonly labels: Readonly<Record<string, string>>;
-}
-
-/** Body of the engine's `POST /networks/create`. */
-export interface NetworkObject {
-  readonly Name: string;
-  readonly CheckDuplicate: true;
-  readonly ConfigOnly?: true;
-  readonly Driver: string;
-  readonly Internal: boolean;
-  /** Since 28. Earlier engines require an IPv4 subnet for each network. */
-  readonly EnableIPv4: boolean;
-  readonly EnableIPv6: boolean;
-  readonly Options: Readonly<Record<string, string>>;
-  readonly Labels: Readonly<Record<string, string>>;
-  readonly IPAM: {
-    readonly Driver: string;
-    readonly Options: Readonly<Record<string, string>>;
-    readonly Config: readonly {
-      readonly Subnet: string;
-      readonly Gateway: string;
-      readonly IPRange?: string;
-    }[];
-  };
 }
 
 /** Body of the same request for a network of the whole swarm. The engine refuses options that its template has. */

@@ -14,9 +14,9 @@ import {
   objectOf,
   type EngineNetwork,
   type EngineSubnet,
-  type NetworkObject,
   type WantedNetwork,
 } from './network-objects';
+import type { NetworkObject } from './object-body';
 import { readOptions, type NetworkOptions } from './network-options';
 import { bare, isInside } from './networks';
 import type { Refusal } from './plugin-state';

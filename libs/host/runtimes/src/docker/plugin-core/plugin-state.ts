@@ -4,7 +4,7 @@
 import type { ErrorCode } from '@skein/contracts';
 import type { Sandbox } from '@skein/resolver';
 import * as z from 'zod';
-import type { NetworkObject } from './network-objects';
+import type { NetworkObject } from './object-body';
 
 /** The network that a network object of the engine represents. */
 export const bindingSchema = z.object({

@@ -7,11 +7,11 @@ import {
   isKept,
   objectOf,
   type EngineNetwork,
-  type NetworkObject,
   type ObjectChange,
   type SwarmObject,
   type WantedNetwork,
 } from './network-objects';
+import type { NetworkObject } from './object-body';
 
 export interface SwarmEngine {
   /** Whether the plugin for Swarm mode is enabled. */
