@@ -38,13 +38,15 @@ describeWherePossible(lacking, 'the first up', () => {
 
   it('gives containers fixed addresses, a range and IPv6', async () => {
     const config = [{ subnet: '172.28.0.0/16', ip_range: '172.28.5.0/24' }];
+    // The machine's own Docker may be one that needs it (docs/compose.md).
+    const withSubnet = { ipam: { driver: 'skein', config: [{ subnet: 'fd66::/64' }] } };
     const networks = {
       default: {
         driver: 'skein',
         ipam: { driver: 'skein', config },
         driver_opts: { ipv6: 'true' },
       },
-      six: { ...documented, enable_ipv6: true },
+      six: { ...documented, enable_ipv6: true, ...(engine.major === null && withSubnet) },
     };
     const fixed = project('six', networks, {
       networks: { default: { ipv4_address: '172.28.0.9' }, six: {} },

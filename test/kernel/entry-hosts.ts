@@ -32,7 +32,7 @@ export const clientsOf = (ids: Record<string, string>): Promise<Record<string, s
 /** Connects from one port to each host in turn, and then uses all connections again. Tells for each host what the backend sees. */
 export async function fromOnePort(...hosts: number[]): Promise<Record<string, string>[]> {
   const port = newClientPort();
-  const opened = [];
+  const opened: Record<'ids' | 'first', Record<string, string>>[] = [];
   for (const host of hosts) {
     const ids = await openFrom(port, host);
     opened.push({ ids, first: await clientsOf(ids) });

@@ -11,6 +11,7 @@ import { examineAll } from '../../../apps/cli/src/commands/doctor';
 import { apiOf } from '../../support/cli-api';
 import { home } from '../../support/skein-command';
 import { describeWherePossible } from '../../support/where-possible';
+import { documented } from '../compose-projects';
 import type { DockerStack } from '../docker-stack';
 import { startOutsideServer } from '../lookup/lookup-programs';
 import { Application } from './application';
@@ -64,7 +65,7 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
       const { h3 } = engines;
       const common = { compose, folder };
       // The defaults of a cluster after `skein init`.
-      const network = { driver: 'skein', driver_opts: { services: 'vip', outbound: 'true' } };
+      const network = { ...documented, driver_opts: { services: 'vip', outbound: 'true' } };
       onBridge = new Application({
         ...common,
         name: 'plain',

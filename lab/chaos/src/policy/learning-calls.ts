@@ -96,7 +96,13 @@ export function learningCalls([web4 = '', web6 = '']: readonly string[]): Learni
     ['to a floating address', 'db', 'lb-2', '10.84.0.100'],
     ['to a floating IPv6 address', 'db', 'lb-2', 'fd84::100'],
     ['from a floating address', 'lb-2', 'db', '10.84.0.13', { source: '10.84.0.100' }],
-    ['floating address without a service', 'db', 'right', '10.84.0.101', { leftOut: 'floating_address' }],
+    [
+      'floating address without a service',
+      'db',
+      'right',
+      '10.84.0.101',
+      { leftOut: 'floating_address' },
+    ],
     ['to a routed address', 'db', 'vpn', '198.51.100.1'],
     ['from a routed address', 'vpn', 'db', '10.84.0.13', { source: '198.51.100.1' }],
     ['from an allowed address', 'nat', 'db', '10.84.0.13', { source: '203.0.113.7' }],
@@ -105,12 +111,26 @@ export function learningCalls([web4 = '', web6 = '']: readonly string[]): Learni
     ['IPv6 multicast', 'db', 'vpn', 'ff02::1', group('fd84::13')],
     ['broadcast', 'db', 'vpn', '10.84.0.255', group('10.84.0.13')],
     ['limited broadcast', 'db', 'vpn', '255.255.255.255', group('10.84.0.13')],
-    ['link-local source', 'db', 'vpn', 'ff02::1', { ...group('fe80::13%eth0'), leftOut: 'link_local' }],
+    [
+      'link-local source',
+      'db',
+      'vpn',
+      'ff02::1',
+      { ...group('fe80::13%eth0'), leftOut: 'link_local' },
+    ],
     ['from a container that is gone', 'job', 'db', '10.84.0.13'],
     ['to a container that is gone', 'db', 'job', '10.84.0.20'],
     ['outbound from a container that is gone', 'job', 'outside', underlayAddress],
   ];
   return rows.map(([kind, from, to, address, more], at) => {
-    return { kind, from, to: to.split(' '), address, port: firstPort + at, protocol: 'tcp', ...more };
+    return {
+      kind,
+      from,
+      to: to.split(' '),
+      address,
+      port: firstPort + at,
+      protocol: 'tcp',
+      ...more,
+    };
   });
 }

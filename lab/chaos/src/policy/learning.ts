@@ -83,7 +83,9 @@ export class Learning {
     await scene.ask('PATCH', `${path}?${wait}`, { routes: learningRoutes });
     const { addresses } = await scene.ask('GET', `${path}/services/web`);
     const calls = learningCalls((addresses as string[]).map((text) => text.replace(/\/.*/, '')));
-    const ports = calls.flatMap((call) => (call.isPublished ? `${call.port}/${call.protocol}` : []));
+    const ports = calls.flatMap((call) =>
+      call.isPublished ? `${call.port}/${call.protocol}` : [],
+    );
     await scene.ask('POST', `${path}/services/web/ports?${wait}`, { ports });
     for (const [name, netns] of this.#namespaces) {
       const served = calls.flatMap(({ to, protocol, port }) =>
@@ -135,8 +137,12 @@ const serverOf = (party: string): string => `${learningNetwork.name} ${party}`;
 function wrongReasons(calls: readonly LearningCall[], leftOut: readonly LeftOutFlow[]): string[] {
   const wanted = new Set(calls.flatMap(({ port, leftOut: why }) => (why ? `${port} ${why}` : [])));
   // The answer to a group's call is a flow of its own, to another port.
-  const toServers = leftOut.filter(({ port }) => port === undefined || calls.some((call) => call.port === port));
-  const given = new Set(toServers.map(({ port, protocol, reason }) => `${port ?? protocol} ${reason}`));
+  const toServers = leftOut.filter(
+    ({ port }) => port === undefined || calls.some((call) => call.port === port),
+  );
+  const given = new Set(
+    toServers.map(({ port, protocol, reason }) => `${port ?? protocol} ${reason}`),
+  );
   return [
     ...[...wanted].filter((each) => !given.has(each)).map((each) => `not named: port ${each}`),
     ...[...given].filter((each) => !wanted.has(each)).map((each) => `left out: port ${each}`),

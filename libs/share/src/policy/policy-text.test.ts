@@ -118,11 +118,11 @@ it('any words for the ports of a rule allow only the protocols and numbers among
 it('a selector matches only the endpoints that have all of its terms', () => {
   const endpoints = ['web', 'db'].flatMap((service) =>
     ['a', 'b'].flatMap((name) =>
-      [{}, { tier: '' }, { tier: 'front' }, { tier: 'back' }].map((labels): SelectedFacts => ({
+      [undefined, '', 'front', 'back'].map((tier): SelectedFacts => ({
         name,
         service,
         aliases: [],
-        labels,
+        labels: tier === undefined ? {} : { tier },
       })),
     ),
   );
