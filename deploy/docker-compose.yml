@@ -158,7 +158,11 @@ services:
   gateway:
     <<: *service
     command: [gateway]
-    environment: { <<: *stored, SKEIN_HTTP_ADDRESS: 0.0.0.0 }
+    environment:
+      <<: *stored
+      SKEIN_HTTP_ADDRESS: 0.0.0.0
+      SKEIN_REPLICA_ID: gateway-1
+      SKEIN_METRICS_TARGETS: consensus/m1,consensus/m2,consensus/m3,ipam/ipam-1,ipam/ipam-2,registry/registry-1,registry/registry-2,gateway/gateway-1
     ports: ['127.0.0.1:${SKEIN_HTTP_PORT:-8480}:8480']
     volumes: ['keys-gateway:/keys:ro']
     mem_limit: 256m

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Root file systems from Debian's packages: `systems.sh host|guest|image SUITE` prints the folder of one, and makes it first if need be.
+# Root file systems from Debian's packages: `systems.sh host|guest|image|ssh SUITE` prints the folder of one, and makes it first if need be.
 # That takes some minutes, so all clones on a machine share a cache. Delete the cache to get newer packages.
 set -euo pipefail
 kind=$1 suite=$2
@@ -18,6 +18,8 @@ host)
 guest) base=$("$0" host "$suite") packages='udev kmod initramfs-tools linux-image-amd64' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
+# Both ends of an SSH tunnel, and a client of the example's database.
+ssh) packages='openssh-client openssh-server redis-tools' ;;
 esac
 root=$cache/$kind-$suite-$(echo "${base:+${base##*/} }$packages" | sha256sum | cut -c -8)
 

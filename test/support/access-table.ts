@@ -80,7 +80,10 @@ function patternOf(pattern: string): RegExp {
 /** An example instance for services with subjects per instance: a manager, a network's actor, a host. */
 const instanceOf: Readonly<Record<string, string>> = {
   consensus: 'm1',
+  ipam: 'ipam-1',
   'ipam-actor': 'n1',
+  registry: 'registry-1',
+  gateway: 'gateway-1',
   'host-agent': 'h1',
 };
 const all = Object.values(contracts) as unknown[];

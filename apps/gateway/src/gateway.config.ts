@@ -1,13 +1,29 @@
 // Settings of the gateway, read from environment variables: `httpPort` is SKEIN_HTTP_PORT.
 
-import { maxTokenRequestsPerSecond } from '@skein/contracts';
-import { jsonText, wholeNumber } from '@skein/service-boot';
+import { idSchema, maxTokenRequestsPerSecond, metricsTargetSchema } from '@skein/contracts';
+import { commaList, jsonText, wholeNumber } from '@skein/service-boot';
 import * as z from 'zod';
 import { tokenSchema, type TokenGrant } from './http/tokens';
 
 const maxTokens = 256;
 
+const targetList = commaList().transform((names, context) =>
+  names.flatMap((name) => {
+    const [, service, id] = /^(.*?)\/(.*)$/.exec(name) ?? [];
+    const { data } = metricsTargetSchema.safeParse({ service, id });
+    if (data !== undefined && data.service !== 'host-agent') return [data];
+    context.addIssue(`'${name}' is not a service with its id: expected a value such as ipam/ipam-1`);
+    return [];
+  }),
+);
+
 export const gatewayConfigSchema = z.object({
+  /** Without it, this gateway's metrics are only at its own `/metrics`. */
+  replicaId: idSchema.optional(),
+  /** The services of a cluster that has no list of managers. */
+  metricsTargets: targetList,
+  /** Address of an external etcd, as for every service. */
+  store: z.string().optional(),
   /** Comma-separated. */
   httpAddress: z.string().default('127.0.0.1'),
   httpPort: wholeNumber({ min: 0, max: 65_535 }).default(8_480),

@@ -37,6 +37,7 @@ import { RolesGuard } from './http/roles.guard';
 import { Streams } from './http/streams';
 import { TokenCache } from './http/token-cache';
 import { ZodPipe } from './http/zod.pipe';
+import { MetricsTargets } from './metrics-targets';
 
 export interface GatewayParts extends OpenedStore {
   readonly messenger: Messenger;
@@ -55,6 +56,7 @@ export interface GatewayParts extends OpenedStore {
     ContextPipe,
     HttpHooks,
     Streams,
+    MetricsTargets,
     {
       provide: Idempotency,
       inject: [STORE],

@@ -12,6 +12,7 @@ export const gateway = service({
   name: 'gateway',
   description: 'HTTP API: REST, event stream, metrics.',
   configSchema: gatewayConfigSchema,
+  instanceId: (config) => config.replicaId,
   meter: () => meter,
   module: async (config, parts) =>
     GatewayModule.of(config, { ...parts, ...(await openStore(parts)), meter: await meter }),

@@ -48,6 +48,7 @@ const byName: Readonly<Record<string, readonly unknown[]>> = {
   member: ['m7', 'm8'],
   id: ['m7', 'm8'],
   replica: [...managers, 'm9'],
+  instance: ['h1', 'm1', 'ipam-1', 'registry-1', 'gateway-1'],
   cidr: prefixes,
   range: prefixes,
   gateway: addresses,

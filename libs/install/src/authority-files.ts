@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { createServerCertificate } from '@skein/authority';
+import { replicaIdOf, servicesOfManager, targetName } from '@skein/contracts';
 import { agentSettings } from './agent-files';
 import { managerSecretsOf, type Keys } from './cluster-keys';
 import { defaultPorts, natsUrlsOf, type Manager } from './host-description';
@@ -50,14 +51,17 @@ export async function authorityFiles(
   };
   for (const { id, names } of servers) await certify(id, names);
   const voters = managers.map(({ id }) => id);
+  const targets = voters.flatMap(servicesOfManager).map(targetName).join(',');
   for (const { id: hostId, address } of managers) {
     const place = { hostId, address, managers: [...managers], voters, ports: defaultPorts };
     const choices = { hostId, vtep: address, natsUrls: natsUrlsOf(place) };
+    const usual = managerFiles(place, secrets, await certify(hostId, [hostId, address]));
     const own: Files = {
-      ...managerFiles(place, secrets, await certify(hostId, [hostId, address])),
+      ...usual,
+      'gateway.env': { ...usual['gateway.env'], SKEIN_METRICS_TARGETS: targets },
       'ca.pem': keys.certificates.certificate,
       'join.creds': secrets.signed['join.creds'] ?? '',
-      'registry.env': `${common['registry.env']}SKEIN_REPLICA_ID=registry-${hostId}\n`,
+      'registry.env': `${common['registry.env']}SKEIN_REPLICA_ID=${replicaIdOf('registry', hostId)}\n`,
       'agent.env': {
         ...agentSettings({ ...choices, hasAuthority: true, hasDocker: true, labels: {} }),
         SKEIN_GOSSIP_KEYS: keys.gossipKey,

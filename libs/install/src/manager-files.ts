@@ -2,6 +2,7 @@
 
 import { createHash, createHmac } from 'node:crypto';
 import { hostSigningOf, type CertificateAndKey } from '@skein/authority';
+import { replicaIdOf } from '@skein/contracts';
 import { authorityPath } from './agent-files';
 import type { ManagerSecrets } from './cluster-keys';
 import { hostAndPort, natsUrlsOf, type HostDescription } from './host-description';
@@ -85,20 +86,20 @@ export function managerFiles(
     'hosts.nk': `${keys.hosts}\n`,
     'common.env': { SKEIN_NATS_URL: natsUrlsOf(place), SKEIN_NATS_CA: authorityPath },
     'consensus.env': {
-      SKEIN_REPLICA_ID: hostId,
+      SKEIN_REPLICA_ID: replicaIdOf('consensus', hostId),
       ...(place.isWide && { SKEIN_ELECTION_TICKS: String(wideElectionTicks) }),
       SKEIN_VOTERS: asked?.join(','),
       SKEIN_JOIN: asked === undefined ? 'true' : undefined,
     },
     'ipam.env': {
-      SKEIN_REPLICA_ID: `ipam-${hostId}`,
+      SKEIN_REPLICA_ID: replicaIdOf('ipam', hostId),
       ...(firstPool !== undefined && { SKEIN_IPAM_FIRST_POOL: firstPool }),
     },
     'registry.env': {
       ...registrySettings(keys, voters ?? []),
-      SKEIN_REPLICA_ID: `registry-${hostId}`,
+      SKEIN_REPLICA_ID: replicaIdOf('registry', hostId),
     },
-    'gateway.env': gatewaySettings(keys),
+    'gateway.env': { ...gatewaySettings(keys), SKEIN_REPLICA_ID: replicaIdOf('gateway', hostId) },
     'nats.conf': natsConfiguration(place),
     'nats.pem': certificate,
     'nats.key': key,

@@ -251,6 +251,12 @@ function specs(options: ProcessListOptions): readonly ProcessSpec[] {
     ),
     {
       ...service('gateway', 'gateway', {
+        SKEIN_REPLICA_ID: 'gateway-1',
+        SKEIN_METRICS_TARGETS: [
+          ...layout.managers.map((id) => `consensus/${id}`),
+          ...replicas.map((index) => `ipam/ipam-${index + 1},registry/registry-${index + 1}`),
+          'gateway/gateway-1',
+        ].join(','),
         SKEIN_HTTP_FD: '4',
         SKEIN_TOKENS: JSON.stringify([token]),
         ...store,

@@ -16,6 +16,7 @@ import { JoinTokensController } from './join-tokens.controller';
 import { KvController } from './kv.controller';
 import { LeasesController } from './leases.controller';
 import { ManagersController } from './managers.controller';
+import { MetricsController } from './metrics.controller';
 import { NetworkDefaultsController } from './network-defaults.controller';
 import { NetworksController } from './networks.controller';
 import { ReachabilityController } from './reachability.controller';
@@ -48,6 +49,7 @@ export const apiControllers = [
   ClusterController,
   ClusterTestsController,
   ReplicasController,
+  MetricsController,
   KvController,
   LeasesController,
 ];

@@ -68,6 +68,8 @@ describe('route table', () => {
       'GET /v1/leases',
       'GET /v1/leases/{lease}',
       'GET /v1/managers',
+      'GET /v1/metrics/targets',
+      'GET /v1/metrics/{service}/{instance}',
       'GET /v1/networks',
       'GET /v1/networks/{network}',
       'GET /v1/networks/{network}/addresses',

@@ -135,6 +135,8 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
         of('consensus'),
         of('ipam'),
         `${subjectPrefix}.registry.*`,
+        `${subjectPrefix}.registry.*.replica.metrics`,
+        of('gateway'),
         of('host-agent'),
         anyInbox,
       ],
@@ -146,6 +148,7 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
     subscribe: {
       allow: [
         of('event'),
+        of('gateway'),
         ...storeClient.subscribe,
         `${inboxPrefixOf('gateway')}.>`,
         ...listedAs(['gateway'], '*'),
@@ -166,10 +169,12 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
 
 /** Requests that change nothing, whatever their body. `*` is a host or a manager. */
 const readingRequests = {
-  consensus: ['cluster-status', '*.hash', '*.range', '*.status'],
-  'host-agent': ['*.status', '*.traffic'],
-  ipam: ['list-exclusions', 'usage'],
+  consensus: ['cluster-status', '*.hash', '*.metrics', '*.range', '*.status'],
+  gateway: ['*.metrics'],
+  'host-agent': ['*.metrics', '*.status', '*.traffic'],
+  ipam: ['*.metrics', 'list-exclusions', 'usage'],
   registry: [
+    '*.replica.metrics',
     'address-history',
     'events',
     'explain',

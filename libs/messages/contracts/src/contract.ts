@@ -35,6 +35,8 @@ export interface ContractShape<Request extends z.ZodType, Reply extends z.ZodTyp
   readonly timeoutMs?: number;
   /** Maximum size of a request in bytes, if larger than usual. NATS' own limit also applies. */
   readonly maxBodyBytes?: number;
+  /** Maximum size of a reply in bytes, after decompression, if smaller than usual. */
+  readonly maxReplyBytes?: number;
 }
 
 export interface Contract<

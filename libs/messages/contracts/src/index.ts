@@ -23,6 +23,7 @@ export * from './state';
 export * from './features';
 export * from './flows';
 export * from './runtimes';
+export * from './metrics';
 export * from './host-selector';
 export * from './network-changes';
 export * from './idempotency';

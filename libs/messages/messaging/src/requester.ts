@@ -171,10 +171,12 @@ export class Requester {
     } catch (cause) {
       throw failureOf(outgoing, cause);
     }
+    const { maxReplyBytes } = outgoing.contract;
+    if (maxReplyBytes !== undefined) checkBodySize(reply.data.length, maxReplyBytes);
     const refusal = errorOf(reply.data, reply.headers);
     if (refusal !== undefined) throw refusal;
     if (reply.headers?.has(encodingHeader) !== true) return decodeReply(reply.data, subject);
-    return decodeReply(await unpacked(reply.data, reply.headers), subject);
+    return decodeReply(await unpacked(reply.data, reply.headers, maxReplyBytes), subject);
   }
 
   #unlessLost(asked: Promise<Message>, outgoing: Outgoing, messageId: string): Promise<Message> {

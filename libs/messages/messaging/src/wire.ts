@@ -79,9 +79,13 @@ export async function compressTo(
 }
 
 /** Returns the JSON text of a reply. */
-export async function unpacked(data: Uint8Array, all: MsgHdrs | undefined): Promise<Uint8Array> {
+export async function unpacked(
+  data: Uint8Array,
+  all: MsgHdrs | undefined,
+  maxBytes = maxUnpackedBytes,
+): Promise<Uint8Array> {
   if (all?.get(encodingHeader) !== compressed) return data;
-  return promisify(gunzip)(data, { maxOutputLength: maxUnpackedBytes });
+  return promisify(gunzip)(data, { maxOutputLength: maxBytes });
 }
 
 export interface RequestHeaders {

@@ -5,7 +5,7 @@ import 'reflect-metadata';
 import { writeSync } from 'node:fs';
 import type { DynamicModule } from '@nestjs/common';
 import { buildInfo, stderr } from '@skein/machine';
-import { endOnCrash, runMain, withSources, type Meter } from '@skein/telemetry';
+import { endOnCrash, runMain, withSources, type Meter, type PrometheusMeter } from '@skein/telemetry';
 import {
   Messenger,
   readCredentials,
@@ -62,10 +62,10 @@ export interface BootOptions<S extends z.ZodObject, Prepared = undefined> {
     parts: ServiceParts,
     prepared: Prepared,
   ) => DynamicModule | Promise<DynamicModule>;
-  /** The app's own meter, if it serves `/metrics` itself. Absent: a meter is created if a metrics port is set. */
-  readonly meter?: () => Promise<Meter>;
-  /** The id under which NATS and traces name this replica or host. */
-  readonly instanceId?: (config: Readonly<z.output<S>>) => string;
+  /** The app's own meter, if it serves `/metrics` itself. It measures from the start. */
+  readonly meter?: () => Promise<PrometheusMeter>;
+  /** The id under which NATS, metrics and traces name this replica or host. */
+  readonly instanceId?: (config: Readonly<z.output<S>>) => string | undefined;
   /** Gets the app's credentials before it connects. Undefined: use those from the environment. */
   readonly identify?: (
     config: Readonly<z.output<S>>,
@@ -170,7 +170,7 @@ async function startAll<S extends z.ZodObject, Prepared>(
   closers.push(async () => leave?.());
   const traced = { common, messenger, logger, version, instance: instanceId };
   closers.push(await startTraces(options.name, traced));
-  const { meter, close } = await startMetrics(options, { common, messenger, logger });
+  const { meter, close } = await startMetrics(options, { common, messenger, logger, instanceId });
   closers.push(close);
   const atStop = (closer: Closer): void => void closers.push(closer);
   const parts = { common, messenger, logger, meter, atStop };

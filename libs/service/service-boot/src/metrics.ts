@@ -1,8 +1,10 @@
-// Serves the metrics of a service to Prometheus if a port is configured. Otherwise nothing is measured and the
-// Prometheus client is not loaded.
+// Serves the metrics of a process to the gateways, and on its own port if one is configured. Without a port, nothing is measured and the
+// Prometheus client is not loaded until the first scrape.
 
+import { metricsContracts } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import {
+  DeferredMeter,
   isServiceName,
   listenForMetrics,
   measureAnswer,
@@ -10,41 +12,53 @@ import {
   openPrometheusMeter,
   silentMeter,
   type Meter,
+  type PrometheusMeter,
   type ServiceName,
 } from '@skein/telemetry';
 import type { CommonConfiguration } from './configuration';
 import type { ServiceLogger } from './logging';
 
 interface MetricsParts {
-  readonly common: CommonConfiguration;
-  readonly messenger: Messenger;
+  readonly common: Pick<CommonConfiguration, 'metricsPort' | 'metricsAddress'>;
+  readonly messenger: Pick<Messenger, 'serve' | 'observe' | 'connected'>;
   readonly logger: ServiceLogger;
+  readonly instanceId: string | undefined;
 }
+
+/** Far more than the Prometheus servers of a cluster ask at once. */
+const maxScrapes = 16;
 
 export async function startMetrics(
   {
     name,
     meter: own,
-  }: { readonly name: string; readonly meter?: (() => Promise<Meter>) | undefined },
-  { common, messenger, logger }: MetricsParts,
+  }: { readonly name: string; readonly meter?: (() => Promise<PrometheusMeter>) | undefined },
+  { common, messenger, logger, instanceId: instance }: MetricsParts,
 ): Promise<{ meter: Meter; close: () => Promise<void> }> {
+  const close = (): Promise<void> => Promise.resolve();
+  if (!isServiceName(name)) return { meter: silentMeter, close };
+  const meter = new DeferredMeter(async () => {
+    const opened = await (own?.() ?? openPrometheusMeter(name));
+    measureConversations(name, opened, messenger);
+    return opened;
+  });
+  if (instance !== undefined) {
+    const scrape = async () => ({ text: await (await meter.open()).text() });
+    messenger.serve(metricsContracts[name], scrape, { instance, maxPending: maxScrapes });
+  }
+  if (own !== undefined) return { meter: await meter.open(), close };
   const { metricsPort: port, metricsAddress: address } = common;
-  if (!isServiceName(name) || (own === undefined && port === undefined)) {
-    return { meter: silentMeter, close: () => Promise.resolve() };
-  }
-  if (own !== undefined || port === undefined) {
-    const meter = (await own?.()) ?? silentMeter;
-    measureConversations(name, meter, messenger);
-    return { meter, close: () => Promise.resolve() };
-  }
-  const meter = await openPrometheusMeter(name);
-  measureConversations(name, meter, messenger);
-  const listener = await listenForMetrics(meter, { address, port });
+  if (port === undefined) return { meter, close };
+  const listener = await listenForMetrics(await meter.open(), { address, port });
   logger.info({ address, port: listener.port }, 'serving metrics');
   return { meter, close: () => listener.close() };
 }
 
-function measureConversations(name: ServiceName, meter: Meter, messenger: Messenger): void {
+function measureConversations(
+  name: ServiceName,
+  meter: Meter,
+  messenger: MetricsParts['messenger'],
+): void {
   meter.gauge('natsConnected', () => (messenger.connected ? 1 : 0));
   messenger.observe({
     answered: (contract, ms, code) => measureAnswer(meter, name, { contract, ms, code }),

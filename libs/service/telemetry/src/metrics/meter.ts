@@ -1,4 +1,4 @@
-// The interface through which services report metrics. Without a Prometheus port nothing is measured.
+// The interface through which services report metrics.
 
 import type { Metric } from './catalog';
 
