@@ -109,7 +109,7 @@ tests:
               exp_annotations:
                 {
                   summary: No metrics from managers,
-                  description: 'Check that they run (`skein cluster status --local`), have SKEIN_METRICS_PORT and are scraped.',
+                  description: 'Check that they run (`skein cluster status --local`) and are scraped.',
                 },
             },
           ]
@@ -169,10 +169,25 @@ tests:
               exp_annotations:
                 {
                   summary: No metrics from some agents,
-                  description: 'Set SKEIN_METRICS_PORT for each agent, and add it to the scrape configuration.',
+                  description: 'Check that all agents are upgraded and scraped.',
                 },
             },
           ]
+
+  - name: an agent and an application do not answer
+    interval: 15s
+    input_series:
+      - { series: 'up{job="skein",instance="host-agent/h1"}', values: '1x80' }
+      - { series: 'up{job="skein",instance="host-agent/h2"}', values: '0x80' }
+      - { series: 'up{job="containers",instance="10.0.0.2:9100"}', values: '0x80' }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SkeinProcessDown
+        exp_alerts:
+          - exp_labels: { severity: warning, job: skein, instance: host-agent/h2 }
+            exp_annotations:
+              summary: host-agent/h2 does not answer
+              description: Check `skein doctor`. If no process answers, check the gateway through which Prometheus scrapes.
 
   - name: a peer has no handshake
     interval: 15s

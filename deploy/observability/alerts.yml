@@ -94,13 +94,20 @@ groups:
   # A service that is down or not scraped has no series, so the rules above cannot fire for it.
   - name: skein-not-seen
     rules:
+      - alert: SkeinProcessDown
+        expr: up{job="skein"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} does not answer'
+          description: Check `skein doctor`. If no process answers, check the gateway through which Prometheus scrapes.
       - alert: SkeinManagersNotSeen
         expr: absent(skein_raft_has_leader)
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: No metrics from managers
-          description: Check that they run (`skein cluster status --local`), have SKEIN_METRICS_PORT and are scraped.
+          description: Check that they run (`skein cluster status --local`) and are scraped.
       - alert: SkeinRegistryNotSeen
         expr: absent(skein_registry_in_office)
         for: 1m
@@ -128,4 +135,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: No metrics from some agents
-          description: Set SKEIN_METRICS_PORT for each agent, and add it to the scrape configuration.
+          description: Check that all agents are upgraded and scraped.

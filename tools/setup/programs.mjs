@@ -187,6 +187,11 @@ const clientPrograms = {
     ],
     remedy: 'The tests with Traefik and cnitool are skipped unless these are on PATH.',
   },
+  'current-prometheus': {
+    paths: ['current-prometheus/usr/bin/prometheus'],
+    sources: [["Debian's package of forky", unpackNewerPrometheus]],
+    remedy: 'The step monitoring of verify application needs it.',
+  },
   'current-compose': {
     paths: ['current-compose/bin/docker-compose'],
     sources: [
@@ -347,6 +352,10 @@ GODEBUG=netdns=go exec "\${0%/*}/lib/nats-server" --library-path "\${0%/*}/lib" 
 `;
   writeFileSync(join(folder, 'nats-server'), script, { mode: 0o755 });
   install(folder, 'nats-portable');
+}
+
+async function unpackNewerPrometheus(temporary) {
+  install(await unpackDebianPackages(['prometheus'], temporary, 'forky'), 'current-prometheus');
 }
 
 async function unpackNewerEtcd(temporary) {

@@ -25,6 +25,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         'dataplane',
         'services',
         'policy',
+        'discovery',
         'docker',
         'runtimes',
         'kills',

@@ -1,12 +1,11 @@
-// The real Traefik on the socket for proxies. Runs examples/https with the commands of docs/https-for-many-applications.md.
+// The real Traefik on the socket for proxies. Runs examples/https with the commands of docs/guides/https-for-many-applications.md.
 
-import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import type { DiscoveryReport } from '@skein/contracts';
-import { readOwnFile } from '@skein/machine';
 import { demand, demandEqual, soon, within } from './checks';
 import { rates } from './client';
-import { hostIds, internetAddress, type HostId } from './hosts';
+import { Guide, makeImage } from './guide';
+import { hostIds, internetAddress } from './hosts';
 import { HttpsClient } from './https-client';
 import type { Operator, Step } from './step';
 import { distributions } from './systems';
@@ -21,7 +20,7 @@ const lostSeconds = 6;
 const stoppedSeconds = 15;
 const appImage = 'docker.io/library/python:3-slim';
 
-const homeOf = ({ sources }: Operator): string => join(sources.example, '../..');
+const guide = new Guide('https-for-many-applications.md', '/root/https');
 const certificateOf = (operator: Operator): Promise<string> =>
   operator.hosts.outside('echo "$world/h1/root/root/https/proxy/cert.pem"');
 
@@ -54,62 +53,39 @@ export const proxy: Step = {
   },
 };
 
-/** No registry can be reached, so the example's images are made from that of the shop. */
 async function prepareHosts(operator: Operator): Promise<void> {
   const { hosts, sources } = operator;
-  const home = homeOf(operator);
-  const folders = [join(home, '.skein/tools/clients/bin'), ...(process.env['PATH'] ?? '').split(delimiter)];
-  const traefik = folders.map((folder) => join(folder, 'traefik')).find((each) => existsSync(each));
-  demand(traefik !== undefined, 'Traefik is missing: run node tools/setup/provide.mjs clients');
-  const makeCertificate = inGuide(
+  const makeCertificate = guide.command(
     operator,
     "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=example.com -addext 'subjectAltName=DNS:*.example.com' -keyout proxy/key.pem -out proxy/cert.pem",
   );
   await hosts.outside(
     `cd "$world/h1/root/root"; cp -r "$1" https; (cd https; ${makeCertificate})
      for host in h2 h3; do cp -r https "$world/$host/root/root"; done
-     for host in h1 h2; do cp "$2" "$world/$host/root/root/traefik"; done
-     tar -C "$3" -cf "$world/h3/root/root/app.tar" .`,
-    join(home, 'examples/https'),
-    traefik,
+     tar -C "$2" -cf "$world/h3/root/root/app.tar" .`,
+    join(sources.home, 'examples/https'),
     sources.image,
   );
-  const makeImages = `docker create --name base shop traefik; docker cp /root/traefik base:/usr/bin/traefik
-    docker commit --change 'ENTRYPOINT ["traefik"]' base traefik:v3.7; docker rm base; rm /root/traefik
-    docker tag shop ${appImage}`;
-  await Promise.all([
-    ...proxyHosts.map((host) => hosts.on(host, makeImages)),
-    hosts.on('h3', `podman import -q /root/app.tar ${appImage}; rm /root/app.tar`),
-  ]);
-}
-
-/** Returns the command. Throws if the guide does not have it. */
-function inGuide(operator: Operator, command: string): string {
-  const guide = readOwnFile(join(homeOf(operator), 'docs/https-for-many-applications.md'));
-  demand(guide.includes(command), `the guide does not have the command: ${command}`);
-  return command;
-}
-
-/** Debian calls Compose `docker-compose`. */
-function type(operator: Operator, host: HostId, command: string): Promise<string> {
-  const line = inGuide(operator, command).replace('docker compose', 'docker-compose');
-  return operator.hosts.on(host, `cd /root/https; ${line}`);
+  for (const host of proxyHosts)
+    await makeImage(operator, host, { tag: 'traefik:v3.7', program: 'clients' });
+  await hosts.on('h2', `docker tag shop ${appImage}`);
+  await hosts.on('h3', `podman import -q /root/app.tar ${appImage}; rm /root/app.tar`);
 }
 
 async function start(operator: Operator): Promise<void> {
-  await operator.skein(inGuide(operator, 'network create web --discovery'));
+  await operator.skein(guide.command(operator, 'network create web --discovery'));
   for (const host of proxyHosts)
-    await type(operator, host, 'docker compose -f proxy/compose.yml up -d');
-  await type(operator, 'h2', 'docker compose -f apps/compose.yml up -d --scale hello=2 --wait hello');
-  await type(operator, 'h3', 'podman-compose -f apps/compose.yml up -d blog');
+    await guide.type(operator, host, 'docker compose -f proxy/compose.yml up -d');
+  await guide.type(operator, 'h2', 'docker compose -f apps/compose.yml up -d --scale hello=2 --wait hello');
+  await guide.type(operator, 'h3', 'podman-compose -f apps/compose.yml up -d blog');
 }
 
 async function remove(operator: Operator): Promise<void> {
-  await type(operator, 'h2', 'docker compose -f apps/compose.yml down');
-  await type(operator, 'h3', 'podman-compose -f apps/compose.yml down');
+  await guide.type(operator, 'h2', 'docker compose -f apps/compose.yml down');
+  await guide.type(operator, 'h3', 'podman-compose -f apps/compose.yml down');
   for (const host of proxyHosts)
-    await type(operator, host, 'docker compose -f proxy/compose.yml down');
-  await soon(() => operator.skein(inGuide(operator, 'network delete web')));
+    await guide.type(operator, host, 'docker compose -f proxy/compose.yml down');
+  await soon(() => operator.skein(guide.command(operator, 'network delete web')));
 }
 
 /** Each name through each host, and the redirection of port 80. */
@@ -119,7 +95,7 @@ async function routes(operator: Operator): Promise<string> {
     hello: await hosts.on('h2', 'docker ps -q --filter name=apps-hello'),
     blog: await hosts.on('h3', "podman ps -q --filter name=apps_blog"),
   };
-  const curl = inGuide(
+  const curl = guide.command(
     operator,
     'curl --cacert proxy/cert.pem --resolve hello.example.com:443:ADDRESS https://hello.example.com/',
   );
@@ -136,14 +112,14 @@ async function routes(operator: Operator): Promise<string> {
     `curl -s -m 5 --noproxy '*' -o /dev/null -w '%{redirect_url}' --resolve hello.example.com:80:192.0.2.3 http://hello.example.com/`,
   );
   demandEqual('the redirection', redirection, 'https://hello.example.com/');
-  demand((await type(operator, 'h1', 'skein discovery list')).includes('apps_blog_1'), 'blog is not listed');
+  demand((await guide.type(operator, 'h1', 'skein discovery list')).includes('apps_blog_1'), 'blog is not listed');
   const asNobody = `setpriv --reuid 65534 ls /run/skein/discovery`;
   demand((await hosts.try('h1', asNobody)).code !== 0, "the host's users can reach the socket");
   await hosts.on(
     'h1',
     'docker run --rm --user 65534 -v /run/skein/discovery:/discovery:ro --network none shop curl -fsS --unix-socket /discovery/docker.sock http://docker/_ping',
   );
-  const version = await hosts.on('h1', "docker exec proxy-traefik-1 traefik version | awk 'NR == 1 { print $2 }'");
+  const version = await hosts.on('h1', "docker exec proxy-traefik-1 program version | awk 'NR == 1 { print $2 }'");
   return `Traefik ${version} routes by name to containers of Docker and Podman, and they see the client's address`;
 }
 
@@ -154,7 +130,7 @@ async function withClient(
   work: (client: HttpsClient) => Promise<readonly [string, ...string[]]>,
 ): Promise<string[]> {
   const client = new HttpsClient(operator.hosts, {
-    home: homeOf(operator),
+    home: operator.sources.home,
     certificate: await certificateOf(operator),
     name: `${application}.example.com`,
     rate: rates.busy,
@@ -173,12 +149,12 @@ async function withClient(
 
 async function redeploy(operator: Operator, client: HttpsClient): Promise<[string, string]> {
   const { hosts } = operator;
-  const stop = inGuide(operator, 'docker stop apps-hello-1 && docker rm apps-hello-1');
+  const stop = guide.command(operator, 'docker stop apps-hello-1 && docker rm apps-hello-1');
   const list = "docker ps --filter name=apps-hello --format '{{.Names}}'";
   const delaysMs: number[] = [];
   while ((await client.report()).ended < requests) {
     await hosts.on('h2', stop.replaceAll('apps-hello-1', await hosts.on('h2', `${list} | tail -n 1`)));
-    await type(operator, 'h2', 'docker compose -f apps/compose.yml up -d --no-recreate --scale hello=2 --wait hello');
+    await guide.type(operator, 'h2', 'docker compose -f apps/compose.yml up -d --no-recreate --scale hello=2 --wait hello');
     const id = await hosts.on('h2', 'docker ps -q --filter name=apps-hello | head -n 1');
     const healthyNs = await hosts.on(
       'h2',

@@ -11,8 +11,10 @@ import { warningsOf } from './host-setup';
 import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
 import { install, reachDockerPort } from './install';
+import { laptop } from './laptop-step';
 import { loadBalancer } from './load-balancer-step';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
+import { monitoring } from './monitoring-step';
 import { podman } from './podman-step';
 import { policy } from './policy-step';
 import { proxy } from './proxy-step';
@@ -30,7 +32,7 @@ import {
 import { newAddress, punchHole, relay, slowLinks } from './site-steps';
 import { Operator, type Step, type Variant } from './step';
 import { besideSwarm } from './swarm';
-import { demandMachine, system, withPackage, type RunOptions } from './systems';
+import { demandMachine, provided, system, withPackage, type RunOptions } from './systems';
 
 /** Until `promote`, h1 is the only manager. The last one leaves no cluster. */
 const steps = [
@@ -61,6 +63,8 @@ const steps = [
   restore,
   fullDisk,
   clusterTest,
+  laptop,
+  monitoring,
   proxy,
   podman,
   powerCut,
@@ -74,6 +78,7 @@ const siteSteps = [
   relay,
   restartAgents,
   stopAgent,
+  monitoring,
   slowLinks,
 ];
 export const stepNamesOf = ({ sites }: Pick<Variant, 'sites'>): string[] =>
@@ -110,7 +115,10 @@ export async function runApplication(options: ApplicationOptions): Promise<Appli
   const hosts = new Hosts({ home, system: hostSystem, hasSites: variant.sites, signal });
   return withPackage(options, async (debianPackage) => {
     await hosts.start();
-    const sources = { debianPackage, image, example: join(home, 'examples/shop') };
+    const sshSystem = () => system('ssh', 'debian-12', { ...options, step: () => undefined });
+    const provide = (program: string) => provided(program, options);
+    const example = join(home, 'examples/shop');
+    const sources = { debianPackage, image, example, home, provide, sshSystem };
     const operator = new Operator(hosts, new Client(hosts, home), variant, sources);
     const startedAt = performance.now();
     const { seen, problems } = await install(operator, say).catch(async (thrown: unknown) => {

@@ -35,6 +35,12 @@ export interface Sources {
   /** Root file system of the application's image. */
   readonly image: string;
   readonly example: string;
+  /** The clone. */
+  readonly home: string;
+  /** Returns the path of a program of tools/setup/provide.mjs. */
+  readonly provide: (program: string) => Promise<string>;
+  /** Root file system with both ends of SSH. It is made at the first call. */
+  readonly sshSystem: () => Promise<string>;
 }
 
 export interface Step {

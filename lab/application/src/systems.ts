@@ -30,7 +30,7 @@ const downloadTimeoutMs = 1_800_000;
 
 /** Returns the folder of a root file system of systems.sh. */
 export async function system(
-  kind: 'host' | 'guest' | 'image',
+  kind: 'host' | 'guest' | 'image' | 'ssh',
   distribution: Distribution,
   { home, signal, step }: Pick<RunOptions, 'home' | 'signal' | 'step'>,
 ): Promise<string> {
@@ -40,6 +40,12 @@ export async function system(
     kind,
     distributions[distribution].suite,
   ];
+  return succeeded(await execute(command, { signal, timeoutMs: downloadTimeoutMs }));
+}
+
+/** Returns the path of a program that the machine may lack, and unpacks it first if need be. */
+export async function provided(program: string, { home, signal }: RunOptions): Promise<string> {
+  const command = [process.execPath, join(home, 'tools/setup/provide.mjs'), program];
   return succeeded(await execute(command, { signal, timeoutMs: downloadTimeoutMs }));
 }
 

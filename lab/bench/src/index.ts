@@ -13,6 +13,7 @@ export {
   dockerGroups,
   type DockerReport,
 } from './docker/bench-docker';
+export { benchDiscovery } from './discovery/bench-discovery';
 export type { FigureRow } from './figure';
 export { benchFootprint, type FootprintReport } from './footprint/bench-footprint';
 export { hostCountsOf, type HostsReport } from './hosts/bench-hosts';

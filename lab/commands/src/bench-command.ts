@@ -54,6 +54,8 @@ export async function bench(
       return (await import('./bench-services')).benchServicesCommand(settings);
     case 'policy':
       return (await import('./bench-services')).benchPolicyCommand(settings);
+    case 'discovery':
+      return (await import('./bench-services')).benchDiscoveryCommand(settings);
     case 'scale':
       return (await import('./bench-scale')).benchScaleCommand(settings);
     case 'hosts':

@@ -1,6 +1,7 @@
-// skein bench services and policy: throughput and new connections through a service address or among many rules, and the time of a change.
+// skein bench services, policy and discovery: what many services, rules or listed containers cost, and the time of a change.
 
-import { benchPolicy, benchServices, type ServicesReport } from '@skein/bench';
+import { benchDiscovery, benchPolicy, benchServices, type ServicesReport } from '@skein/bench';
+import { Output } from '@skein/cli-output';
 import { figureTable, show, type BenchOptions } from './bench';
 
 export async function benchServicesCommand(options: BenchOptions): Promise<void> {
@@ -14,6 +15,14 @@ export async function benchServicesCommand(options: BenchOptions): Promise<void>
 export async function benchPolicyCommand(options: BenchOptions): Promise<void> {
   const { run, quick, rounds = quick ? 1 : 20, duration: seconds = 1 } = options;
   conclude(options, await benchPolicy({ ...run, rounds, seconds, rules: quick ? 10 : 1_000 }));
+}
+
+export async function benchDiscoveryCommand(options: BenchOptions): Promise<void> {
+  const { json, quick, rounds = quick ? 1 : 20 } = options;
+  const rows = await benchDiscovery(2_000, rounds);
+  const out = new Output(json);
+  out.show({ what: 'discovery', rows }, () => figureTable(rows, '20 containers', out));
+  if (rows.some(({ met }) => met === false)) process.exitCode = 1;
 }
 
 function conclude(options: BenchOptions, report: Omit<ServicesReport, 'what'>, note = ''): void {
