@@ -2,7 +2,7 @@
 #   docker-compose -f deploy/docker-compose.yml up -d              (Compose 1.29, or `docker compose` 2)
 #   docker-compose -f deploy/docker-compose.yml up -d --scale agent=5
 #   docker-compose -f deploy/docker-compose.yml run --rm skein host list
-# docs/test-cluster.md has the rest.
+# docs/guides/test-cluster.md has the rest.
 
 x-limits: &limits
   read_only: true

@@ -38,7 +38,7 @@ describeWherePossible(lacking, 'the first up', () => {
 
   it('gives containers fixed addresses, a range and IPv6', async () => {
     const config = [{ subnet: '172.28.0.0/16', ip_range: '172.28.5.0/24' }];
-    // The machine's own Docker may be one that needs it (docs/compose.md).
+    // The machine's own Docker may be one that needs it (docs/guides/compose.md).
     const withSubnet = { ipam: { driver: 'skein', config: [{ subnet: 'fd66::/64' }] } };
     const networks = {
       default: {

@@ -21,8 +21,8 @@ const promised = (comment: string): string[] =>
     .map((word) => word.trim())
     .filter((word) => word !== '');
 
-describe('docs/nats.md', () => {
-  const blocks = runnableBlocks('docs/nats.md');
+describe('docs/reference/nats.md', () => {
+  const blocks = runnableBlocks('docs/reference/nats.md');
 
   it('contains commands to run', () => {
     expect(blocks.flat().length).toBeGreaterThanOrEqual(15);
@@ -55,9 +55,9 @@ describe('docs/nats.md', () => {
 });
 
 describe.each([
-  'docs/getting-started.md',
-  'docs/install.md',
-  'docs/networks.md',
+  'docs/getting-started/tour.md',
+  'docs/getting-started/install.md',
+  'docs/guides/networks.md',
   'docs/runbooks/backup.md',
   'docs/runbooks/upgrade.md',
   'docs/runbooks/rotate-secrets.md',

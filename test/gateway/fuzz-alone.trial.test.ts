@@ -30,7 +30,7 @@ afterAll(async () => {
 
 describe('a gateway without real services under random requests', () => {
   it('gives only answers that match its OpenAPI document', async () => {
-    const help = parseErrorHelp(readFileSync(join(home, 'docs', 'errors.md'), 'utf8'));
+    const help = parseErrorHelp(readFileSync(join(home, 'docs/reference/errors.md'), 'utf8'));
     const { findings, requests } = await fuzzGateway({
       target: await prepare({ url: gateway.url, token: tokens.admin }),
       requests: enough,

@@ -1,19 +1,22 @@
-// docs/access.md shows who may do what as routes, contracts and permissions say it.
+// docs/guides/access.md shows who may do what as routes, contracts and permissions say it.
 
 import { expect, it } from '@jest/globals';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { documentedTables } from '../support/access-table';
 
-const path = new URL('../../docs/access.md', import.meta.url).pathname;
+const path = new URL('../../docs/guides/access.md', import.meta.url).pathname;
 
-it.each(Object.entries(documentedTables))('docs/access.md is current: %s', (heading, table) => {
-  const text = readFileSync(path, 'utf8');
-  const [before = '', section = ''] = text.split(`## ${heading}\n`);
-  const documented = /^\|.*\|$(\n^\|.*\|$)*/m.exec(section)?.[0] ?? '';
-  if (process.env['SKEIN_WRITE_DOCS'] === '1') {
-    writeFileSync(path, `${before}## ${heading}\n${section.replace(documented, () => table)}`);
-    return;
-  }
-  // To rewrite docs/access.md: SKEIN_WRITE_DOCS=1 npm run test:fast -- access-table
-  expect(documented).toBe(table);
-});
+it.each(Object.entries(documentedTables))(
+  'docs/guides/access.md is current: %s',
+  (heading, table) => {
+    const text = readFileSync(path, 'utf8');
+    const [before = '', section = ''] = text.split(`## ${heading}\n`);
+    const documented = /^\|.*\|$(\n^\|.*\|$)*/m.exec(section)?.[0] ?? '';
+    if (process.env['SKEIN_WRITE_DOCS'] === '1') {
+      writeFileSync(path, `${before}## ${heading}\n${section.replace(documented, () => table)}`);
+      return;
+    }
+    // To rewrite docs/guides/access.md: SKEIN_WRITE_DOCS=1 npm run test:fast -- access-table
+    expect(documented).toBe(table);
+  },
+);

@@ -1,8 +1,9 @@
 // Each file that a page names must exist, each link must lead somewhere, and the manual must stay short.
 
 import { describe, expect, it } from '@jest/globals';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { pagesBelow } from '../docs/pages';
 
 const root = new URL('../..', import.meta.url).pathname;
 const pages = [
@@ -10,11 +11,7 @@ const pages = [
   'CHANGELOG.md',
   'CONTRIBUTING.md',
   'README.md',
-  ...['docs', 'docs/adr', 'docs/runbooks'].flatMap((folder) =>
-    readdirSync(join(root, folder))
-      .filter((name) => name.endsWith('.md'))
-      .map((name) => join(folder, name)),
-  ),
+  ...pagesBelow('docs'),
 ];
 
 /** A path from the repository's root; patterns and places in a cluster's own folders are none. */

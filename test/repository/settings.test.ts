@@ -1,4 +1,4 @@
-// docs/configuration.md and the schemas have the same settings, with the same values and defaults; and the command line's and
+// docs/reference/configuration.md and the schemas have the same settings, with the same values and defaults; and the command line's and
 // Compose's are those that are read there.
 
 import { describe, expect, it } from '@jest/globals';
@@ -18,7 +18,7 @@ const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 /** Rows of the table below a heading, as their cells. */
 function rowsBelow(heading: string): string[][] {
-  const [, section = ''] = read('docs/configuration.md').split(`\n## ${heading}\n`);
+  const [, section = ''] = read('docs/reference/configuration.md').split(`\n## ${heading}\n`);
   const [table = ''] = section.split('\n## ');
   return [...table.matchAll(/^\| `(?:SKEIN|OTEL)_.*\|$/gm)].map(([row]) =>
     row
@@ -39,7 +39,7 @@ describe.each([
   ['gateway', gatewayConfigSchema],
   ['host-agent', hostAgentConfigSchema],
   ['single', singleConfigSchema],
-])('docs/configuration.md, %s', (heading, schema) => {
+])('docs/reference/configuration.md, %s', (heading, schema) => {
   const fields = new Map(
     Object.entries<z.ZodType>(schema.shape).map(([field, of]) => [environmentName(field), of]),
   );
@@ -72,7 +72,7 @@ describe.each([
   );
 });
 
-describe('docs/configuration.md', () => {
+describe('docs/reference/configuration.md', () => {
   const namesIn = (text: string, pattern: RegExp): string[] =>
     [...new Set([...text.matchAll(pattern)].map(([, name = '']) => name))].toSorted();
 

@@ -2,22 +2,19 @@
 // stands in the list below with what tries it; and each `skein …` anywhere is one that the command line knows, options included.
 
 import { describe, expect, it } from '@jest/globals';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command as Parser } from 'commander';
 import { refuseByThrowing } from '../../apps/cli/src/output/usage';
 import { makeProgram } from '../../apps/cli/src/program';
 import { blocksOf, wordsOf } from '../docs/code-blocks';
+import { pagesBelow } from '../docs/pages';
 
 const root = new URL('../..', import.meta.url).pathname;
 const documents = [
   'README.md',
   'CONTRIBUTING.md',
-  ...['docs', 'docs/runbooks'].flatMap((folder) =>
-    readdirSync(join(root, folder))
-      .filter((name) => name.endsWith('.md'))
-      .map((name) => join(folder, name)),
-  ),
+  ...pagesBelow('docs').filter((page) => !page.startsWith('docs/adr/')),
 ];
 
 /** What tries a line that no document test types; or why nothing can. Lines that begin with the words on the left. */
@@ -39,24 +36,24 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     './skein token create': 'test/stack/single.test.ts',
     './skein down': 'test/demo/demo-run.ts',
   },
-  'docs/access.md': {
+  'docs/guides/access.md': {
     'ssh ': 'apps/cli/src/commands/context.system.test.ts',
     'skein context use': 'not tried: a fast test calls only its function',
   },
-  'docs/cni.md': {
+  'docs/guides/cni.md': {
     'skein cni install': 'test/stack/cni.test.ts',
     'skein network create': 'test/docker/podman-networks.ts',
     'podman run': 'test/docker/podman-networks.ts',
   },
-  'docs/test-cluster.md': { '': 'test/deploy/compose.trial.test.ts' },
-  'docs/docker.md': {
+  'docs/guides/test-cluster.md': { '': 'test/deploy/compose.trial.test.ts' },
+  'docs/guides/docker.md': {
     'skein network create': 'test/deploy/debian-package.test.ts',
     'docker run': 'test/docker/docker.test.ts',
     'docker network create': 'test/docker/docker.test.ts',
     'skein docker enable-swarm': 'not tried: test/docker/swarm-stack.ts adds --docker-socket',
     'docker service create': 'test/docker/swarm.trial.test.ts',
   },
-  'docs/encryption.md': {
+  'docs/guides/encryption.md': {
     'skein network': 'test/stack/encryption.trial.test.ts',
     'skein cluster defaults': 'test/stack/encryption.trial.test.ts',
     'skein host keys': 'test/stack/encryption.trial.test.ts',
@@ -65,12 +62,12 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein host relay': 'lab/application/src/install.ts',
     'skein host matrix': 'lab/application/src/site-steps.ts',
   },
-  'docs/etcd-api.md': {
+  'docs/guides/etcd-api.md': {
     './skein up --etcd-api': 'not tried: tests start such a cluster without the command line',
     'skein token create': 'test/stack/single.test.ts',
     etcdctl: 'test/etcd-api/etcd-api.test.ts',
   },
-  'docs/etcd-store.md': {
+  'docs/guides/etcd-store.md': {
     'skein up --store etcd': 'not tried: tests start such a cluster without the command line',
     'skein demo --store etcd': 'test/demo/demo.trial.test.ts',
     'SKEIN_STORE=': 'test/store/local-cluster.trial.test.ts',
@@ -78,33 +75,33 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein store copy': 'test/stack/recovery.test.ts',
     etcdctl: 'test/support/etcd-administration.ts',
   },
-  'docs/getting-started.md': {
+  'docs/getting-started/tour.md': {
     'npm install --global': 'test/deploy/npm-package.trial.test.ts',
     'url=': "not tried: it reads the reader's own client.json",
     'token=': "not tried: it reads the reader's own client.json",
     curl: 'not tried: it needs the two lines before it',
   },
-  'docs/install.md': {
+  'docs/getting-started/install.md': {
     './skein setup': 'not tried: tests run in a clone that was set up',
     'node tools/debian-package.mjs': 'test/deploy/debian-package.test.ts',
     'apt install': 'test/deploy/debian-package.test.ts',
     'skein init': 'lab/application/src/install.ts',
     'skein join': 'lab/application/src/host-setup.ts',
   },
-  'docs/nats.md': {
+  'docs/reference/nats.md': {
     'skein nats credentials': 'not tried: a fast test calls only its function',
     'nats context': 'not tried: the NATS CLI keeps it for its user',
   },
-  'docs/networks.md': { skein: 'test/stack/routing.trial.test.ts' },
-  'docs/policies.md': { skein: 'test/stack/flows.trial.test.ts' },
-  'docs/run-an-application.md': {
+  'docs/guides/networks.md': { skein: 'test/stack/routing.trial.test.ts' },
+  'docs/guides/policies.md': { skein: 'test/stack/flows.trial.test.ts' },
+  'docs/getting-started/run-an-application.md': {
     'docker build': 'not tried: it needs a registry',
     docker: 'lab/application/src/service-steps.ts',
     curl: 'lab/application/src/install.ts',
     'skein service': 'test/stack/service-addresses.test.ts',
   },
-  'docs/security.md': { skein: 'test/authority/authority.test.ts' },
-  'docs/services.md': {
+  'docs/concepts/security.md': { skein: 'test/authority/authority.test.ts' },
+  'docs/guides/services.md': {
     'skein service publish': 'test/stack/published-ports.test.ts',
     'skein service unpublish': 'test/stack/published-ports.test.ts',
     'skein attach': 'test/stack/routing.trial.test.ts',
@@ -136,7 +133,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein cluster rotate-secrets': 'lab/application/src/secrets-step.ts',
     'docker-compose': 'test/deploy/compose.trial.test.ts',
   },
-  'docs/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.trial.test.ts' },
+  'docs/guides/traces.md': { 'OTEL_EXPORTER_OTLP_ENDPOINT=': 'test/stack/traces.trial.test.ts' },
   'docs/runbooks/replace-a-manager.md': {
     'skein host demote': 'test/deploy/debian-package.test.ts',
     'skein host': 'lab/application/src/member-steps.ts',
@@ -146,7 +143,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 
 const program = await makeProgram();
 refuseByThrowing(program, true);
-const settings = readFileSync(join(root, 'docs/configuration.md'), 'utf8');
+const settings = readFileSync(join(root, 'docs/reference/configuration.md'), 'utf8');
 
 /** A command in the middle of a sentence, often without its arguments. */
 const mention = /`(?:\.\/)?skein (?!setup)([a-z][^`|…]*)`/g;

@@ -86,7 +86,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         '\n  runtimes   docker,podman,containerd' +
         '\n  kills      none,registry,ipam,leader,follower,nats,gateway,agent' +
         '\n\ndataplane compares pairs of transfers in random order. Client and server each have their own processor.' +
-        '\n\nExamples:\n  skein bench all --json > run.json\n  skein bench all --from run.json --write docs/performance.md' +
+        '\n\nExamples:\n  skein bench all --json > run.json\n  skein bench all --from run.json --write docs/reference/performance.md' +
         '\n  skein bench store --vs etcd\n  skein bench store --quick --only puts,gets --json' +
         '\n  skein bench addresses --quick\n  skein bench addresses --store etcd --only attaches\n  skein bench addresses --only attaches --profile profiles' +
         '\n  skein bench resync\n  skein bench scale --endpoints 1000,10000\n  skein bench membership --vs serf\n  skein bench dataplane --vs swarm' +

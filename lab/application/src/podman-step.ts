@@ -1,4 +1,4 @@
-// Podman 5 with netavark beside Docker, as docs/cni.md describes it. No command prepares Podman for a network.
+// Podman 5 with netavark beside Docker, as docs/guides/cni.md describes it. No command prepares Podman for a network.
 
 import { soon, within } from './checks';
 import { busyboxArchive } from './host-setup';

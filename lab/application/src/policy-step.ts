@@ -1,4 +1,4 @@
-// The way to a policy that docs/policies.md describes, under traffic: audit, suggest, apply, deny. The database is put into nginx's network
+// The way to a policy that docs/guides/policies.md describes, under traffic: audit, suggest, apply, deny. The database is put into nginx's network
 // for this step, so that only the policy keeps them apart.
 
 import { demand, demandEqual } from './checks';

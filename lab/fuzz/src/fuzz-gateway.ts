@@ -28,7 +28,7 @@ export interface FuzzOptions {
   /** Ends the run before `seconds`, once this many requests are answered. */
   readonly requests?: number | undefined;
   readonly seed: number;
-  /** Error codes that docs/errors.md explains. */
+  /** Error codes that docs/reference/errors.md explains. */
   readonly explained: ReadonlySet<string>;
   /** The gateway's longest timeout for an incomplete request; undefined: do not test it. */
   readonly unendingMs?: number | undefined;

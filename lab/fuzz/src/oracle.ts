@@ -1,4 +1,4 @@
-// Checks whether an answer matches the OpenAPI document and docs/errors.md.
+// Checks whether an answer matches the OpenAPI document and docs/reference/errors.md.
 
 import { errorCodes, isErrorCode } from '@skein/contracts';
 import type { Operation } from './document';
@@ -7,7 +7,7 @@ import type { FuzzRequest } from './plan';
 import { managers } from './vocabulary';
 
 export interface Circumstances {
-  /** Error codes that docs/errors.md explains. */
+  /** Error codes that docs/reference/errors.md explains. */
   readonly explained: ReadonlySet<string>;
   /** True while there may be no leader because a request has transferred leadership. */
   readonly isLeaderAway: boolean;
@@ -109,7 +109,8 @@ function problemFault(
     return `${status} with a body that is not a problem document`;
   if (!isErrorCode(code) || errorCodes[code].status !== status)
     return `${status} with code ${code}`;
-  if (!circumstances.explained.has(code)) return `docs/errors.md does not explain ${code}`;
+  if (!circumstances.explained.has(code))
+    return `docs/reference/errors.md does not explain ${code}`;
   if (code === 'internal') return `500 ${problem.detail}`;
   if (operation === undefined)
     return withoutOperation.get(status)?.includes(code) === true

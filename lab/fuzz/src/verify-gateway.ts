@@ -56,7 +56,7 @@ export async function verifyGateway(options: VerifyGatewayOptions): Promise<Gate
 
 async function run(cluster: LocalCluster, options: VerifyGatewayOptions): Promise<GatewayReport> {
   const { home, seconds, seed, step, at, signal } = options;
-  const help = parseErrorHelp(readFileSync(join(home, 'docs', 'errors.md'), 'utf8'));
+  const help = parseErrorHelp(readFileSync(join(home, 'docs/reference/errors.md'), 'utf8'));
   const target = await prepare({ url: cluster.url, token: cluster.token });
   const check = new ClusterCheck(cluster);
   const before = await check.memoryKib('gateway');

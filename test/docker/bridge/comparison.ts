@@ -1,5 +1,5 @@
 // Docker's own bridge is the specification. One application runs on a bridge of one engine, and on three hosts with Skein. All differences
-// between them must be those that docs/docker.md lists.
+// between them must be those that docs/guides/docker.md lists.
 
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -47,7 +47,7 @@ function differingLines(onBridge: Observations, inSkein: Observations): string[]
 }
 
 function documentedDifferences(): string[] {
-  const page = readFileSync(join(home, 'docs', 'docker.md'), 'utf8');
+  const page = readFileSync(join(home, 'docs/guides/docker.md'), 'utf8');
   const [, section = ''] = /^## Differences from a bridge$(.*?)^## /ms.exec(page) ?? [];
   return (section.match(/(?<=^\| ).*?(?= \|)/gm) ?? []).slice(1);
 }

@@ -19,7 +19,7 @@ export const helpTopics: readonly HelpTopic[] = [
       'Containers of one network reach each other; containers of different networks do not. A container can be in several networks. A host only learns of the networks in which it has endpoints.',
     ],
     commands: ['network create web', 'network list', 'network show web', 'explain web a b'],
-    page: 'docs/networks.md',
+    page: 'docs/guides/networks.md',
   },
   {
     name: 'policies',
@@ -33,7 +33,7 @@ export const helpTopics: readonly HelpTopic[] = [
       'network update shop --policy deny',
       'explain shop web db --port 5432',
     ],
-    page: 'docs/policies.md',
+    page: 'docs/guides/policies.md',
   },
   {
     name: 'endpoints',
@@ -48,7 +48,7 @@ export const helpTopics: readonly HelpTopic[] = [
       'endpoint show web a',
       'detach web a',
     ],
-    page: 'docs/concepts.md',
+    page: 'docs/concepts/overview.md',
   },
   {
     name: 'addresses',
@@ -63,7 +63,7 @@ export const helpTopics: readonly HelpTopic[] = [
       "address show 10.0.0.2 --at '1h ago'",
       'address audit',
     ],
-    page: 'docs/concepts.md',
+    page: 'docs/concepts/overview.md',
   },
   {
     name: 'names',
@@ -73,7 +73,7 @@ export const helpTopics: readonly HelpTopic[] = [
       'A service is a name for several endpoints: it resolves to the addresses of all that can serve. So does an alias that several containers share.',
     ],
     commands: ['service create web api', 'service list web', 'service show web api'],
-    page: 'docs/services.md',
+    page: 'docs/guides/services.md',
   },
   {
     name: 'docker',
@@ -83,7 +83,7 @@ export const helpTopics: readonly HelpTopic[] = [
       'In a Compose file, give the network `driver: skein` and `ipam: { driver: skein }`. Hosts that run the same project then share it.',
     ],
     commands: ['network create web', 'endpoint list web'],
-    page: 'docs/docker.md',
+    page: 'docs/guides/docker.md',
   },
   {
     name: 'hosts',
@@ -117,7 +117,7 @@ export const helpTopics: readonly HelpTopic[] = [
       'The role of a token is viewer (read), operator (also change networks and endpoints) or admin (everything). Join tokens for new hosts are different: see the topic hosts.',
     ],
     commands: ['token create ci --role operator --ttl 90d', 'token list', 'token revoke k7q2mzra'],
-    page: 'docs/access.md',
+    page: 'docs/guides/access.md',
   },
   {
     name: 'backup',

@@ -64,7 +64,7 @@ function hostRemedyOf({ message }: SkeinError): string | undefined {
 /** Without the page there is no hint. */
 function remedyOf(code: string): string | undefined {
   try {
-    const markdown = readOwnFile(builtFile('../docs/errors.md'));
+    const markdown = readOwnFile(builtFile('../docs/reference/errors.md'));
     return parseErrorHelp(markdown).find((help) => help.code === code)?.remedy;
   } catch {
     return undefined;

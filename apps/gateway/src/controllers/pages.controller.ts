@@ -27,10 +27,10 @@ export class PagesController {
   }
 }
 
-/** docs/errors.md is beside dist/, in a checkout and in an image. Without it, the error page shows only the codes. */
+/** docs/reference/errors.md is beside dist/, in a checkout and in an image. Without it, the error page shows only the codes. */
 function readErrorHelp(): readonly ErrorHelp[] {
   try {
-    return parseErrorHelp(readOwnFile(builtFile('../docs/errors.md')));
+    return parseErrorHelp(readOwnFile(builtFile('../docs/reference/errors.md')));
   } catch {
     return [];
   }

@@ -48,8 +48,11 @@ describe('problem', () => {
   });
 });
 
-describe('docs/errors.md', () => {
-  const markdown = readFileSync(new URL('../../../../docs/errors.md', import.meta.url), 'utf8');
+describe('docs/reference/errors.md', () => {
+  const markdown = readFileSync(
+    new URL('../../../../docs/reference/errors.md', import.meta.url),
+    'utf8',
+  );
   const help = parseErrorHelp(markdown);
 
   it('explains every code of the table, in its order, and no other', () => {

@@ -1,4 +1,4 @@
-// Goes from an audit to `deny` as docs/policies.md describes it. Each call that the audit saw must still be answered, unless `suggest` has
+// Goes from an audit to `deny` as docs/guides/policies.md describes it. Each call that the audit saw must still be answered, unless `suggest` has
 // named it with the right reason.
 
 import type { LeftOutFlow } from '@skein/contracts';

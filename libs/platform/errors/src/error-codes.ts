@@ -1,4 +1,4 @@
-// All error codes, with their HTTP status and CLI exit code. These numbers are defined only here. docs/errors.md
+// All error codes, with their HTTP status and CLI exit code. These numbers are defined only here. docs/reference/errors.md
 // explains every code; a test checks that the two match.
 
 /** CLI exit codes by kind of error. 0 is success, 1 an unexpected error. */

@@ -1,4 +1,4 @@
-// Parses docs/errors.md, which explains every error code: each `### code` section has the cause in its first line and
+// Parses docs/reference/errors.md, which explains every error code: each `### code` section has the cause in its first line and
 // the remedy in its second. The caller reads the file.
 
 export interface ErrorHelp {

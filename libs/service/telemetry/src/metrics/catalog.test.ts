@@ -1,4 +1,4 @@
-// Checks that the catalog, the code, docs/metrics.md, the dashboard and the alert rules have the same metrics.
+// Checks that the catalog, the code, docs/reference/metrics.md, the dashboard and the alert rules have the same metrics.
 
 import { describe, expect, it } from '@jest/globals';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -24,9 +24,9 @@ function seriesIn(entry: MetricEntry): string[] {
   return ['_bucket', '_sum', '_count'].map((suffix) => entry.name + suffix);
 }
 
-describe('docs/metrics.md', () => {
+describe('docs/reference/metrics.md', () => {
   it('has exactly the metrics of the catalog', () => {
-    const rows = [...read('docs/metrics.md').matchAll(/^\| `skein_.*\|$/gm)];
+    const rows = [...read('docs/reference/metrics.md').matchAll(/^\| `skein_.*\|$/gm)];
     const shown = (entry: MetricEntry): string => {
       const { name, type, labels, services: of, help } = entry;
       const series = labels.length === 0 ? name : `${name}{${labels.join(',')}}`;

@@ -1,4 +1,4 @@
-// Every metric of Skein, with its type, labels, services and help text. docs/metrics.md has the same list; a test compares the two.
+// Every metric of Skein, with its type, labels, services and help text. docs/reference/metrics.md has the same list; a test compares the two.
 
 export type ServiceName = 'consensus' | 'ipam' | 'registry' | 'gateway' | 'host-agent';
 
