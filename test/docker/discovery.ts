@@ -25,13 +25,23 @@ export function testDiscovery(stack: () => DockerStack, path: string): void {
     const proxy = new DockerClient(socket, path);
     const listed = async (...args: string[]): Promise<string[]> =>
       (await proxy.run('ps', '-aq', '--no-trunc', ...args)).split('\n').filter(Boolean).sort();
-    const update = (change: object) => docker.stack.call('PATCH', '/v1/networks/site-default', change);
+    const update = (change: object) =>
+      docker.stack.call('PATCH', '/v1/networks/site-default', change);
     const network = { ...documented, driver_opts: { discovery: 'true' } };
-    const project = new ComposeProject(docker, composePrograms.own, 'site', { default: network }, {
-      labels: { 'traefik.http.middlewares.auth.basicauth.users': 'x'.repeat(5_000), ['k'.repeat(200)]: '' },
-      environment: { VIRTUAL_HOST: 'site.test', PASSWORD: 'secret' },
-      expose: ['80', '53/udp'],
-    });
+    const project = new ComposeProject(
+      docker,
+      composePrograms.own,
+      'site',
+      { default: network },
+      {
+        labels: {
+          'traefik.http.middlewares.auth.basicauth.users': 'x'.repeat(5_000),
+          ['k'.repeat(200)]: '',
+        },
+        environment: { VIRTUAL_HOST: 'site.test', PASSWORD: 'secret' },
+        expose: ['80', '53/udp'],
+      },
+    );
     expect(faultsOf(await Promise.all([project.up('h1'), project.up('h2')]))).toEqual([]);
     const idOn = async (host: 'h1' | 'h2') => (await project.run(host, 'ps', '-q')).stdout.trim();
     const [own, other] = await Promise.all([idOn('h1'), idOn('h2')]);
@@ -39,7 +49,9 @@ export function testDiscovery(stack: () => DockerStack, path: string): void {
     await eventually(async () => expect(await listed()).toEqual(both));
     const inspect = ['container', 'inspect', '-f', fields, other];
     expect(await proxy.run(...inspect)).toBe(await docker.engines.h2.run(...inspect));
-    expect(await listed('-f', 'label=com.docker.compose.service=on-h2', '-f', 'network=site_default')).toEqual([other]);
+    expect(
+      await listed('-f', 'label=com.docker.compose.service=on-h2', '-f', 'network=site_default'),
+    ).toEqual([other]);
     expect((await proxy.try('rm', '-f', other)).stderr).toContain('does not answer DELETE');
 
     const variables = () => proxy.run('container', 'inspect', '-f', '{{.Config.Env}}', other);
@@ -57,9 +69,12 @@ export function testDiscovery(stack: () => DockerStack, path: string): void {
     const command = ['discovery', 'list', '--json', '--socket', socket];
     const { stdout } = await promisify(execFile)(join(home, 'skein'), command);
     const { hasAgent, containers } = JSON.parse(stdout) as DiscoveryReport;
-    expect([hasAgent, ...containers.map(({ host, reason = 'listed' }) => `${host} ${reason}`)]).toEqual([false, 'h1 listed', 'h2 listed']);
+    expect([
+      hasAgent,
+      ...containers.map(({ host, reason = 'listed' }) => `${host} ${reason}`),
+    ]).toEqual([false, 'h1 listed', 'h2 listed']);
     await control.call('start', { process: 'agent-h1' });
-    for (let isReplaced = false; !isReplaced; ) {
+    for (let isReplaced = false; !isReplaced;) {
       isReplaced = statSync(socket).ino !== ino;
       expect(await listed()).toEqual(both);
     }

@@ -8,7 +8,9 @@ export function registerDiscoveryCommands(program: SkeinCommand): void {
     .command('discovery')
     .description('show the containers that proxies such as Traefik see')
     .command('list')
-    .description('list the containers that proxies on this machine see, and why others are left out')
+    .description(
+      'list the containers that proxies on this machine see, and why others are left out',
+    )
     .option('--socket <path>', 'the socket for proxies', '/run/skein/discovery/docker.sock')
     .outputOptions()
     .examples('skein discovery list')

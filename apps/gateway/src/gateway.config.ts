@@ -12,7 +12,9 @@ const targetList = commaList().transform((names, context) =>
     const [, service, id] = /^(.*?)\/(.*)$/.exec(name) ?? [];
     const { data } = metricsTargetSchema.safeParse({ service, id });
     if (data !== undefined && data.service !== 'host-agent') return [data];
-    context.addIssue(`'${name}' is not a service with its id: expected a value such as ipam/ipam-1`);
+    context.addIssue(
+      `'${name}' is not a service with its id: expected a value such as ipam/ipam-1`,
+    );
     return [];
   }),
 );

@@ -39,5 +39,7 @@ function ping(operator: Operator, address: string): Promise<string> {
     .replace('h2', addressOf('h2'));
   const script = `${tunnel}; timeout 5 ${guide.command(operator, 'redis-cli ping')}`;
   const program = join(home, 'lab/application/ssh-tunnel.sh');
-  return sshSystem().then((system) => operator.hosts.outside('"$@"', program, system, 'h2', script));
+  return sshSystem().then((system) =>
+    operator.hosts.outside('"$@"', program, system, 'h2', script),
+  );
 }

@@ -55,8 +55,14 @@ async function start(operator: Operator): Promise<void> {
     await guide.type(operator, 'h1', command);
   for (const host of exporterHosts) {
     await operator.untilEngineHas(host, 'monitoring');
-    const labelled = guide.command(operator, '--network monitoring --label prometheus.io/port=9100');
-    await hosts.on(host, `docker run -d --init --name orders-${host} ${labelled} shop python3 -c '${exporter}'`);
+    const labelled = guide.command(
+      operator,
+      '--network monitoring --label prometheus.io/port=9100',
+    );
+    await hosts.on(
+      host,
+      `docker run -d --init --name orders-${host} ${labelled} shop python3 -c '${exporter}'`,
+    );
     await operator.run(host, 'plain', '--network monitoring');
   }
   await guide.type(operator, 'h1', 'docker compose up -d');
@@ -103,7 +109,9 @@ async function findsAll(operator: Operator): Promise<string> {
 
 async function dashboardWorks(operator: Operator): Promise<string> {
   const file = join(operator.sources.home, 'deploy/observability/dashboard.json');
-  const { panels } = JSON.parse(readOwnFile(file)) as { panels: { targets?: { expr: string }[] }[] };
+  const { panels } = JSON.parse(readOwnFile(file)) as {
+    panels: { targets?: { expr: string }[] }[];
+  };
   const expressions = panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
   // A cluster in order has no repairs and no failed requests, and one manager has no followers.
   const mayBeEmpty = /skein_repairs|code!="ok"|skein_raft_member_lag/;
@@ -115,7 +123,9 @@ async function dashboardWorks(operator: Operator): Promise<string> {
         const series = await query(operator, expression.replaceAll('$__rate_interval', '1m'));
         if (series.length > 0 || mayBeEmpty.test(expression)) return;
         // Rates need work between two scrapes.
-        await operator.skein(`endpoint create monitoring --name monitored --host h1 --netns ${netns}`);
+        await operator.skein(
+          `endpoint create monitoring --name monitored --host h1 --netns ${netns}`,
+        );
         await operator.skein('endpoint delete monitoring monitored --yes');
         demand(false, `the dashboard shows nothing for ${expression}`);
       });

@@ -76,7 +76,11 @@ async function start(operator: Operator): Promise<void> {
   await operator.skein(guide.command(operator, 'network create web --discovery'));
   for (const host of proxyHosts)
     await guide.type(operator, host, 'docker compose -f proxy/compose.yml up -d');
-  await guide.type(operator, 'h2', 'docker compose -f apps/compose.yml up -d --scale hello=2 --wait hello');
+  await guide.type(
+    operator,
+    'h2',
+    'docker compose -f apps/compose.yml up -d --scale hello=2 --wait hello',
+  );
   await guide.type(operator, 'h3', 'podman-compose -f apps/compose.yml up -d blog');
 }
 
@@ -93,7 +97,7 @@ async function routes(operator: Operator): Promise<string> {
   const { hosts } = operator;
   const replicas = {
     hello: await hosts.on('h2', 'docker ps -q --filter name=apps-hello'),
-    blog: await hosts.on('h3', "podman ps -q --filter name=apps_blog"),
+    blog: await hosts.on('h3', 'podman ps -q --filter name=apps_blog'),
   };
   const curl = guide.command(
     operator,
@@ -105,21 +109,31 @@ async function routes(operator: Operator): Promise<string> {
     // Often enough to reach both Traefiks and all replicas.
     const script = `cd "$world/h1/root/root/https"; for at in ${'1 2 3 '.repeat(6)}; do ${one} -s -m 5 --noproxy '*' || echo failed; done | sort -u`;
     await soon(async () =>
-      demandEqual(`the answers of ${name}`, await hosts.outside(script), expected.sort().join('\n')),
+      demandEqual(
+        `the answers of ${name}`,
+        await hosts.outside(script),
+        expected.sort().join('\n'),
+      ),
     );
   }
   const redirection = await hosts.outside(
     `curl -s -m 5 --noproxy '*' -o /dev/null -w '%{redirect_url}' --resolve hello.example.com:80:192.0.2.3 http://hello.example.com/`,
   );
   demandEqual('the redirection', redirection, 'https://hello.example.com/');
-  demand((await guide.type(operator, 'h1', 'skein discovery list')).includes('apps_blog_1'), 'blog is not listed');
+  demand(
+    (await guide.type(operator, 'h1', 'skein discovery list')).includes('apps_blog_1'),
+    'blog is not listed',
+  );
   const asNobody = `setpriv --reuid 65534 ls /run/skein/discovery`;
   demand((await hosts.try('h1', asNobody)).code !== 0, "the host's users can reach the socket");
   await hosts.on(
     'h1',
     'docker run --rm --user 65534 -v /run/skein/discovery:/discovery:ro --network none shop curl -fsS --unix-socket /discovery/docker.sock http://docker/_ping',
   );
-  const version = await hosts.on('h1', "docker exec proxy-traefik-1 program version | awk 'NR == 1 { print $2 }'");
+  const version = await hosts.on(
+    'h1',
+    "docker exec proxy-traefik-1 program version | awk 'NR == 1 { print $2 }'",
+  );
   return `Traefik ${version} routes by name to containers of Docker and Podman, and they see the client's address`;
 }
 
@@ -140,7 +154,10 @@ async function withClient(
     const [done, ...more] = await work(client);
     const { ended, failed } = await client.untilEnded(rates.busy);
     const failures = Object.entries(failed).map(([reason, count]) => `${count} ${reason}`);
-    demand(failures.length === 0, `of ${ended} requests ${done}, these failed: ${failures.join(', ')}`);
+    demand(
+      failures.length === 0,
+      `of ${ended} requests ${done}, these failed: ${failures.join(', ')}`,
+    );
     return [`none of ${ended} requests failed ${done}`, ...more];
   } finally {
     client.end();
@@ -153,8 +170,15 @@ async function redeploy(operator: Operator, client: HttpsClient): Promise<[strin
   const list = "docker ps --filter name=apps-hello --format '{{.Names}}'";
   const delaysMs: number[] = [];
   while ((await client.report()).ended < requests) {
-    await hosts.on('h2', stop.replaceAll('apps-hello-1', await hosts.on('h2', `${list} | tail -n 1`)));
-    await guide.type(operator, 'h2', 'docker compose -f apps/compose.yml up -d --no-recreate --scale hello=2 --wait hello');
+    await hosts.on(
+      'h2',
+      stop.replaceAll('apps-hello-1', await hosts.on('h2', `${list} | tail -n 1`)),
+    );
+    await guide.type(
+      operator,
+      'h2',
+      'docker compose -f apps/compose.yml up -d --no-recreate --scale hello=2 --wait hello',
+    );
     const id = await hosts.on('h2', 'docker ps -q --filter name=apps-hello | head -n 1');
     const healthyNs = await hosts.on(
       'h2',
@@ -169,13 +193,19 @@ async function redeploy(operator: Operator, client: HttpsClient): Promise<[strin
   }
   const range = `${Math.min(...delaysMs)} to ${Math.max(...delaysMs)} ms`;
   const line = `new replicas answered ${range} after they were healthy`;
-  demand(delaysMs.every((ms) => ms >= 0 && ms <= firstAnswerMs), line);
+  demand(
+    delaysMs.every((ms) => ms >= 0 && ms <= firstAnswerMs),
+    line,
+  );
   return [`while ${delaysMs.length} replicas were replaced`, line];
 }
 
 async function restartAgents({ hosts }: Operator, client: HttpsClient): Promise<[string]> {
   const inode = 'stat -c %i /run/skein/discovery/docker.sock';
-  const ways = ['systemctl restart skein-agent', 'systemctl kill --kill-whom=main -s KILL skein-agent'];
+  const ways = [
+    'systemctl restart skein-agent',
+    'systemctl kill --kill-whom=main -s KILL skein-agent',
+  ];
   let rounds = 0;
   for (; rounds < ways.length || (await client.report()).ended < requests; rounds += 1) {
     for (const host of hostIds) {
@@ -191,7 +221,9 @@ async function restartAgents({ hosts }: Operator, client: HttpsClient): Promise<
 
 /** The containers that the proxy of h1 gets. */
 async function listed({ hosts }: Operator): Promise<string[]> {
-  const { containers } = JSON.parse(await hosts.on('h1', 'skein discovery list --json')) as DiscoveryReport;
+  const { containers } = JSON.parse(
+    await hosts.on('h1', 'skein discovery list --json'),
+  ) as DiscoveryReport;
   return containers.flatMap(({ name, reason }) => (reason === undefined ? name : []));
 }
 
@@ -210,7 +242,9 @@ async function stopSkein(operator: Operator, client: HttpsClient): Promise<[stri
     await hosts.onAll('systemctl start skein.target');
   }
   await operator.untilHealthy();
-  return ["while the application's host was down without its agent, and while all of Skein was stopped"];
+  return [
+    "while the application's host was down without its agent, and while all of Skein was stopped",
+  ];
 }
 
 async function loseHost(operator: Operator): Promise<string> {
@@ -222,7 +256,9 @@ async function loseHost(operator: Operator): Promise<string> {
     });
   try {
     await hosts.outside('ip link set to-h3 down');
-    return await within(lostSeconds, 'the container of a host that was cut off was withdrawn', () => untilBlog(false));
+    return await within(lostSeconds, 'the container of a host that was cut off was withdrawn', () =>
+      untilBlog(false),
+    );
   } finally {
     await hosts.outside('ip link set to-h3 up');
     await untilBlog(true);

@@ -15,7 +15,13 @@ import {
 } from './digest';
 import type { EndpointFact, HostFact, NetworkFact, SharedNetwork } from './facts';
 import type { PortsFact, ServiceFact, SharedRoute } from './facts';
-import { discoveryFields, networkMtu, sharedEndpoint, sharedNetwork, usedAddressesOf } from './items';
+import {
+  discoveryFields,
+  networkMtu,
+  sharedEndpoint,
+  sharedNetwork,
+  usedAddressesOf,
+} from './items';
 import { PolicyState } from './policy/policy-state';
 import { ServiceState, type Surroundings } from './services/service-state';
 import type { TouchedByHost } from './touched';

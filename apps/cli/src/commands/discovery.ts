@@ -25,13 +25,17 @@ const explanations: Readonly<Record<LeftOutReason, string>> = {
   check_failing: "the check of its service fails; see 'skein service show'",
   host_lost: 'its host does not answer',
   older_agent: "its host's agent is too old to report all labels; upgrade it",
-  not_reported: "its labels are not known; only Docker, and Podman with its API's socket, tell them",
+  not_reported:
+    "its labels are not known; only Docker, and Podman with its API's socket, tell them",
   too_large: `its labels, exposed ports and named variables exceed ${maxListingBytes / 1_024} KiB`,
   one_off: "it is a container of 'compose run'",
   duplicate_id: 'a container on another host has the same id; create one of them again',
 };
 
-export async function listDiscovered({ socket, json: isJson = false }: DiscoveryOptions): Promise<void> {
+export async function listDiscovered({
+  socket,
+  json: isJson = false,
+}: DiscoveryOptions): Promise<void> {
   const out = new Output(isJson);
   const report = await askSocket(socket);
   const containers = report.containers.toSorted(
@@ -54,7 +58,9 @@ export async function listDiscovered({ socket, json: isJson = false }: Discovery
   for (const reason of new Set(containers.flatMap((each) => each.reason ?? [])))
     out.note(`${reason}: left out because ${explanations[reason]}`);
   if (!report.hasAgent)
-    out.note(`${colors.yellow('warning:')} the list is not updated until the agent runs and reaches the cluster`);
+    out.note(
+      `${colors.yellow('warning:')} the list is not updated until the agent runs and reaches the cluster`,
+    );
 }
 
 async function askSocket(socketPath: string): Promise<DiscoveryReport> {

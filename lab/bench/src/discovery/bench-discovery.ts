@@ -34,7 +34,10 @@ const network: ShareNetwork = {
 function endpointOf(at: number, version = 0): ShareEndpoint {
   const name = `app-${at}`;
   const labels = Object.fromEntries(
-    Array.from({ length: 12 }, (_, key) => [`traefik.http.routers.${name}.${key}`, `${version} ${'x'.repeat(50)}`]),
+    Array.from({ length: 12 }, (_, key) => [
+      `traefik.http.routers.${name}.${key}`,
+      `${version} ${'x'.repeat(50)}`,
+    ]),
   );
   const id = String(at).padStart(64, 'c');
   return {
@@ -45,7 +48,18 @@ function endpointOf(at: number, version = 0): ShareEndpoint {
     aliases: [],
     addresses: [`10.0.${at >> 8}.${at & 255}/16`],
     mac: '02:42:0a:00:00:01',
-    listings: [{ id, name, image: 'app', createdAt: at, hasHealthCheck: true, labels, ports: ['80/tcp'], env: [] }],
+    listings: [
+      {
+        id,
+        name,
+        image: 'app',
+        createdAt: at,
+        hasHealthCheck: true,
+        labels,
+        ports: ['80/tcp'],
+        env: [],
+      },
+    ],
   };
 }
 
@@ -53,7 +67,10 @@ function endpointOf(at: number, version = 0): ShareEndpoint {
 export async function benchDiscovery(containers: number, rounds: number): Promise<FigureRow[]> {
   const peer = await measure(few, rounds);
   const skein = await measure(containers, rounds);
-  return rowsOf({ figure: 'discovery', title: `${containers} containers` }, measures, { skein, peer });
+  return rowsOf({ figure: 'discovery', title: `${containers} containers` }, measures, {
+    skein,
+    peer,
+  });
 }
 
 async function measure(count: number, rounds: number): Promise<Sample[]> {
@@ -79,7 +96,10 @@ async function measure(count: number, rounds: number): Promise<Sample[]> {
       let [agentMs, eventMs] = [0, 0];
       for (let at = 0; at < changesPerRound; at += 1) {
         const before = endpoints[at % count];
-        const after = (endpoints[at % count] = endpointOf(at % count, 1 + round * changesPerRound + at));
+        const after = (endpoints[at % count] = endpointOf(
+          at % count,
+          1 + round * changesPerRound + at,
+        ));
         const startedAt = performance.now();
         feed.follow([{ before, after }]);
         agentMs += performance.now() - startedAt;
@@ -89,7 +109,8 @@ async function measure(count: number, rounds: number): Promise<Sample[]> {
       const startedAt = performance.now();
       const list = await text(await ask('/containers/json'));
       const listMs = performance.now() - startedAt;
-      if ((JSON.parse(list) as unknown[]).length !== count) throw new Error('the list is not whole');
+      if ((JSON.parse(list) as unknown[]).length !== count)
+        throw new Error('the list is not whole');
       const values = [listMs, (agentMs * 1_000) / changesPerRound, eventMs / changesPerRound];
       samples.push(Object.fromEntries(measures.map(({ name }, at) => [name, values[at] ?? NaN])));
     }

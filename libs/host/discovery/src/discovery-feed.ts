@@ -47,7 +47,9 @@ export class DiscoveryFeed {
       after !== undefined && this.#networks.has(after.networkId) ? [after] : [],
     );
     const removed = changes.flatMap(({ before, after }) =>
-      before !== undefined && after === undefined && this.#endpoints.has(before.id) ? [before.id] : [],
+      before !== undefined && after === undefined && this.#endpoints.has(before.id)
+        ? [before.id]
+        : [],
     );
     if (put.length + removed.length > 0) this.#send({ put, removed });
   }

@@ -46,7 +46,12 @@ function read(path: string, query: URLSearchParams, sources: ApiSources): Answer
     case '/info': {
       const { length } = catalog.offered;
       const counts = { Containers: length, ContainersRunning: length };
-      return json({ Name: hostName, ...counts, OSType: 'linux', Swarm: { LocalNodeState: 'inactive' } });
+      return json({
+        Name: hostName,
+        ...counts,
+        OSType: 'linux',
+        Swarm: { LocalNodeState: 'inactive' },
+      });
     }
     case '/containers/json':
       return listContainers(catalog, query);

@@ -23,7 +23,9 @@ export const containerFilters: Filters<Container> = {
   expose: (value) => (container) =>
     container.ports.includes(value.includes('/') ? value : `${value}/tcp`),
   network: (value) => (container) =>
-    container.attachments.some((each) => networkNameOf(each) === value || isNamed(each.network, value)),
+    container.attachments.some(
+      (each) => networkNameOf(each) === value || isNamed(each.network, value),
+    ),
 };
 
 export const networkFilters: Filters<ShareNetwork> = {

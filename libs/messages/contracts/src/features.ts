@@ -97,7 +97,11 @@ export const featureNeeds = [
  * `discovery` can use such a network, but its containers are not listed.
  */
 export type Feature =
-  (typeof featureNeeds)[number]['feature'] | 'big-tcp' | 'big-tcp-capable' | 'discovery' | 'wireguard-module';
+  | (typeof featureNeeds)[number]['feature']
+  | 'big-tcp'
+  | 'big-tcp-capable'
+  | 'discovery'
+  | 'wireguard-module';
 
 export function needOf(feature: (typeof featureNeeds)[number]['feature']): FeatureNeed {
   return featureNeeds.find((need) => need.feature === feature) as FeatureNeed;

@@ -102,7 +102,8 @@ function isPlain(value: Partial<ShareEndpoint> | null): boolean {
   if (typeof value !== 'object' || value === null) return false;
   const { id, networkId, host, name, mac, addresses, aliases } = value;
   const { service, oneOffOf, sandbox, engine, given, unready, listings } = value;
-  const isBare = (service ?? oneOffOf ?? sandbox ?? engine ?? given ?? unready ?? listings) === undefined;
+  const isBare =
+    (service ?? oneOffOf ?? sandbox ?? engine ?? given ?? unready ?? listings) === undefined;
   return (
     isBare &&
     isText(id, plainId) &&

@@ -5,7 +5,13 @@ import 'reflect-metadata';
 import { writeSync } from 'node:fs';
 import type { DynamicModule } from '@nestjs/common';
 import { buildInfo, stderr } from '@skein/machine';
-import { endOnCrash, runMain, withSources, type Meter, type PrometheusMeter } from '@skein/telemetry';
+import {
+  endOnCrash,
+  runMain,
+  withSources,
+  type Meter,
+  type PrometheusMeter,
+} from '@skein/telemetry';
 import {
   Messenger,
   readCredentials,

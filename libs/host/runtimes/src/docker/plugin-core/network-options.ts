@@ -4,7 +4,13 @@
 import { plainValue } from '@skein/basics';
 import { networkSpecSchema } from '@skein/contracts';
 import { parseAddress, parseCidr } from '@skein/ip';
-import { hostOptionsSchema, parseSwitch, parseVariableNames, sharedOptionsOf, type HostOptions } from '@skein/share';
+import {
+  hostOptionsSchema,
+  parseSwitch,
+  parseVariableNames,
+  sharedOptionsOf,
+  type HostOptions,
+} from '@skein/share';
 import { networkOptions } from './networks';
 import { refuse, type Refusal } from './plugin-state';
 
