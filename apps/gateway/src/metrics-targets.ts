@@ -3,11 +3,11 @@
 
 import { Inject, Injectable } from '@nestjs/common';
 import {
-  hostRecordSchema,
   keys,
-  managersRecordSchema,
   servicesOfManager,
   targetName,
+  type HostRecord,
+  type ManagerEntry,
   type MetricsTarget,
 } from '@skein/contracts';
 import { CONFIG, STORE } from '@skein/service-boot';
@@ -66,7 +66,7 @@ export class MetricsTargets {
       readAll(this.store, { prefix: keys.hosts }, options),
       this.store.get(keys.managers, options),
     ]);
-    const hosts = kvs.map((kv) => parseValue(hostRecordSchema, kv));
+    const hosts = kvs.map((kv) => parseValue<HostRecord>(kv));
     const hostOf = new Map(
       hosts.flatMap(({ id, name }) =>
         servicesOfManager(id).map((each) => [targetName(each), name] as const),
@@ -75,7 +75,7 @@ export class MetricsTargets {
     const services =
       record === undefined
         ? this.config.metricsTargets
-        : parseValue(managersRecordSchema, record)
+        : parseValue<{ managers: ManagerEntry[] }>(record)
             // The services of the others start or stop.
             .managers.filter(({ state }) => state === 'active' || state === 'leaving')
             .flatMap(({ id }) => servicesOfManager(id))
