@@ -19,6 +19,11 @@ export interface Dial extends Port {
   readonly isToGroup?: boolean | undefined;
 }
 
+interface Served extends Port {
+  /** A socket for both families gets no IPv4 multicast. */
+  readonly isIpv4Only?: boolean;
+}
+
 const [AF_INET, AF_INET6, SOCK_STREAM] = [2, 10, 1];
 const dialsAtOnce = 32;
 /** On the server's port, the client would hear its own question. */
@@ -52,10 +57,10 @@ export class Dialer {
   constructor(private readonly libc: Libc) {}
 
   /** Its servers answer each message with `name`. */
-  async serve(name: string, netns: string, served: readonly Port[] = ports): Promise<void> {
-    const servers = served.map(async ({ protocol, port }) => {
+  async serve(name: string, netns: string, served: readonly Served[] = ports): Promise<void> {
+    const servers = served.map(async ({ protocol, port, isIpv4Only = false }) => {
       if (protocol === 'udp') {
-        const socket = this.#bind(netns, true, port);
+        const socket = this.#bind(netns, !isIpv4Only, port);
         return socket.on('message', (_, from) => socket.send(name, from.port, from.address));
       }
       const server = createServer((socket) =>

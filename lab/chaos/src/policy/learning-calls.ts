@@ -19,6 +19,7 @@ export interface Member {
   readonly host: string;
   /** The end of its addresses. */
   readonly number: number;
+  readonly mac?: string;
   readonly service?: string;
   readonly allowedAddresses?: readonly string[];
   /** Further addresses that it has. */
@@ -29,7 +30,8 @@ const floating = ['10.84.0.100', 'fd84::100'];
 export const members: Readonly<Record<string, Member>> = {
   'web-1': { host: 'h1', number: 11, service: 'web' },
   'web-2': { host: 'h2', number: 12, service: 'web' },
-  db: { host: 'h1', number: 13, holds: ['fe80::13'] },
+  /** The filter lets only the link-local address of its MAC pass. */
+  db: { host: 'h1', number: 13, mac: '02:00:00:00:00:13', holds: ['fe80::ff:fe00:13/64'] },
   'lb-1': { host: 'h1', number: 14, service: 'lb', allowedAddresses: floating },
   'lb-2': { host: 'h2', number: 15, service: 'lb', allowedAddresses: floating, holds: floating },
   left: { host: 'h1', number: 16, allowedAddresses: ['10.84.0.101'] },
@@ -71,6 +73,7 @@ export function learningCalls([web4 = '', web6 = '']: readonly string[]): Learni
   const hostAddress = (number: number): string => underlayAddress.replace(/\d+$/, `${number}`);
   const udp = { protocol: 'udp' } as const;
   const group = (source: string) => ({ ...udp, isToGroup: true, source });
+  const linkLocal = group('fe80::ff:fe00:13%eth0');
   const [published, web] = [{ isPublished: true }, 'web-1 web-2'];
   const rows: Row[] = [
     ['same host', 'web-1', 'db', '10.84.0.13'],
@@ -111,13 +114,7 @@ export function learningCalls([web4 = '', web6 = '']: readonly string[]): Learni
     ['IPv6 multicast', 'db', 'vpn', 'ff02::1', group('fd84::13')],
     ['broadcast', 'db', 'vpn', '10.84.0.255', group('10.84.0.13')],
     ['limited broadcast', 'db', 'vpn', '255.255.255.255', group('10.84.0.13')],
-    [
-      'link-local source',
-      'db',
-      'vpn',
-      'ff02::1',
-      { ...group('fe80::13%eth0'), leftOut: 'link_local' },
-    ],
+    ['link-local source', 'db', 'vpn', 'ff02::1', { ...linkLocal, leftOut: 'link_local' }],
     ['from a container that is gone', 'job', 'db', '10.84.0.13'],
     ['to a container that is gone', 'db', 'job', '10.84.0.20'],
     ['outbound from a container that is gone', 'job', 'outside', underlayAddress],

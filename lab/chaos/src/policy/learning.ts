@@ -88,8 +88,10 @@ export class Learning {
     );
     await scene.ask('POST', `${path}/services/web/ports?${wait}`, { ports });
     for (const [name, netns] of this.#namespaces) {
-      const served = calls.flatMap(({ to, protocol, port }) =>
-        to.includes(name) && protocol !== 'icmp' ? { protocol, port } : [],
+      const served = calls.flatMap(({ to, protocol, port, address, isToGroup }) =>
+        to.includes(name) && protocol !== 'icmp'
+          ? { protocol, port, isIpv4Only: isToGroup === true && !address.includes(':') }
+          : [],
       );
       const unused = { protocol: 'tcp', port: unusedPort } as const;
       await dialer.call('serve', serverOf(name), netns, [...served, unused]);
@@ -105,7 +107,7 @@ export class Learning {
     for (const address of holds) {
       // A deprecated address is not chosen as a source.
       const flags = address.includes(':') ? ['nodad', 'preferred_lft', '0'] : [];
-      await this.#demand(name, ['ip', 'address', 'add', address, 'dev', 'eth0', ...flags]);
+      await this.#demand(name, ['ip', 'address', 'replace', address, 'dev', 'eth0', ...flags]);
     }
   }
 
