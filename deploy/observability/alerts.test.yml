@@ -13,7 +13,8 @@ tests:
       - { series: 'skein_registry_in_office{instance="r2"}', values: '0x80' }
       - { series: 'skein_event_readers{instance="g1"}', values: '0x80' }
       - { series: 'skein_networks{instance="r1"}', values: '2x80' }
-      - { series: 'skein_hosts{state="up"}', values: '2x80' }
+      - { series: 'skein_hosts{state="up",instance="r1"}', values: '2x80' }
+      - { series: 'skein_hosts{state="up",instance="r2"}', values: '2x80' }
       - { series: 'skein_hosts{state="down"}', values: '0x80' }
       - { series: 'skein_programmed_revision{instance="h1"}', values: '7x80' }
       - { series: 'skein_programmed_revision{instance="h2"}', values: '7x80' }

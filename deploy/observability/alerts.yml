@@ -130,7 +130,7 @@ groups:
           summary: No metrics from ipam
           description: Containers may not be able to attach. Check that ipam runs (`nats micro ls`) and is scraped.
       - alert: SkeinAgentsNotSeen
-        expr: sum(skein_hosts{state="up"}) > (count(skein_programmed_revision) or vector(0))
+        expr: max(skein_hosts{state="up"}) > (count(skein_programmed_revision) or vector(0))
         for: 10m
         labels: { severity: warning }
         annotations:

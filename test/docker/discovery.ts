@@ -56,7 +56,7 @@ export function testDiscovery(stack: () => DockerStack, path: string): void {
 
     const variables = () => proxy.run('container', 'inspect', '-f', '{{.Config.Env}}', other);
     expect(await variables()).toBe('[]');
-    await update({ discoveryEnv: 'VIRTUAL_HOST' });
+    await docker.stack.skein('network update site-default --discovery-env VIRTUAL_HOST');
     await eventually(async () => expect(await variables()).toBe('[VIRTUAL_HOST=site.test]'), 5_000);
     expect(JSON.stringify(await docker.endpoints('site-default'))).not.toContain('site.test');
     await update({ discovery: false });

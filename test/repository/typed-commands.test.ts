@@ -45,6 +45,10 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein network create': 'test/docker/podman-networks.ts',
     'podman run': 'test/docker/podman-networks.ts',
   },
+  'docs/guides/database-from-a-laptop.md': { skein: 'lab/application/src/laptop-step.ts' },
+  'docs/guides/discovery.md': { skein: 'test/docker/discovery.ts' },
+  'docs/guides/https-for-many-applications.md': { '': 'lab/application/src/proxy-step.ts' },
+  'docs/guides/monitoring.md': { '': 'lab/application/src/monitoring-step.ts' },
   'docs/guides/test-cluster.md': { '': 'test/deploy/compose.trial.test.ts' },
   'docs/guides/docker.md': {
     'skein network create': 'test/deploy/debian-package.test.ts',

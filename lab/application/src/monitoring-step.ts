@@ -38,7 +38,7 @@ export const monitoring: Step = {
     const { hosts } = operator;
     await hosts.on('h1', `cd /root/observability; docker-compose down -v; docker rmi ${image}`);
     for (const host of exporterHosts) await hosts.on(host, `docker rm -f orders-${host} plain`);
-    await soon(() => operator.skein('network delete monitoring'));
+    await soon(() => operator.skein('network delete monitoring --yes'));
   },
 };
 

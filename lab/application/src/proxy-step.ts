@@ -81,15 +81,15 @@ async function start(operator: Operator): Promise<void> {
     'h2',
     'docker compose -f apps/compose.yml up -d --scale hello=2 --wait hello',
   );
-  await guide.type(operator, 'h3', 'podman-compose -f apps/compose.yml up -d blog');
+  await guide.type(operator, 'h3', '(cd apps && podman-compose up -d blog)');
 }
 
 async function remove(operator: Operator): Promise<void> {
   await guide.type(operator, 'h2', 'docker compose -f apps/compose.yml down');
-  await guide.type(operator, 'h3', 'podman-compose -f apps/compose.yml down');
+  await guide.type(operator, 'h3', '(cd apps && podman-compose down)');
   for (const host of proxyHosts)
     await guide.type(operator, host, 'docker compose -f proxy/compose.yml down');
-  await soon(() => operator.skein(guide.command(operator, 'network delete web')));
+  await soon(() => operator.skein(guide.command(operator, 'network delete web --yes')));
 }
 
 /** Each name through each host, and the redirection of port 80. */
