@@ -5,19 +5,23 @@ import { eventually } from '@skein/waiting';
 import { Stack } from '../support/stack';
 
 let stack: Stack;
-const containers = ['ports-a', 'ports-b'];
+const backends = ['ports-a', 'ports-b'];
+const containers = [...backends, 'ports-client'];
 
 beforeAll(async () => {
   stack = await Stack.shared();
-  const { control } = stack.cluster;
   await stack.skein('network create shop --subnet 10.81.0.0/24 --services vip');
   await stack.skein('network create plain');
-  for (const [at, name] of containers.entries()) {
-    const { netns } = await control.call('addContainer', { name });
-    await control.call('setNameserver', { container: name, address: '10.81.0.1' });
-    await attach('shop', { host: `h${at + 1}`, name, service: 'my_api', sandbox: { netns } });
-  }
+  for (const [at, name] of backends.entries())
+    await start(name, { host: `h${at + 1}`, service: 'my_api' });
 });
+
+async function start(name: string, fields: object): Promise<void> {
+  const { control } = stack.cluster;
+  const { netns } = await control.call('addContainer', { name });
+  await control.call('setNameserver', { container: name, address: '10.81.0.1' });
+  await attach('shop', { name, sandbox: { netns }, ...fields });
+}
 
 afterAll(async () => {
   for (const name of containers) await stack?.cluster.control.call('removeContainer', { name });
@@ -29,13 +33,14 @@ async function attach(network: string, endpoint: object): Promise<void> {
   expect(body).toMatchObject({ behind: [] });
 }
 
-async function getent(...argv: string[]): Promise<string> {
-  const run = { container: 'ports-a', argv: ['getent', ...argv] };
+async function getent(container: string, ...argv: string[]): Promise<string> {
+  const run = { container, argv: ['getent', ...argv] };
   return (await stack.cluster.control.call('run', run)).stdout;
 }
 
-async function resolve(name: string): Promise<string> {
-  return [...new Set((await getent('ahostsv4', name)).match(/^\S+/gm))].sort().join(' ');
+async function resolve(name: string, container = 'ports-a'): Promise<string> {
+  const lines = await getent(container, 'ahostsv4', name);
+  return [...new Set(lines.match(/^\S+/gm))].sort().join(' ');
 }
 
 async function namespaces(): Promise<number> {
@@ -44,9 +49,13 @@ async function namespaces(): Promise<number> {
 }
 
 it('resolves a service to its address, with or without backends, and tasks to the backends', async () => {
-  expect(await resolve('my_api')).toBe('10.81.0.254');
+  await start('ports-client', { host: 'h1', addresses: ['10.81.0.100'] });
+  expect(await resolve('my_api', 'ports-client')).toBe('10.81.0.254');
+  await stack.skein('detach shop ports-client --yes');
+  // A backend can listen on the name.
+  expect(await resolve('my_api')).toBe('10.81.0.2 10.81.0.3');
   expect(await resolve('tasks.my_api')).toBe('10.81.0.2 10.81.0.3');
-  expect(await getent('hosts', '10.81.0.254')).toContain('my_api.shop');
+  expect(await getent('ports-a', 'hosts', '10.81.0.254')).toContain('my_api.shop');
   await stack.skein('service create shop empty');
   await eventually(async () => expect(await resolve('empty')).toBe('10.81.0.253'));
   await stack.skein('service delete shop empty --yes');

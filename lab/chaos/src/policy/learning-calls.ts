@@ -114,7 +114,8 @@ export function learningCalls([web4 = '', web6 = '']: readonly string[]): Learni
     ['IPv6 multicast', 'db', 'vpn', 'ff02::1', group('fd84::13')],
     ['broadcast', 'db', 'vpn', '10.84.0.255', group('10.84.0.13')],
     ['limited broadcast', 'db', 'vpn', '255.255.255.255', group('10.84.0.13')],
-    ['link-local source', 'db', 'vpn', 'ff02::1', { ...linkLocal, leftOut: 'link_local' }],
+    // Node cannot read a datagram from a link of another namespace, so nobody listens.
+    ['link-local source', 'db', '', 'ff02::1', { ...linkLocal, leftOut: 'link_local' }],
     ['from a container that is gone', 'job', 'db', '10.84.0.13'],
     ['to a container that is gone', 'db', 'job', '10.84.0.20'],
     ['outbound from a container that is gone', 'job', 'outside', underlayAddress],
@@ -123,7 +124,7 @@ export function learningCalls([web4 = '', web6 = '']: readonly string[]): Learni
     return {
       kind,
       from,
-      to: to.split(' '),
+      to: to.split(' ').filter(Boolean),
       address,
       port: firstPort + at,
       protocol: 'tcp',

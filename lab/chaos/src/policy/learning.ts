@@ -38,7 +38,9 @@ export class Learning {
     const encrypted = (await wireguardSupport()).kind !== 'none';
     const calls = await this.#open(encrypted);
     await scene.ask('PATCH', `${path}?${wait}`, { policy: 'audit' });
-    const unheard = await lastingProblems(() => this.#unanswered(calls), readyWithinMs);
+    const served = calls.filter(({ to }) => to.length > 0);
+    const unheard = await lastingProblems(() => this.#unanswered(served), readyWithinMs);
+    await this.#unanswered(calls.filter(({ to }) => to.length === 0));
     await scene.ask('DELETE', `${path}/endpoints/job?${wait}`);
     const { rules, leftOut, silent, missed } = await scene.ask('GET', `${path}/policy/suggestion`);
     await scene.ask('POST', `${path}/policy?${wait}`, { rules });
