@@ -7,7 +7,7 @@ x-app: &app
   expose: ['8000']
   restart: unless-stopped
   healthcheck:
-    test: [CMD, bash, -c, ': </dev/tcp/127.0.0.1/8000']
+    test: "bash -c ': </dev/tcp/127.0.0.1/8000'"
     interval: 2s
   networks: [web]
 services:

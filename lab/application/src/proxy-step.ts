@@ -42,6 +42,9 @@ export const proxy: Step = {
         ...(await withClient(operator, 'blog', (client) => stopSkein(operator, client))),
         await loseHost(operator),
       ];
+    } catch (thrown) {
+      const { stdout } = await operator.trySkein('discovery list');
+      throw new Error(`${String(thrown)}\n${stdout}`, { cause: thrown });
     } finally {
       await remove(operator);
       await operator.compose('h1', 'up -d nginx');
