@@ -1,4 +1,4 @@
-// Checks every line of docs/guides/access.md: a real gateway with a token of each role, and a real NATS server with each credential.
+// Checks every line of docs/reference/permissions.md: a real gateway with a token of each role, and a real NATS server with each credential.
 
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';

@@ -13,6 +13,8 @@ export interface Command {
   readonly shows: string;
   /** Whether the command asks for confirmation, according to the comment. */
   readonly asks: boolean;
+  /** Whether the command must fail, according to the comment. */
+  readonly fails: boolean;
   readonly isInBackground: boolean;
 }
 
@@ -41,7 +43,8 @@ function parseLine(line: string): Command {
   const [comment = '', shows = ''] = told.split('→').map((part) => part.trim());
   const isInBackground = typed.trimEnd().endsWith('&');
   const text = typed.replace(/&\s*$/, '').trim();
-  return { text, comment, shows, asks: /\basks\b/.test(comment), isInBackground };
+  const [asks, fails] = [/\basks\b/.test(comment), /^fails\b/.test(comment)];
+  return { text, comment, shows, asks, fails, isInBackground };
 }
 
 /** Splits a line without variables into words, as a shell does. */

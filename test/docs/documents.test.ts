@@ -57,6 +57,7 @@ describe('docs/reference/nats.md', () => {
 describe.each([
   'docs/getting-started/tour.md',
   'docs/getting-started/install.md',
+  'docs/guides/access.md',
   'docs/guides/networks.md',
   'docs/runbooks/backup.md',
   'docs/runbooks/upgrade.md',

@@ -14,9 +14,13 @@ beforeEach(async () => {
 afterEach(() => reader.close());
 
 async function follow(commands: readonly Command[]): Promise<void> {
-  for (const { text, asks, shows } of commands) {
+  for (const { text, asks, fails, shows } of commands) {
     const { code, said } = await reader.type(text, { agrees: asks });
-    expect({ text, code, said }).toEqual({ text, code: 0, said: expect.stringContaining(shows) });
+    expect({ text, fails: code !== 0, said }).toEqual({
+      text,
+      fails,
+      said: expect.stringContaining(shows),
+    });
   }
 }
 
@@ -42,6 +46,12 @@ describe('docs/getting-started/tour.md', () => {
     await follow(rest.slice(-1).flat());
     expect(happened).toContain('network.created');
     expect(happened).toMatch(/endpoint\.attached .*name=b/);
+  });
+});
+
+describe('docs/concepts/consensus.md', () => {
+  it('carries traffic without a majority, and attaches only with one', async () => {
+    await follow(blocks('docs/concepts/consensus.md', 15).flat());
   });
 });
 

@@ -1,13 +1,13 @@
-// docs/guides/access.md shows who may do what as routes, contracts and permissions say it.
+// docs/reference/permissions.md shows who may do what as routes, contracts and permissions say it.
 
 import { expect, it } from '@jest/globals';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { documentedTables } from '../support/access-table';
 
-const path = new URL('../../docs/guides/access.md', import.meta.url).pathname;
+const path = new URL('../../docs/reference/permissions.md', import.meta.url).pathname;
 
 it.each(Object.entries(documentedTables))(
-  'docs/guides/access.md is current: %s',
+  'docs/reference/permissions.md is current: %s',
   (heading, table) => {
     const text = readFileSync(path, 'utf8');
     const [before = '', section = ''] = text.split(`## ${heading}\n`);
@@ -16,7 +16,7 @@ it.each(Object.entries(documentedTables))(
       writeFileSync(path, `${before}## ${heading}\n${section.replace(documented, () => table)}`);
       return;
     }
-    // To rewrite docs/guides/access.md: SKEIN_WRITE_DOCS=1 npm run test:fast -- access-table
+    // To rewrite docs/reference/permissions.md: npm run docs
     expect(documented).toBe(table);
   },
 );

@@ -1,4 +1,4 @@
-// Each file that a page names must exist, each link must lead somewhere, and the manual must stay short.
+// Each file that a page names must exist, and each link must lead somewhere.
 
 import { describe, expect, it } from '@jest/globals';
 import { existsSync, readFileSync } from 'node:fs';

@@ -14,12 +14,14 @@ const root = new URL('../..', import.meta.url).pathname;
 const documents = [
   'README.md',
   'CONTRIBUTING.md',
-  ...pagesBelow('docs').filter((page) => !page.startsWith('docs/adr/')),
+  // Decisions have no commands to type, and the reference is generated from the command line itself.
+  ...pagesBelow('docs').filter((page) => !/^docs\/(adr\/|reference\/cli\.md)/.test(page)),
 ];
 
 /** What tries a line that no document test types; or why nothing can. Lines that begin with the words on the left. */
 const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'README.md': {
+    curl: 'not tried: the download address is a parameter',
     './skein demo': 'test/demo/demo-run.ts',
     './skein test': 'not tried: it would run itself',
     'skein init': 'test/deploy/debian-package.test.ts',
@@ -53,11 +55,8 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein docker enable-swarm': 'not tried: test/docker/swarm-stack.ts adds --docker-socket',
     'docker service create': 'test/docker/swarm.trial.test.ts',
   },
-  'docs/guides/encryption.md': {
-    'skein network': 'test/stack/encryption.trial.test.ts',
-    'skein cluster defaults': 'test/stack/encryption.trial.test.ts',
-    'skein host keys': 'test/stack/encryption.trial.test.ts',
-    'skein host rotate-key': 'test/stack/encryption.trial.test.ts',
+  'docs/guides/encryption.md': { skein: 'test/stack/encryption.trial.test.ts' },
+  'docs/guides/hosts-behind-nat.md': {
     'skein init': 'lab/application/src/install.ts',
     'skein host relay': 'lab/application/src/install.ts',
     'skein host matrix': 'lab/application/src/site-steps.ts',
@@ -77,6 +76,8 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'docs/getting-started/tour.md': {
     'npm install --global': 'test/deploy/npm-package.trial.test.ts',
+  },
+  'docs/guides/rest-api.md': {
     'url=': "not tried: it reads the reader's own client.json",
     'token=': "not tried: it reads the reader's own client.json",
     curl: 'not tried: it needs the two lines before it',
@@ -93,7 +94,10 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'nats context': 'not tried: the NATS CLI keeps it for its user',
   },
   'docs/guides/networks.md': { skein: 'test/stack/routing.trial.test.ts' },
-  'docs/guides/policies.md': { skein: 'test/stack/flows.trial.test.ts' },
+  'docs/guides/policies.md': {
+    'skein explain': 'test/stack/published-ports.test.ts',
+    skein: 'test/stack/flows.trial.test.ts',
+  },
   'docs/getting-started/run-an-application.md': {
     'docker build': 'not tried: it needs a registry',
     docker: 'lab/application/src/service-steps.ts',
@@ -101,20 +105,20 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein service': 'test/stack/service-addresses.test.ts',
   },
   'docs/concepts/security.md': { skein: 'test/authority/authority.test.ts' },
-  'docs/guides/services.md': {
-    'skein service publish': 'test/stack/published-ports.test.ts',
-    'skein service unpublish': 'test/stack/published-ports.test.ts',
-    'skein attach': 'test/stack/routing.trial.test.ts',
-    'skein endpoint update': 'test/stack/routing.trial.test.ts',
-    'skein network route': 'test/stack/routing.trial.test.ts',
-    'skein network update': 'test/stack/service-addresses.test.ts',
-    'curl http://web.shop': 'not tried: it needs systemd-resolved',
+  'docs/guides/services.md': { skein: 'test/stack/service-addresses.test.ts' },
+  'docs/guides/published-ports.md': { skein: 'test/stack/published-ports.test.ts' },
+  'docs/guides/floating-addresses.md': { skein: 'test/stack/routing.trial.test.ts' },
+  'docs/guides/outbound.md': {
+    skein: 'test/stack/service-addresses.test.ts',
     sysctl: 'test/kernel/uplink-scenario.ts',
-    iptables: 'not tried: an example of a rule that operators add',
   },
+  'docs/guides/host-access.md': {
+    skein: 'test/stack/service-addresses.test.ts',
+    curl: 'not tried: it needs systemd-resolved',
+  },
+  'docs/guides/firewalls.md': { iptables: 'not tried: an example of a rule that operators add' },
   'docs/runbooks/join-a-host.md': {
     'skein join': 'lab/application/src/host-setup.ts',
-    'skein status': 'lab/application/src/member-steps.ts',
     'skein leave': 'lab/application/src/member-steps.ts',
     'skein agent': 'test/authority/join-a-host.test.ts',
     'skein host remove': 'lab/application/src/member-steps.ts',

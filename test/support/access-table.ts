@@ -1,4 +1,4 @@
-// The access rules, derived from the gateway's routes, the contracts and the permissions of the NATS credentials. docs/guides/access.md lists
+// The access rules, derived from the gateway's routes, the contracts and the permissions of the NATS credentials. docs/reference/permissions.md lists
 // them, and test/authority/access.trial.test.ts checks each one on a real gateway and a real NATS server.
 
 import {
@@ -167,7 +167,7 @@ function subjectRows(): string[][] {
   ];
 }
 
-/** The tables in docs/guides/access.md, by heading. */
+/** The tables in docs/reference/permissions.md, by heading. */
 export const documentedTables: Readonly<Record<string, string>> = {
   'Requests to the gateway': tableOf(['resource', 'no token', ...roles], requestRows()),
   'Subjects on NATS': tableOf(

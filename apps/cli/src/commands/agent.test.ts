@@ -263,6 +263,6 @@ describe('agent uninstall', () => {
 
 describe('the guide', () => {
   it('contains the address of the resolvers', () => {
-    expect(readFileSync(join(home, 'docs/guides/docker.md'), 'utf8')).toContain(resolverAddress);
+    expect(readFileSync(join(home, 'docs/guides/cni.md'), 'utf8')).toContain(resolverAddress);
   });
 });
