@@ -86,6 +86,8 @@ async function measure(count: number, rounds: number): Promise<Sample[]> {
     const request = get({ socketPath: join(folder, discoverySocketName), path, agent: false });
     return ((await once(request, 'response')) as [IncomingMessage])[0];
   };
+  // Neither the feed nor its server keeps this process alive.
+  const alive = setInterval(() => undefined, 60_000);
   try {
     feed.follow(null);
     await feed.started();
@@ -117,6 +119,7 @@ async function measure(count: number, rounds: number): Promise<Sample[]> {
     events.destroy();
     return samples.slice(1);
   } finally {
+    clearInterval(alive);
     feed.stop();
     // The server ends when its socket is gone.
     rmSync(folder, { recursive: true });
