@@ -183,16 +183,15 @@ async function redeploy(operator: Operator, client: HttpsClient): Promise<[strin
       'docker compose -f apps/compose.yml up -d --no-recreate --scale hello=2 --wait hello',
     );
     const id = await hosts.on('h2', 'docker ps -q --filter name=apps-hello | head -n 1');
-    const healthyNs = await hosts.on(
-      'h2',
-      `docker events --since 1 --until 0s --filter container=${id} --format '{{.TimeNano}} {{.Action}}' | grep ': healthy'`,
-    );
+    const log = await hosts.on('h2', `docker inspect -f '{{json .State.Health.Log}}' ${id}`);
+    const checks = JSON.parse(log) as { ExitCode: number; End: string }[];
+    const healthyAt = Date.parse(checks.find(({ ExitCode }) => ExitCode === 0)?.End ?? '');
     const answeredAt = await soon(async () => {
       const at = (await client.report()).firstAt[`${id} greets ${internetAddress}`];
       demand(at !== undefined, `the new replica ${id} gets no requests`);
       return at;
     });
-    delaysMs.push(Math.round(answeredAt - Number.parseInt(healthyNs) / 1e6));
+    delaysMs.push(answeredAt - healthyAt);
   }
   const range = `${Math.min(...delaysMs)} to ${Math.max(...delaysMs)} ms`;
   const line = `new replicas answered ${range} after they were healthy`;
