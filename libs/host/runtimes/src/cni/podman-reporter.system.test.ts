@@ -32,7 +32,10 @@ async function reported(
     const { ofInterface } = idPrefixes({ configName: 'web', containerId: name, ifname: 'eth0' });
     return { id: `${ofInterface}1`, name, aliases: [], sandbox: { interface: 'eth0' } };
   });
-  const endpoints = { list: async () => own as unknown as ShareEndpoint[], network: () => undefined };
+  const endpoints = {
+    list: async () => own as unknown as ShareEndpoint[],
+    network: () => undefined,
+  };
   const reporter = new PodmanReporter({
     hostId: 'h1',
     socket,
