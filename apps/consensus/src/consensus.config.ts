@@ -17,7 +17,7 @@ export const consensusSchema = z
     /** For a replica that is added to an existing cluster: it has no voters and waits for the leader. */
     join: z.stringbool().default(false),
     dataDir: z.string().min(1),
-    tickMs: number(25, { min: 5, max: 1_000 }),
+    tickMs: number(replicaDefaults.tickMs, { min: 5, max: 1_000 }),
     /** Ticks without a leader before an election. The actual number is random, from this to twice as many. */
     electionTicks: number(replicaDefaults.electionTicks, { min: 4, max: 100 }),
     heartbeatTicks: number(replicaDefaults.heartbeatTicks, { min: 1, max: 50 }),

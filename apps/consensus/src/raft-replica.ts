@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
-import type { HardState, RaftMessage, RestoredState } from '@skein/raft';
+import { membersOf, type HardState, type RaftMessage, type RestoredState } from '@skein/raft';
 import {
   openRaftLog,
   RaftLogError,
@@ -46,6 +46,8 @@ export interface RaftReplicaOptions {
 const handOverMs = 1_000;
 const lastWritesMs = 1_500;
 const sizeEveryMs = 5_000;
+/** The only member sends no heartbeats. Its ticks just end leases and tell watchers that it lives. */
+const loneTickMs = 200;
 
 export class RaftReplica {
   /** Sizes on disk, updated every few seconds. */
@@ -87,7 +89,7 @@ export class RaftReplica {
       onNewerEpoch: (from, epoch) => this.newerEpoch(from, epoch),
     });
     this.stuckRecovery = new StuckRecovery(logger);
-    this.ticker = new Ticker(tickMs, (nowMs) => this.tick(nowMs));
+    this.ticker = new Ticker(tickMs, (nowMs, lateMs) => this.tick(nowMs, lateMs));
     if (encryption === 'keyfile') {
       this.keyFile = new KeyFile(keyFile ?? join(dataDir, keyFileName));
     }
@@ -350,9 +352,13 @@ export class RaftReplica {
     this.ticker.start();
   }
 
-  private tick(nowMs: number): void {
+  private tick(nowMs: number, lateMs: number): void {
     const { core, log } = this.parts;
-    if (this.fencedBy === 0) core.tick(log.outstandingMs(nowMs));
+    if (this.fencedBy === 0) core.tick(log.outstandingMs(nowMs), lateMs);
+    const { tickMs } = this.options.config;
+    const { role, configuration } = core.status();
+    const isAlone = role === 'leader' && membersOf(configuration).length === 1;
+    this.ticker.intervalMs = isAlone ? Math.max(tickMs, loneTickMs) : tickMs;
     if (nowMs < this.sizeAt) return;
     this.sizeAt = nowMs + sizeEveryMs;
     this.stuckRecovery.check(core.status());

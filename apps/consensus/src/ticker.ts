@@ -24,8 +24,9 @@ export class Ticker {
   private dueAt = 0;
 
   constructor(
-    private readonly intervalMs: number,
-    private readonly onTick: (nowMs: number) => void,
+    /** A new value counts from the tick after the next one. */
+    public intervalMs: number,
+    private readonly onTick: (nowMs: number, lateMs: number) => void,
     private readonly clock: TickerClock = monotonicClock,
   ) {}
 
@@ -46,8 +47,9 @@ export class Ticker {
     // Skips whole intervals, so that the ticks keep their phase.
     if (missed > maxCatchUpTicks) this.dueAt += (missed - maxCatchUpTicks) * this.intervalMs;
     this.cancel = this.clock.after(Math.max(0, this.dueAt - now), () => {
+      const lateMs = this.clock.nowMs() - this.dueAt;
       this.schedule();
-      this.onTick(this.clock.nowMs());
+      this.onTick(this.clock.nowMs(), lateMs);
     });
   }
 }

@@ -197,6 +197,7 @@ export class ClusterReplica extends Place {
       ...replicaDefaults,
       id: this.id,
       random: () => chance.next(),
+      tickMs,
       electionTicks,
       heartbeatTicks: 1,
       leaseMs,

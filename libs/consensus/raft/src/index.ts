@@ -15,6 +15,7 @@ export {
   encodeConfiguration,
   encodeRaftMessage,
 } from './codec';
+export { membersOf } from './quorum';
 export { createRaft, type Raft } from './raft';
 export type * from './effects';
 export type * from './facts';

@@ -8,7 +8,7 @@ export type RaftInput =
    * The driver's clock moved by one tick. `nowMs` is its monotonic clock, needed for lease reads
    * only.
    */
-  | { readonly kind: 'tick'; readonly nowMs?: number }
+  | { readonly kind: 'tick'; readonly nowMs?: number; readonly patience?: number }
   /** A peer's message, decoded. Messages may be lost, repeated, reordered and late. `nowMs` is as for a tick. */
   | { readonly kind: 'receive'; readonly message: RaftMessage; readonly nowMs?: number }
   /** Commands to append, in order. Each gets one ProposalOutcome in the same step. */

@@ -75,7 +75,7 @@ export function createRaft(config: RaftConfig, restored: RestoredState): Raft {
 function dispatch(node: RaftNode, input: RaftInput): void {
   switch (input.kind) {
     case 'tick':
-      return tick(node, input.nowMs);
+      return tick(node, input.nowMs, input.patience);
     case 'receive':
       node.readClock(input.nowMs);
       receive(node, input.message);
@@ -123,16 +123,20 @@ function dispatchSnapshot(node: RaftNode, input: SnapshotInput): void {
   }
 }
 
-function tick(node: RaftNode, nowMs: number | undefined): void {
+/** `patience` multiplies the time after which a follower gives up on a silent leader, and a leader on its quorum. */
+function tick(node: RaftNode, nowMs: number | undefined, patience = 1): void {
   node.tick(nowMs);
   const isHeartbeatDue = node.heartbeatElapsed >= node.config.heartbeatTicks;
   if (isHeartbeatDue) node.heartbeatElapsed = 0;
   if (node.role === 'leader') {
-    if (node.electionElapsed >= node.config.electionTicks) leaderTimeout(node);
+    // No write is accepted during a transfer, so that gets no more time.
+    const factor = node.transferringTo === null ? patience : 1;
+    if (node.electionElapsed >= node.config.electionTicks * factor) leaderTimeout(node);
     if (isHeartbeatDue && node.role === 'leader') heartbeatTick(node);
     return;
   }
-  const timeout = node.successionTimeout ?? node.electionTimeout;
+  const timeout =
+    node.successionTimeout ?? node.electionTimeout * (node.leader === null ? 1 : patience);
   if (node.electionElapsed >= timeout && !node.isLeaderAlive) {
     if (node.canCampaign && node.config.priority > 0) startPreVote(node);
     else node.becomeFollower(node.term, null);

@@ -109,6 +109,6 @@ function belongs(
   return incoming.includes(id) || outgoing.includes(id) || learners.includes(id);
 }
 
-function isLeaders(kind: RaftMessage['kind']): boolean {
+export function isLeaders(kind: RaftMessage['kind']): boolean {
   return kind === 'append' || kind === 'heartbeat' || kind === 'installSnapshot';
 }

@@ -4,6 +4,7 @@ import type { Raft, RaftInput, RaftStatus, RestoredState } from '@skein/raft';
 import type { Store, StoreReply, StoreRequest } from '@skein/store';
 import { Members } from './members';
 import { LeaderTasks } from './leader-tasks';
+import { Patience } from './patience';
 import { Proposals } from './proposals';
 import { ReadRounds } from './read-rounds';
 import type { ReplicaSettings } from './settings';
@@ -36,6 +37,7 @@ export interface Parts {
   readonly standings: Standings;
   readonly transfers: Transfers;
   readonly contacts: Contacts;
+  readonly patience: Patience;
 }
 
 export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
@@ -108,6 +110,10 @@ export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
       said,
     }),
     transfers: new Transfers(settings.id, status),
+    patience: new Patience({
+      electionMs: settings.electionTicks * settings.tickMs,
+      heartbeatMs: settings.heartbeatTicks * settings.tickMs,
+    }),
     contacts: new Contacts(
       settings.id,
       {

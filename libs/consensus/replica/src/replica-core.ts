@@ -25,6 +25,7 @@ import {
   type StoreReply,
   type StoreRequest,
 } from '@skein/store';
+import { isLeaders } from './contacts';
 import type { MemberChange, MembersReply } from './members';
 import type { LeaseTime, LeaderTasks } from './leader-tasks';
 import { partsOf, type Parts } from './parts';
@@ -222,8 +223,10 @@ export class ReplicaCore {
   }
 
   receive(message: RaftMessage): void {
+    const nowMs = this.ports.clock.nowMs();
     this.parts.contacts.heard(message);
-    this.input({ kind: 'receive', message, nowMs: this.ports.clock.nowMs() });
+    this.parts.patience.heard(message.from, isLeaders(message.kind), nowMs);
+    this.input({ kind: 'receive', message, nowMs });
   }
 
   heard(notice: ReplicaNotice): void {
@@ -269,11 +272,14 @@ export class ReplicaCore {
     this.input({ kind: 'snapshotRejected', index, term });
   }
 
-  /** Call at regular intervals. `outstandingWriteMs`: age of the oldest unfinished log write, or 0. */
-  tick(outstandingWriteMs: number): void {
+  /** Call at regular intervals. `outstandingWriteMs`: age of the oldest unfinished log write, or 0. `lateMs`: how late this call is. */
+  tick(outstandingWriteMs: number, lateMs = 0): void {
     const nowMs = this.ports.clock.nowMs();
-    if (outstandingWriteMs > this.settings.diskStallMs) this.input({ kind: 'diskStalled' });
-    if (!this.parts.contacts.isRemoved) this.input({ kind: 'tick', nowMs });
+    this.parts.patience.tick(nowMs, lateMs, outstandingWriteMs);
+    const patience = this.parts.patience.factor;
+    if (outstandingWriteMs > this.settings.diskStallMs * patience)
+      this.input({ kind: 'diskStalled' });
+    if (!this.parts.contacts.isRemoved) this.input({ kind: 'tick', nowMs, patience });
     this.loop.guard(() => this.everyTick(nowMs));
   }
 
@@ -286,6 +292,7 @@ export class ReplicaCore {
   }
 
   input(input: RaftInput): void {
+    if (input.kind === 'unreachable') this.parts.patience.gone(input.peer);
     this.loop.input(input);
   }
 

@@ -9,6 +9,7 @@ export interface ReplicaSettings extends SnapshotPolicy {
   readonly id: NodeId;
   /** Returns a number in [0, 1). */
   readonly random: () => number;
+  readonly tickMs: number;
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
   /** 0 to 100. Members with a higher priority campaign earlier; 0 never campaigns unless asked to. */
@@ -43,6 +44,7 @@ export type RaftLimits = Pick<
 
 export const replicaDefaults = {
   ...snapshotDefaults,
+  tickMs: 25,
   electionTicks: 10,
   // With 4, a busy machine elects a new leader every few minutes, as one late heartbeat is enough.
   heartbeatTicks: 2,
