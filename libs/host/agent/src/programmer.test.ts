@@ -20,6 +20,9 @@ let revision: number;
 let programMs: number;
 /** How long one check takes. */
 let lookMs: number;
+/** What a check finds if pushes have outdated it. Undefined: there is nothing to read. */
+let suspects: (() => string[]) | undefined;
+let mended: number;
 let programmer: Programmer;
 /** Whether a request is answered when a share arrives. */
 let isAwaited: boolean;
@@ -65,7 +68,8 @@ function start(): void {
   timers = [];
   looks = [];
   soon = [];
-  programmed = 0;
+  programmed = mended = 0;
+  suspects = undefined;
   isAwaited = false;
   const reconciler = {
     faults: [],
@@ -77,8 +81,10 @@ function start(): void {
     look: async () => {
       looks.push(now);
       if (lookMs > 0) await new Promise<void>((resolve) => void after(lookMs, resolve));
-      return null;
+      return suspects === undefined ? null : new Map();
     },
+    suspectsIn: () => new Set(suspects?.()),
+    mend: async () => ((mended += 1), []),
   };
   programmer = new Programmer({
     hostId: 'h1',
@@ -173,6 +179,23 @@ describe('the check for drift', () => {
       await pass(20);
     }
     expect(looks).toEqual([4 * reconcileMs, 8 * reconcileMs]);
+  });
+
+  it.each([
+    ['holds back no push while it finds only their changes', () => [`row ${now}`], 0],
+    ['holds back pushes to repair a difference that stays', () => ['row 1'], 1],
+  ])('%s, if it takes long', async (_, found, isMended) => {
+    [lookMs, suspects] = [200, found];
+    void push();
+    await pass(reconcileMs + 2 * lookMs);
+    let longestMs = (mended = 0);
+    for (let ms = 0; ms < 20 * reconcileMs; ms += 100) {
+      const sentAt = now;
+      void push().then(() => (longestMs = Math.max(longestMs, now - sentAt)));
+      await turn();
+      await pass(100);
+    }
+    expect([Math.sign(longestMs), Math.sign(mended)]).toEqual([isMended, isMended]);
   });
 
   it('runs as soon as the kernel is free, if it was due during a change', async () => {

@@ -62,8 +62,9 @@ interface Waiting {
 /** Maximum in a reply, because of its size. */
 const maxFaults = 2_000;
 
-/** After this many checks whose result could not be used, pushes wait for the next one. */
+/** After this many checks whose result could not be used, pushes wait for the next one if it is short. */
 const maxDiscardedLooks = 3;
+const shortLookMs = 50;
 /** A push this recent is probably followed by another, which would outdate a check. So that check is not even made. */
 const recentPushMs = 500;
 
@@ -91,6 +92,12 @@ export class Programmer {
   #pushedAt = -Infinity;
   /** Checks in a row whose result was outdated by a push. */
   #discarded = 0;
+  /** How long the last reading of the kernel took. */
+  #lookMs = 0;
+  /** The differences that the last check has found, if it was outdated. */
+  #suspects: ReadonlySet<string> = new Set();
+  /** Two outdated checks in a row have found the same difference, so it is probably drift. */
+  #isDriftLikely = false;
   #cancelLook: (() => void) | undefined;
   /** Why the registry has refused this host. */
   #dismissal: Error | undefined;
@@ -339,19 +346,22 @@ export class Programmer {
     this.#isLooking = false;
     const { share } = this.#intake;
     const pauseMs = this.#budget.spend({ startMs, endMs: time.monotonicMs(), share });
-    this.#schedule(Math.max(reconcileMs, pauseMs));
+    this.#schedule(Math.max(reconcileMs, this.#isDriftLikely ? 0 : pauseMs));
   }
 
   /**
-   * Does not delay pushes that arrive while the kernel is read: the result is discarded then, but only a few times in
-   * a row.
+   * Does not delay pushes that arrive while the kernel is read: the result then repairs nothing. While pushes go on, they
+   * wait now and then for a short check, and for a long one only if there is drift to repair.
    */
   async #lookAndMend(): Promise<void> {
     const { reconciler, onRepair, time } = this.#options;
     const pushes = this.#pushes;
-    let isOwner = this.#discarded >= maxDiscardedLooks;
+    const startMs = time.monotonicMs();
+    const isOverdue = this.#discarded >= maxDiscardedLooks;
+    let isOwner = this.#isDriftLikely || (isOverdue && this.#lookMs <= shortLookMs);
+    this.#isDriftLikely = false;
     if (isOwner) this.#isBusy = true;
-    else if (time.monotonicMs() - this.#pushedAt < recentPushMs) {
+    else if (!isOverdue && startMs - this.#pushedAt < recentPushMs) {
       this.#discarded += 1;
       return;
     }
@@ -359,7 +369,12 @@ export class Programmer {
       const look = await reconciler.look();
       const isStale = !isOwner && (this.#isBusy || pushes !== this.#pushes);
       this.#discarded = isStale ? this.#discarded + 1 : 0;
-      if (look === null || isStale) return;
+      if (look === null) return;
+      this.#lookMs = time.monotonicMs() - startMs;
+      const suspects = isStale ? reconciler.suspectsIn(look) : new Set<string>();
+      this.#isDriftLikely = [...suspects].some((key) => this.#suspects.has(key));
+      this.#suspects = suspects;
+      if (isStale) return;
       isOwner = true;
       this.#isBusy = true;
       for (const repair of await reconciler.mend(look)) {

@@ -198,6 +198,21 @@ export class Reconciler {
     return null;
   }
 
+  /** For a look during which shares were programmed. Its differences may be drift, or just those changes. */
+  suspectsIn(look: Look): Set<string> {
+    const ownership = ownershipOf(this.#options.settings.netnsPrefix);
+    const suspects = new Set<string>();
+    for (const [netns, found] of look) {
+      const before = suspects.size;
+      for (const key of this.#desired.kernel.differingKeys(netns, found, ownership))
+        suspects.add(`${netns} ${key}`);
+      this.#countDropped(netns, found);
+      // So that the other namespaces get their turn.
+      if (suspects.size === before) this.#schedule.done(netns);
+    }
+    return suspects;
+  }
+
   /** Repairs the differences that were found, and returns those caused by drift. No share may be programmed since the look began. */
   async mend(look: Look): Promise<Repair[]> {
     this.#observe(look);
@@ -272,10 +287,14 @@ export class Reconciler {
     for (const [netns, found] of look) {
       if (netns === hostNetns) this.#desired.followHost(found);
       this.#desired.kernel.observe(netns, found, ownership);
-      if (netns === hostNetns || isTunnelNetns(netns))
-        this.#dropped.strangers.set(netns, strangersIn(found));
-      else this.#dropped.spoofed.set(netns, spoofedIn(found));
+      this.#countDropped(netns, found);
     }
+  }
+
+  #countDropped(netns: string, found: readonly KernelObject[]): void {
+    if (netns === hostNetns || isTunnelNetns(netns))
+      this.#dropped.strangers.set(netns, strangersIn(found));
+    else this.#dropped.spoofed.set(netns, spoofedIn(found));
   }
 
   /**

@@ -61,6 +61,12 @@ export class KernelState {
     this.#touch(netns).observe(objects, ownership);
   }
 
+  /** The keys under which these objects are not what is wanted. Changes nothing. */
+  differingKeys(netns: string, objects: readonly KernelObject[], ownership: Ownership): string[] {
+    const state = this.#namespaces.get(netns) ?? new NamespaceState();
+    return [...state.differences(objects, ownership).keys()];
+  }
+
   /**
    * The changes of each touched namespace. Removed namespaces come first, since they free their VNI. Then comes the host's, so that frames
    * of a new member are accepted before it gets any, and then the tunnel's, which is the underlay of networks.

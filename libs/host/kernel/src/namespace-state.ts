@@ -53,6 +53,14 @@ export class NamespaceState {
 
   /** Takes everything that was read from the namespace, and keeps what differs for the next changes. */
   observe(objects: readonly KernelObject[], ownership: Ownership): void {
+    this.#found = this.differences(objects, ownership);
+  }
+
+  /** What was read under each key where it is not what is wanted. */
+  differences(
+    objects: readonly KernelObject[],
+    ownership: Ownership,
+  ): Map<string, KernelObject | undefined> {
     const foundFor = new Map<KernelObject, KernelObject>();
     const unwanted = new Map<string, KernelObject>();
     for (const object of objects) {
@@ -64,12 +72,13 @@ export class NamespaceState {
         if (purpose !== null) unwanted.set(key, { ...object, purpose });
       }
     }
-    this.#found = new Map();
+    const differing = new Map<string, KernelObject | undefined>();
     for (const [key, wanted] of this.#wanted) {
       const found = foundFor.get(wanted);
-      if (found === undefined || differenceOf(wanted, found) !== null) this.#found.set(key, found);
+      if (found === undefined || differenceOf(wanted, found) !== null) differing.set(key, found);
     }
-    for (const [key, object] of unwanted) this.#found.set(key, object);
+    for (const [key, object] of unwanted) differing.set(key, object);
+    return differing;
   }
 
   changes(): Change[] {
