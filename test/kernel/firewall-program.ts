@@ -13,6 +13,7 @@ const services = new HostServices({
   hostId: 'h1',
   netnsPrefix: 'sk-h1-',
   mayChangeIptables: mayChange !== 'false',
+  hasFirewallChanged: () => true,
   services: () => [
     {
       id: 'web/api',

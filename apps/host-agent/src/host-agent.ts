@@ -25,7 +25,7 @@ import { kernelRepairedEvent, type SkeinError } from '@skein/contracts';
 import { DiscoveryFeed, DiscoveryProcess } from '@skein/discovery';
 import { Messenger, type Logger } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
-import { tunnelNetns } from '@skein/kernel';
+import { hostNetns, tunnelNetns } from '@skein/kernel';
 import { systemTime } from '@skein/machine';
 import { CONFIG, LOGGER } from '@skein/service-boot';
 import { tunnelMtuOf } from '@skein/share';
@@ -56,6 +56,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #logger: Logger;
   readonly #kernel: AnnouncingKernel;
   readonly #watch = new NetlinkWatch((netns) => this.#kernel.pathOf(netns));
+  readonly #firewallWatch = new NetlinkWatch((netns) => netns);
   readonly #names: NameFeed;
   readonly #reconciler: Reconciler;
   readonly #programmer: Programmer;
@@ -133,6 +134,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       hostId,
       netnsPrefix,
       mayChangeIptables: config.iptables,
+      hasFirewallChanged: () => this.#firewallWatch.changed(new Set([hostNetns])).length > 0,
       services: () => this.#programmer.share.services,
       time: systemTime,
       logger,
@@ -189,6 +191,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
       onRepair: (repair) => this.#reportRepair(repair),
       onTaken: (changes) => this.#runtimes.shareChanged(changes),
       onProgrammed: async () => {
+        await this.#heartbeats.programmed();
         await this.#guard.refresh();
         await Promise.all([this.#hostServices.programmed(), this.#discovery?.started()]);
       },
@@ -262,7 +265,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
   }
 
   async onApplicationBootstrap(): Promise<void> {
-    await Promise.all([this.#underlay.start(), this.#watch.start()]);
+    await Promise.all([this.#underlay.start(), this.#watch.start(), this.#firewallWatch.start()]);
     await this.#gossip.start();
     const { hostId, identityDir } = this.#config;
     if (identityDir !== undefined) {
@@ -289,6 +292,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
     this.tunnel.stop();
     this.#sites.sockets.close();
     this.#watch.stop();
+    this.#firewallWatch.stop();
     this.#prober.stop();
     this.#names.stop();
     this.#discovery?.stop();
@@ -297,6 +301,10 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
 
   get programmer(): Programmer {
     return this.#programmer;
+  }
+
+  get heartbeats(): HeartbeatLoop {
+    return this.#heartbeats;
   }
 
   get ledger(): EndpointLedger {
@@ -369,6 +377,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
         this.#gossip.join(peers.map(({ gossip }) => gossip));
         this.#connectRuntimes();
       },
+      needsLease: () => this.#reconciler.guarded.length > 0,
       onLease: (sentAt, leaseMs) => void this.#guard.granted(sentAt, leaseMs),
       onDismissed: (refusal) => this.#withdraw(refusal),
     });

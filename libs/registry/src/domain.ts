@@ -19,6 +19,7 @@ import type { Program } from './feeds/agent-programs';
 import { Enrolments } from './hosts/enrolments';
 import { DownSightings } from './hosts/down-sightings';
 import { FenceReclaim } from './hosts/fence-reclaim';
+import { HeartbeatPace, type HeartbeatPaceOptions } from './hosts/heartbeat-pace';
 import { defaultHostLeaseMs } from './hosts/host-lease';
 import { HostSites } from './hosts/host-sites';
 import { HostRegistry, type Admit } from './hosts/host-registry';
@@ -66,7 +67,7 @@ export interface DomainParts {
   readonly program: Program;
   readonly time: Time;
   readonly ids: IdGenerator;
-  readonly managers?: HostRemovalOptions['managers'];
+  readonly managers?: HostRemovalOptions['managers'] & HeartbeatPaceOptions['managers'];
   readonly admit?: Admit | undefined;
   readonly demandDeclares?: DeclaredNetworksOptions['demandDeclares'];
   /** Whether this process is certainly the active registry now. Default: always. */
@@ -93,7 +94,11 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const isActive = parts.isActive ?? (() => true);
   const release = new HostRelease({ view, send, time });
   const sightings = new DownSightings();
+  const enrolments = new Enrolments({ view });
+  const { managers } = parts;
+  const pace = new HeartbeatPace({ view, roster, feeds, enrolments, managers, messenger, time });
   const registry = new HostRegistry({
+    pace,
     store,
     view,
     feeds,
@@ -136,7 +141,6 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   });
   const attachments = new Attachments({ store, view, handshakes, send, time, ids, restore });
   const allowances = new Allowances({ view, attachments, send, time, restore });
-  const enrolments = new Enrolments({ view });
   const declaredNetworks = new DeclaredNetworks({
     view,
     store,
@@ -171,9 +175,10 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     view,
     feeds,
     registry,
+    pace,
     fencing,
     removal: new HostRemoval({
-      managers: parts.managers,
+      managers,
       store,
       view,
       registry,
@@ -250,6 +255,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
 /** Starts the periodic tasks of the active replica. Returns a function that stops them. */
 export function startDomain({
   feeds,
+  pace,
   liveness,
   fencing,
   addressRelease,
@@ -268,6 +274,7 @@ export function startDomain({
   feeds.start();
   const stopFlows = flows.start();
   restore.start();
+  pace.start();
   liveness.start();
   fencing.start();
   addressRelease.start();
@@ -283,6 +290,7 @@ export function startDomain({
     restore.stop();
     fencing.stop();
     liveness.stop();
+    pace.stop();
     addressRelease.stop();
     nameHandover.stop();
     allowances.stop();

@@ -93,11 +93,15 @@ export async function keepFirewall(
   return findings;
 }
 
+export function hasLegacyTables(family: 'ip' | 'ip6'): boolean {
+  const names = `/proc/self/net/${family}_tables_names`;
+  return existsSync(names) && readOwnFile(names).includes('filter');
+}
+
 /** The rules of the nft and the legacy variant both apply. Each variant once, under its usual name if it has that. */
 function programsOf(family: 'ip' | 'ip6'): string[] {
-  const names = `/proc/self/net/${family}_tables_names`;
   // Asking the legacy variant would load its modules and create its table.
-  const hasLegacy = existsSync(names) && readOwnFile(names).includes('filter');
+  const hasLegacy = hasLegacyTables(family);
   const byVariant = new Map<string, string>();
   for (const suffix of ['-legacy', '-nft', '']) {
     const path = findProgram(`${family}tables${suffix}`);

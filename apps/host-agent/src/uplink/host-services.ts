@@ -1,5 +1,5 @@
-// What uplinks need from other programs of the host: its firewall and its resolver. Neither announces changes, so both are checked
-// regularly while there are uplinks. What was set stays when the agent ends (P4).
+// What uplinks need from other programs of the host: its firewall and its resolver. Both are checked regularly while there are
+// uplinks, but a firewall that was in order is read again only after it may have changed. What was set stays when the agent ends (P4).
 
 import { networkInterfaces } from 'node:os';
 import { atMost, Rounds, type Time } from '@skein/basics';
@@ -7,15 +7,17 @@ import { noNetwork, type AgentFault, type Share, type ShareNetwork } from '@skei
 import { hostLinkPrefix } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 import { hasOutbound, hasUplink, hostLinkName } from '@skein/dataplane';
-import { keepFirewall } from './host-firewall';
+import { hasLegacyTables, keepFirewall, type FirewallNeeds } from './host-firewall';
 import { hiddenNetworks, keepHostNames } from './host-names';
-import type { UplinkUse } from './iptables-plan';
+import type { FirewallFinding, UplinkUse } from './iptables-plan';
 
 export interface HostServicesOptions {
   readonly hostId: string;
   readonly netnsPrefix: string;
   readonly mayChangeIptables: boolean;
   readonly services: () => Share['services'];
+  /** Whether the kernel has announced a change of the host's nftables since the last call. */
+  readonly hasFirewallChanged: () => boolean;
   readonly time: Pick<Time, 'after'>;
   readonly logger: Logger;
 }
@@ -34,6 +36,8 @@ export class HostServices {
   readonly #checks: Rounds;
   #faults: readonly AgentFault[] = [];
   #lastFailure = '';
+  /** The needs for which the firewall was last found in order. */
+  #metNeeds: string | undefined;
 
   constructor(options: HostServicesOptions) {
     this.#options = options;
@@ -95,7 +99,7 @@ export class HostServices {
     };
     const hidden = hiddenNetworks(networks);
     const findings = [
-      ...(await keepFirewall(needs, logger)),
+      ...(await this.#keepFirewall(needs)),
       ...[...hidden].map(([{ name }, first]) => ({
         code: 'host_access_overlaps',
         message: `networks ${first.name} and ${name} overlap, so the host reaches only one at those addresses, and has no names of ${name}: run \`skein network update ${name} --no-host-access\``,
@@ -111,6 +115,18 @@ export class HostServices {
       networks,
       new Set(networks.filter((each) => each.hostAccess === true && !hidden.has(each))),
     );
+  }
+
+  async #keepFirewall(needs: FirewallNeeds): Promise<FirewallFinding[]> {
+    const { hasFirewallChanged, logger } = this.#options;
+    const text = JSON.stringify(needs);
+    // The legacy variant of iptables announces nothing.
+    const mayDiffer = hasFirewallChanged() || hasLegacyTables('ip') || hasLegacyTables('ip6');
+    if (!mayDiffer && text === this.#metNeeds) return [];
+    this.#metNeeds = undefined;
+    const findings = await keepFirewall(needs, logger);
+    if (findings.length === 0) this.#metNeeds = text;
+    return findings;
   }
 
   #useOf(isIpv6: boolean): UplinkUse {

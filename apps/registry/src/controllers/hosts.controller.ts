@@ -76,14 +76,9 @@ export class RegistryHostsController {
 
   @Serve(heartbeatContract, { role: 'active' })
   heartbeat(request: ParsedRequestOf<typeof heartbeatContract>, context: RequestContext) {
-    const { registry, enrolments, sites, view } = this.current.domain;
+    const { registry, sites } = this.current.domain;
     sites.heard(request, context);
-    return {
-      ...registry.heartbeat(request),
-      ...(enrolments.isNew(request) && { isEnrolmentNew: true as const }),
-      ...(this.current.managers.isNewFor(request.host) && { areManagersNew: true as const }),
-      ...(view.isRestored && { isRestored: true as const }),
-    };
+    return registry.heartbeat(request);
   }
 
   @Serve(enrolmentContract, { role: 'active' })

@@ -17,6 +17,7 @@ import { ServiceTransport } from '@skein/service-boot';
 import { createSwim, seededRandom, swimConfig } from '@skein/swim';
 import type { Change } from '@skein/kernel';
 import type { OverlaySettings } from '@skein/dataplane';
+import { HeartbeatController } from '../../../../apps/host-agent/src/membership/heartbeat.controller';
 import { ShareController } from '../../../../apps/host-agent/src/share.controller';
 import { TunnelController } from '../../../../apps/host-agent/src/tunnel/tunnel.controller';
 import type { EventQueue } from '../event-queue';
@@ -56,7 +57,7 @@ const reconcileMs = 2_000;
 const vxlanPort = 4_789;
 export const netnsPrefix = 'skein-';
 /** A host whose heartbeats lack the features of its registration is told to register again, and gets no lease. */
-const features = featureNeeds.map(({ feature }) => feature);
+const features = [...featureNeeds.map(({ feature }) => feature), 'rest'];
 
 const noNames: Names = {
   withdraw: () => undefined,
@@ -157,7 +158,7 @@ export class Host implements KernelPlace {
       reconciler,
       tunnel,
       onRepair: ({ kind, count }) => observer.repaired(this, kind, count),
-      onProgrammed: () => guard.refresh(),
+      onProgrammed: () => heartbeats.programmed().then(() => guard.refresh()),
       onGuardMended: () => guard.reopen(),
       logger: silentLogger,
     });
@@ -165,10 +166,11 @@ export class Host implements KernelPlace {
     const shares = new ShareController({ program: (push) => this.program(programmer, push) });
     serveControllers(new ServiceTransport(messenger, hostId), [
       shares,
+      new HeartbeatController({ endRest: () => heartbeats.endRest() }),
       new TunnelController(tunnel),
     ]);
     this.startGossip();
-    const heartbeats = new HeartbeatLoop({
+    const heartbeats: HeartbeatLoop = new HeartbeatLoop({
       messenger,
       time,
       logger: silentLogger,
@@ -192,6 +194,7 @@ export class Host implements KernelPlace {
         ...programmer.listedFaults,
         opinions: this.opinions(),
       }),
+      needsLease: () => reconciler.guarded.length > 0,
       onLease: (sentAt, leaseMs) => void guard.granted(sentAt, leaseMs),
       onDismissed: (refusal) => void programmer.withdraw(refusal).catch(() => undefined),
       onRegistered: ({ peers, minRevision }) => {

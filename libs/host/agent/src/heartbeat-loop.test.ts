@@ -14,6 +14,8 @@ let requests: object[];
 let answers: Answer[];
 let leases: [number, number, number][];
 let dismissed: string[];
+let repairs: Record<string, number>;
+let needsLease: boolean;
 let heartbeats: HeartbeatLoop;
 
 beforeEach(() => {
@@ -24,6 +26,7 @@ beforeEach(() => {
   answers = [];
   leases = [];
   dismissed = [];
+  [repairs, needsLease] = [{}, false];
   const registration = { id: 'h1', name: 'h1', vtep: '192.0.2.1', gossip: '', underlayMtu: 1500 };
   heartbeats = new HeartbeatLoop({
     messenger: {
@@ -50,12 +53,13 @@ beforeEach(() => {
     heartbeat: () => ({
       host: 'h1',
       bootId: 'boot-1',
-      programmed: 0,
+      programmed: now,
       digest: '',
-      repairs: {},
+      repairs,
       opinions: [],
       features: ['ipv6'],
     }),
+    needsLease: () => needsLease,
     onRegistered: () => undefined,
     onLease: (sentAt, leaseMs) => leases.push([sentAt.monotonicMs, sentAt.wallMs, leaseMs]),
     onDismissed: ({ code }) => dismissed.push(code),
@@ -74,6 +78,40 @@ async function next(): Promise<number> {
 }
 
 const welcome = { host: {}, revision: 1, peers: [] };
+
+describe('a rest', () => {
+  beforeEach(async () => {
+    answers = [welcome, { revision: 1, registerAgain: false, leaseMs: 5_000, restMs: 5_000 }];
+    for (let step = 0; step < 3; step += 1) await next();
+    asked = [];
+  });
+
+  it('ends in time for the registry', async () => {
+    const [[sentAt = 0] = []] = leases;
+    while (asked.length === 0) await next();
+    expect(now - sentAt).toBeGreaterThan(4_000);
+    expect(now - sentAt).toBeLessThanOrEqual(5_000);
+  });
+
+  it('ends when the host has news', async () => {
+    repairs = { link: 1 };
+    await next();
+    expect(asked).toEqual(['heartbeat']);
+  });
+
+  it('ends at once when the registry calls', async () => {
+    await heartbeats.endRest();
+    expect([asked, timers.length]).toEqual([['heartbeat'], 1]);
+  });
+
+  it('ends before a fenced endpoint is confirmed', async () => {
+    await heartbeats.programmed();
+    expect(asked).toEqual([]);
+    needsLease = true;
+    await heartbeats.programmed();
+    expect(asked).toEqual(['heartbeat']);
+  });
+});
 
 describe('heartbeat loop', () => {
   it('counts a lease from when the heartbeat was sent', async () => {

@@ -1,5 +1,6 @@
 // Registers this host at the registry, repeating until it succeeds, and then sends heartbeats with the programmed
 // revision and the state of other hosts as its gossip sees them. Registers again when the registry asks for it.
+// If the registry allows a rest, a heartbeat that has no news is left out until the rest is over.
 
 import {
   asksForRetry,
@@ -22,13 +23,15 @@ export interface HeartbeatLoopOptions {
   readonly registration: () => RequestOf<typeof registerHostContract>;
   readonly heartbeat: () => RequestOf<typeof heartbeatContract>;
   readonly onRegistered: (reply: ReplyOf<typeof registerHostContract>) => void;
+  /** Whether a network of this host is fenced, so that its lease must not end. */
+  readonly needsLease?: (() => boolean) | undefined;
   /** The registry answered the heartbeat sent at `sentAt` with a lease. */
   readonly onLease?: ((sentAt: Moment, leaseMs: number) => void) | undefined;
-  /** The registry has accepted a request, or refused this boot. */
+  /** The registry has accepted a request, refused this boot, or expects no heartbeat now. */
   readonly onAnswer?: (() => void) | undefined;
   /** The networks that this host may use have changed. */
   readonly onEnrolment?: (() => void) | undefined;
-  /** After each heartbeat. `areNew`: this host has not confirmed the current list of managers. */
+  /** After each heartbeat, also one that is left out. `areNew`: this host has not confirmed the current list of managers. */
   readonly onManagers?: ((areNew: boolean) => void) | undefined;
   /** The registry refuses this boot of the host, so its endpoints must be withdrawn. Called at each such refusal. */
   readonly onDismissed?: ((refusal: SkeinError) => void) | undefined;
@@ -59,6 +62,11 @@ export class HeartbeatLoop {
   #lastFailure = 'not registered yet';
   /** The boot id that the registry has for this host instead of the current one. */
   #replaces: string | undefined;
+  /** `news` is that of the last heartbeat. */
+  #rest: { readonly untilMs: number; readonly news: string } | undefined;
+  /** The rest has ended while a heartbeat was on its way, so its answer starts no new one. */
+  #isCalled = false;
+  #beating: Promise<void> = Promise.resolve();
 
   constructor(options: HeartbeatLoopOptions) {
     this.#options = options;
@@ -83,8 +91,24 @@ export class HeartbeatLoop {
     this.#isRegistered = false;
   }
 
-  /** NATS is connected again: a registration that waits for its next attempt is sent now. */
+  /** If this host rests, it sends a heartbeat now. Resolves when that is answered or has failed. */
+  endRest(): Promise<void> {
+    this.#isCalled = true;
+    if (this.#rest !== undefined && this.#cancel !== undefined && !this.#isStopped) {
+      this.#cancel();
+      this.#beating = this.#beat();
+    }
+    return this.#beating;
+  }
+
+  /** Invariant (P6): a host that has rested gets a lease before it confirms its first fenced endpoint. */
+  async programmed(): Promise<void> {
+    if (this.#rest !== undefined && this.#options.needsLease?.() === true) await this.endRest();
+  }
+
+  /** NATS is connected again: a call may have been missed, and a registration that waits for its next attempt is sent now. */
   reconnected(): void {
+    void this.endRest();
     if (this.#isRegistered || this.#wasDismissed || this.#cancel === undefined) return;
     this.#cancel();
     this.#after(0);
@@ -117,7 +141,7 @@ export class HeartbeatLoop {
 
   #after(delayMs: number): void {
     if (this.#isStopped) return;
-    this.#cancel = this.#options.time.after(delayMs, () => void this.#beat());
+    this.#cancel = this.#options.time.after(delayMs, () => void (this.#beating = this.#beat()));
   }
 
   async #beat(): Promise<void> {
@@ -131,6 +155,7 @@ export class HeartbeatLoop {
       this.#after(this.#isRegistered ? heartbeatMs : 0);
     } catch (thrown) {
       const refusal = SkeinError.from(thrown);
+      this.#rest = undefined;
       this.#lastFailure = `${refusal.message} (${refusal.code})`;
       if (dismissals.has(refusal.code)) {
         this.#dismissed(refusal);
@@ -167,6 +192,7 @@ export class HeartbeatLoop {
       messenger.request(registerHostContract, request, { timeoutMs: registrationTimeoutMs }),
     );
     this.#isRegistered = true;
+    this.#rest = undefined;
     this.#wasDismissed = false;
     logger.info({ revision: reply.revision, peers: reply.peers.length }, 'registered');
     if (!this.#isStopped) onRegistered(reply);
@@ -175,15 +201,34 @@ export class HeartbeatLoop {
   async #heartbeat(): Promise<void> {
     const { messenger, heartbeat, time, onLease, onEnrolment } = this.#options;
     const sentAt = { monotonicMs: time.monotonicMs(), wallMs: time.wallMs() };
-    const reply = await withFeaturesIfKnown(heartbeat(), (request) =>
+    const report = heartbeat();
+    const news = newsOf(report);
+    if (this.#isResting(news, sentAt.monotonicMs)) return this.#options.onManagers?.(false);
+    this.#isCalled = false;
+    const reply = await withFeaturesIfKnown(report, (request) =>
       messenger.request(heartbeatContract, request, { timeoutMs: heartbeatTimeoutMs }),
     );
+    // The last turn before the end of the rest sends the next heartbeat.
+    const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - heartbeatMs;
+    this.#rest = reply.restMs === undefined ? undefined : { untilMs, news };
     this.#isRestored = reply.isRestored === true;
     if (reply.isEnrolmentNew === true && !this.#isStopped) onEnrolment?.();
     if (!this.#isStopped) this.#options.onManagers?.(reply.areManagersNew === true);
     if (reply.registerAgain) this.#isRegistered = false;
     else if (reply.leaseMs !== undefined && !this.#isStopped) onLease?.(sentAt, reply.leaseMs);
   }
+
+  #isResting(news: string, nowMs: number): boolean {
+    if (this.#isCalled || this.#options.needsLease?.() === true) return false;
+    return this.#rest?.news === news && nowMs < this.#rest.untilMs;
+  }
+}
+
+/** Leaves out measurements, which always differ, and what the registry knows from the answers to its pushes. */
+function newsOf(heartbeat: RequestOf<typeof heartbeatContract>): string {
+  const { programmed: _revision, digest: _digest, reachability = [], ...rest } = heartbeat;
+  const paths = reachability.map(({ rttMs: _rtt, handshakeAgoMs: _ago, ...path }) => path);
+  return JSON.stringify([rest, paths]);
 }
 
 /** Older registries refuse the field. Each request tries it, so that the host's record is corrected as soon as a newer one is active. */

@@ -51,6 +51,7 @@ export function hostFeatures(facts: HostFacts): Feature[] {
     encryption: facts.wireguard !== undefined,
     fencing: facts.canFence,
     ipv6: facts.hasIpv6,
+    rest: true,
     outbound: facts.canMasquerade,
     'host-access': facts.canReturn,
     flows: facts.canFilter,

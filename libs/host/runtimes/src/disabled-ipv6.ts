@@ -12,7 +12,7 @@ export interface DisabledIpv6Options {
   readonly logger: Logger;
 }
 
-const checkMs = 250;
+const checkMs = 1_000;
 /** Until an endpoint is reported again, if its fault stays. */
 const repeatMs = 10_000;
 /** Older kernels give no reason, only EACCES. Missing privileges would be EPERM. */

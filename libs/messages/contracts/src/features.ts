@@ -94,13 +94,14 @@ export const featureNeeds = [
 
 /**
  * The features that this release knows. No option needs BIG TCP or the module of WireGuard: they only make a host faster. A host without
- * `discovery` can use such a network, but its containers are not listed.
+ * `discovery` can use such a network, but its containers are not listed. One with `rest` can pause its heartbeats.
  */
 export type Feature =
   | (typeof featureNeeds)[number]['feature']
   | 'big-tcp'
   | 'big-tcp-capable'
   | 'discovery'
+  | 'rest'
   | 'wireguard-module';
 
 export function needOf(feature: (typeof featureNeeds)[number]['feature']): FeatureNeed {

@@ -158,8 +158,19 @@ export const heartbeatContract = defineContract({
     areManagersNew: z.literal(true).optional(),
     /** The store was restored, so no host gets its share until all have reported their endpoints. */
     isRestored: z.literal(true).optional(),
+    /** The next heartbeat may wait this long, unless it has news or the registry calls for it. Absent: it is due in half a second. */
+    restMs: z.int().min(1).optional(),
   }),
   idempotent: true,
+});
+export const sendHeartbeatContract = defineContract({
+  service: 'host-agent',
+  verb: 'send-heartbeat',
+  description: 'Makes an agent that rests between heartbeats send one now.',
+  request: z.strictObject({}),
+  reply: z.object({}),
+  idempotent: true,
+  perInstance: true,
 });
 export const listHostsContract = defineContract({
   service,

@@ -92,6 +92,16 @@ export class HostFeed {
     return since === undefined ? this.#options.view.revision : since - 1;
   }
 
+  /** The revision that the agent has acknowledged last. */
+  get programmed(): number {
+    return this.#base?.revision ?? 0;
+  }
+
+  /** Whether the agent's state is known, and no heartbeat has contradicted it. */
+  get agrees(): boolean {
+    return this.#base !== null && this.#disagreements === 0;
+  }
+
   /** The faults that the agent reported last, and why the last request to it failed. */
   get faults(): readonly AgentFault[] {
     return this.#failure === undefined ? this.#faults : [this.#failure, ...this.#faults];

@@ -28,6 +28,7 @@ import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { DownSightings } from './down-sightings';
 import { flapsAfterDown, flapsAfterReboot, holdBackMs } from './flap-rule';
+import type { HeartbeatPace } from './heartbeat-pace';
 import { HostReboot } from './host-reboot';
 import {
   absent,
@@ -50,6 +51,7 @@ export interface HostRegistryOptions {
   readonly view: FreshView;
   readonly feeds: Feeds;
   readonly roster: Roster;
+  readonly pace: HeartbeatPace;
   readonly release: HostRelease;
   readonly sightings: DownSightings;
   readonly time: Time;
@@ -120,6 +122,10 @@ export class HostRegistry {
   }
 
   heartbeat(heartbeat: Heartbeat): ReplyOf<typeof heartbeatContract> {
+    return this.#options.pace.answer(heartbeat, this.#note(heartbeat));
+  }
+
+  #note(heartbeat: Heartbeat): ReplyOf<typeof heartbeatContract> {
     const { view, roster, feeds, time } = this.#options;
     const { revision } = view;
     const known = view.state.host(heartbeat.host);
@@ -323,10 +329,11 @@ export class HostRegistry {
    * away (P1).
    */
   #refuseWhileOtherBootRuns({ id, bootId }: Registration): void {
-    const { view, roster, time } = this.#options;
+    const { view, roster, pace, time } = this.#options;
     const known = view.state.host(id);
     if (known?.state !== 'up' || known.bootId === bootId) return;
-    const silentForMs = time.monotonicMs() - (roster.heard(id)?.at ?? -Infinity);
+    pace.endRest(id);
+    const silentForMs = time.monotonicMs() - (roster.silentFrom(id) ?? -Infinity);
     if (silentForMs >= bootEndedMs) return;
     const message = `Host ${id} still sends heartbeats with another boot id: try again when they have stopped`;
     const retryInMs = Math.ceil(bootEndedMs - silentForMs);

@@ -18,6 +18,9 @@ export interface LivenessLimits {
   readonly brakeMs: number;
 }
 
+/** How long a host may rest between heartbeats in a cluster of up to 250 hosts. */
+export const shortestRestMs = 5_000;
+
 export const defaultLivenessLimits: LivenessLimits = {
   silenceMs: 1_500,
   suspectSilenceMs: 3_500,
@@ -31,7 +34,10 @@ export interface ObservedHost {
   readonly id: string;
   /** Committed state. */
   readonly state: 'up' | 'down';
+  /** For a host that was allowed to rest: when that rest ends. */
   readonly lastHeardAt: number;
+  /** The length of that rest. */
+  readonly restMs?: number | undefined;
   /** Its latest heartbeat announced that the agent stops. */
   readonly isStopping?: boolean | undefined;
   /** Hosts that its latest heartbeat reported as dead or left. */
@@ -105,7 +111,7 @@ function reportsAbout(silent: readonly ObservedHost[], judges: readonly Observed
 
 /** `needed`: the number of hosts that must agree. */
 function reasonAgainst(
-  { dead, doubted, alive }: Reports,
+  { host, dead, doubted, alive }: Reports,
   silentMs: number,
   needed: number,
   limits: LivenessLimits,
@@ -120,8 +126,9 @@ function reasonAgainst(
     return `no heartbeat for ${silentMs} ms, suspected by ${doubters.sort().join(', ')}`;
   }
   const isVouchedFor = vouching > 0;
-  if (isVouchedFor || silentMs < limits.loneSilenceMs) return undefined;
-  return `no heartbeat for ${silentMs} ms, reported alive by no host`;
+  const loneMs = silentMs + Math.floor(Math.min(host.restMs ?? 0, shortestRestMs));
+  if (isVouchedFor || loneMs < limits.loneSilenceMs) return undefined;
+  return `no heartbeat for ${loneMs} ms, reported alive by no host`;
 }
 
 /** At most half of all hosts are marked as down within the window, but always at least one. */

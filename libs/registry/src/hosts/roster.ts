@@ -13,6 +13,8 @@ export type Heartbeat = ParsedRequestOf<typeof heartbeatContract>;
 
 export interface Heard {
   readonly at: number;
+  /** How long after that no heartbeat is expected. */
+  readonly restMs?: number | undefined;
   readonly programmed: number;
   readonly isStopping?: boolean | undefined;
   /** Number of drift repairs of all kinds. */
@@ -73,6 +75,23 @@ export class Roster {
     this.#heard.set(host, { at, programmed, repairs: total, ...said });
   }
 
+  /** The answer to its last heartbeat has allowed the host to rest. */
+  rests(hostId: string, restMs: number): void {
+    const heard = this.#heard.get(hostId);
+    if (heard !== undefined) this.#heard.set(hostId, { ...heard, restMs });
+  }
+
+  endRest(hostId: string, now: number): void {
+    const { at = now, restMs = 0 } = this.#heard.get(hostId) ?? {};
+    this.rests(hostId, Math.min(restMs, now - at));
+  }
+
+  /** From when the host's silence counts. Undefined if this replica has not heard it. */
+  silentFrom(hostId: string): number | undefined {
+    const heard = this.#heard.get(hostId);
+    return heard && heard.at + (heard.restMs ?? 0);
+  }
+
   /** To be called when an answer granted a lease. */
   granted(hostId: string, at: number): void {
     this.#grantedAt.set(hostId, at);
@@ -82,7 +101,7 @@ export class Roster {
     return this.#grantedAt.get(hostId);
   }
 
-  /** Reports about each host, from hosts with a heartbeat since `since`. Contains only hosts with reports. */
+  /** Reports about each host, from hosts that were heard or resting since `since`. Contains only hosts with reports. */
   opinions(since: number): ReadonlyMap<string, Opinions> {
     const opinions = new Map<string, Opinions>();
     const of = (host: string): Opinions => {
@@ -90,8 +109,8 @@ export class Roster {
       opinions.set(host, known);
       return known;
     };
-    for (const [by, { at, vouchesFor, suspects = [], accuses }] of this.#heard) {
-      if (at < since) continue;
+    for (const [by, { at, restMs = 0, vouchesFor, suspects = [], accuses }] of this.#heard) {
+      if (at + restMs < since) continue;
       for (const host of vouchesFor) if (host !== by) of(host).alive += 1;
       for (const host of suspects) of(host).suspect.push(by);
       for (const host of accuses) of(host).dead.push(by);
@@ -118,9 +137,18 @@ export class Roster {
   observe(hosts: Iterable<{ readonly id: string; readonly state: 'up' | 'down' }>): ObservedHost[] {
     return [...hosts].map(({ id, state }) => {
       const heard = this.#heard.get(id);
-      const { at: lastHeardAt = this.#since, accuses = [], vouchesFor = [] } = heard ?? {};
+      const { at = this.#since, restMs = 0, accuses = [], vouchesFor = [] } = heard ?? {};
       const { suspects = [], isStopping } = heard ?? {};
-      return { id, state, lastHeardAt, accuses, suspects, vouchesFor, isStopping };
+      return {
+        id,
+        state,
+        lastHeardAt: at + restMs,
+        restMs,
+        accuses,
+        suspects,
+        vouchesFor,
+        isStopping,
+      };
     });
   }
 }

@@ -80,8 +80,12 @@ export class Managers {
 
   /** Whether the host must ask for the list. Each heartbeat needs it. */
   isNewFor(host: string): boolean {
-    const revision = this.#list?.revision ?? 0;
-    return revision > 0 && this.#reports.get(host)?.known !== revision;
+    return this.revision > 0 && this.#reports.get(host)?.known !== this.revision;
+  }
+
+  /** Of the list. 0 if the cluster has none. */
+  get revision(): number {
+    return this.#list?.revision ?? 0;
   }
 
   /** Its agent may have restarted, or be that of another machine with this id. */

@@ -79,7 +79,7 @@ export class Queries {
     blocked = this.#roster.udpBlockedFrom(),
   ): HostView {
     const { state } = this.#view;
-    const { programmed = 0, repairs = 0, dropped } = this.#roster.heard(host.id) ?? {};
+    const { repairs = 0, dropped } = this.#roster.heard(host.id) ?? {};
     const networks = state.networksOf(host.id);
     let endpoints = 0;
     for (const networkId of networks) endpoints += this.#endpointsOn(networkId, host.id);
@@ -98,7 +98,7 @@ export class Queries {
       ...host,
       features: [...featuresOf(host)],
       ...(host.features === undefined ? { areFeaturesAssumed: true } : {}),
-      programmed,
+      programmed: this.#programmed(host.id),
       networks: networks.size,
       endpoints,
       repairs,
@@ -121,8 +121,7 @@ export class Queries {
       return [{ id, name, vni, endpoints: this.#endpointsOn(networkId, host.id) }];
     });
     networks.sort((a, b) => (a.name < b.name ? -1 : 1));
-    const programmed = this.#roster.heard(host.id)?.programmed ?? 0;
-    return { host: host.id, programmed, revision, networks };
+    return { host: host.id, programmed: this.#programmed(host.id), revision, networks };
   }
 
   network(network: NetworkEntry): NetworkView {
@@ -198,6 +197,12 @@ export class Queries {
       code,
       message,
     };
+  }
+
+  /** A resting host only acknowledges its changes. */
+  #programmed(hostId: string): number {
+    const feed = this.#options.feeds.feed(hostId);
+    return feed?.agrees === true ? feed.programmed : (this.#roster.heard(hostId)?.programmed ?? 0);
   }
 
   #opinions() {

@@ -11,6 +11,7 @@ const carries: Fate = (frame) => frame;
 class Overlay {
   now = 0;
   fate: Fate = carries;
+  isUsed = true;
   readonly sizes: number[] = [];
   readonly opened: string[] = [];
   readonly #timers: { at: number; action: () => void }[] = [];
@@ -26,6 +27,7 @@ class Overlay {
           const carried = this.fate(frame);
           if (carried !== null) this.#listeners.get(`${netns} ${to}`)?.(carried, address);
         },
+        wasUsed: () => this.isUsed,
         close: () => void this.#listeners.delete(`${netns} ${address}`),
       };
     };
@@ -95,6 +97,21 @@ describe('prober', () => {
     await overlay.pass(4);
     expect(here.report()).toEqual([{ host: 'h2', network: 'web', state: 'ok', rttMs: 0 }]);
     expect(overlay.sizes).toContain(1450 - 48);
+  });
+
+  it('probes an unused path twice a minute, and at once when it is used again', async () => {
+    overlay.isUsed = false;
+    await overlay.pass(5);
+    overlay.sizes.length = 0;
+    await overlay.pass(60);
+    // Two hosts send a large and a small frame, and each is answered.
+    expect(overlay.sizes).toHaveLength(2 * 8);
+    overlay.fate = () => null;
+    overlay.isUsed = true;
+    await overlay.pass(1);
+    overlay.isUsed = false;
+    await overlay.pass(3);
+    expect(here.report()).toMatchObject([{ state: 'none' }]);
   });
 
   it('reports for each path when it was last probed and last answered', async () => {

@@ -1,5 +1,6 @@
 // Measures the paths in the overlay: regularly sends probes to each live host with which this host shares a network,
 // both as large as the overlay allows and small ones. It only measures and changes nothing.
+// A path that works is probed only now and then while this host sends nothing else in its network.
 
 import {
   hasTestName,
@@ -18,6 +19,8 @@ import { PathMtu } from './path-mtu';
 export interface ProbeSocket {
   /** Frames that can't be sent are lost. */
   send(frame: Uint8Array, address: string): void;
+  /** Whether the network has sent other frames than these to other hosts since the last call. */
+  wasUsed(): boolean;
   close(): void;
 }
 
@@ -38,6 +41,7 @@ export interface ProberOptions {
 }
 
 export const probeEveryMs = 1_000;
+export const unusedProbeEveryMs = 30_000;
 /** Number of latest probes that determine a path's state. */
 const judgedTries = 3;
 /** Paths probed in one round. If there are more, they take turns. */
@@ -66,6 +70,8 @@ interface Path {
   answeredAt: number | null;
   /** The MTU measurement, while only small frames pass. */
   size: PathMtu | null;
+  /** When it is probed again if it works and is not used. */
+  dueAt: number;
 }
 
 interface Place {
@@ -83,7 +89,6 @@ export class Prober {
   /** By network id. */
   readonly #places = new Map<string, Place>();
   #sequence = 0;
-  #next = 0;
   #cancel: (() => void) | undefined;
 
   constructor(options: ProberOptions) {
@@ -125,6 +130,8 @@ export class Prober {
         failedTries: 0,
         paths: new Map<string, Path>(),
       };
+      // Another MTU or another kind of encryption may not pass.
+      if (place.network !== network) for (const path of place.paths.values()) path.dueAt = 0;
       place.network = network;
       place.paths = pathsTo(id, met.get(id) ?? new Set(), place.paths);
       this.#places.set(id, place);
@@ -205,15 +212,18 @@ export class Prober {
   #round(): void {
     const open = [...this.#places].filter(([, { paths }]) => paths.size > 0);
     for (const [id, place] of open) if (place.socket === null) void this.#enter(id, place);
-    const pairs = open.flatMap(([, place]) =>
-      [...place.paths.values()].map((path) => ({ place, path })),
-    );
-    const count = Math.min(pairs.length, pairsPerRound);
-    for (let index = 0; index < count; index += 1) {
-      const pair = pairs[(this.#next + index) % pairs.length];
-      if (pair !== undefined) this.#try(pair.place, pair.path);
-    }
-    this.#next = pairs.length === 0 ? 0 : (this.#next + count) % pairs.length;
+    const now = this.#options.time.monotonicMs();
+    const due = open.flatMap(([, place]) => {
+      if (place.socket === null) return [];
+      const isUsed = place.socket.wasUsed();
+      const paths = [...place.paths.values()];
+      return paths
+        .filter((path) => isUsed || now >= path.dueAt || !works(path))
+        .map((path) => ({ place, path }));
+    });
+    const triedAt = ({ path }: { path: Path }): number => path.tries.at(-1)?.sentAt ?? 0;
+    due.sort((one, other) => triedAt(one) - triedAt(other));
+    for (const { place, path } of due.slice(0, pairsPerRound)) this.#try(place, path);
   }
 
   #try({ socket, network: { mtu } }: Place, path: Path): void {
@@ -222,6 +232,7 @@ export class Prober {
     const small = this.#number();
     const sentAt = this.#options.time.monotonicMs();
     path.tries.push({ large, small, sentAt, largeCame: 'no', smallCame: false });
+    path.dueAt = sentAt + unusedProbeEveryMs;
     if (path.tries.length > judgedTries + 1) path.tries.shift();
     socket.send(encodeProbe('ask', large, mtu - headersBytes), path.address);
     socket.send(encodeProbe('ask', small, smallestFrameBytes), path.address);
@@ -304,6 +315,7 @@ function pathsTo(networkId: string, hosts: ReadonlySet<string>, known: Map<strin
         rttMs: null,
         answeredAt: null,
         size: null,
+        dueAt: 0,
       },
     );
   }
@@ -316,6 +328,10 @@ const badness: Readonly<Record<Reachability['state'], number>> = {
   small: 2,
   none: 3,
 };
+
+function works({ tries, size }: Path): boolean {
+  return size === null && tries.at(-1)?.largeCame === 'intact';
+}
 
 /** Ignores the latest probe, whose answers may still arrive. Null if there are too few results. */
 function stateOf({ tries }: Path): Reachability['state'] | null {

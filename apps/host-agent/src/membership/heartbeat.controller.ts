@@ -1,0 +1,17 @@
+// Lets the registry call this host for a heartbeat while it rests.
+
+import { Controller, Inject } from '@nestjs/common';
+import { HeartbeatLoop } from '@skein/agent';
+import { sendHeartbeatContract } from '@skein/contracts';
+import { Serve } from '@skein/service-boot';
+
+@Controller()
+export class HeartbeatController {
+  constructor(@Inject(HeartbeatLoop) private readonly heartbeats: Pick<HeartbeatLoop, 'endRest'>) {}
+
+  @Serve(sendHeartbeatContract)
+  sendHeartbeat() {
+    void this.heartbeats.endRest();
+    return {};
+  }
+}

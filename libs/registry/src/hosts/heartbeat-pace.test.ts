@@ -1,0 +1,104 @@
+// Hosts that rest between heartbeats, with a store in memory.
+
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { settled } from '../../test/records';
+import { World } from '../../test/world';
+
+const hosts = ['h1', 'h2', 'h3'];
+const features = ['rest', 'fencing'];
+let world: World;
+let called: string[];
+
+beforeEach(async () => {
+  world = await World.open();
+  called = [];
+  world.askAgent = async (_contract, _body, options) =>
+    called.push(options?.instance ?? '') as never;
+  for (const id of hosts) await world.host(id, { features });
+});
+afterEach(() => world.close());
+
+/** Returns the rest that the answer allows. */
+function beat(host: string, dead: string[] = [], more: object = {}): number | undefined {
+  const { programmed, kept } = world.agent(host);
+  const opinions = hosts
+    .filter((other) => other !== host)
+    .map(
+      (other) =>
+        ({ host: other, state: dead.includes(other) ? 'dead' : 'alive', incarnation: 1 }) as const,
+    );
+  const report = { host, bootId: 'boot-1', programmed, digest: kept.digest, repairs: {} };
+  return world.domain.registry.heartbeat({ ...report, features, opinions, ...more }).restMs;
+}
+
+/** Returns the hosts that are marked as down meanwhile. `turn` runs every half second. */
+async function pass(ms: number, turn = (): unknown => undefined): Promise<string[]> {
+  const down: string[] = [];
+  for (let passed = 0; passed < ms; passed += 500) {
+    turn();
+    world.domain.pace.check();
+    world.now += 500;
+    down.push(...(await world.domain.liveness.check()));
+    await settled();
+  }
+  return down;
+}
+
+it('lets calm hosts rest for five seconds, and does not call them', async () => {
+  expect(hosts.map((host) => beat(host))).toEqual([5_000, 5_000, 5_000]);
+  expect([await pass(5_000), called]).toEqual([[], []]);
+});
+
+it('gives no rest to an older agent, or to a host with a fenced network', async () => {
+  await world.host('h2');
+  await world.network('n1', 'fenced', { onHostLoss: 'fence' });
+  await world.attach('fenced', 'h3');
+  await settled();
+  expect([beat('h1'), beat('h2', [], { features: undefined }), beat('h3')]).toEqual([
+    5_000,
+    undefined,
+    undefined,
+  ]);
+});
+
+it('calls a resting host that others doubt, and keeps it up if it answers', async () => {
+  beat('h3');
+  await pass(3_000);
+  const turn = (): void => {
+    if (called.splice(0).includes('h3')) beat('h3');
+    for (const host of ['h1', 'h2']) beat(host, ['h3']);
+  };
+  expect(await pass(20_000, turn)).toEqual([]);
+});
+
+it('marks a resting host as down soon after the first doubt if it does not answer', async () => {
+  beat('h3');
+  expect(await pass(1_500, () => ['h1', 'h2'].map((host) => beat(host, ['h3'])))).toEqual(['h3']);
+});
+
+it('marks a host on which nobody reports as down ten seconds after its last heartbeat', async () => {
+  for (const host of hosts) beat(host, [], { opinions: [] });
+  const others = (): unknown => ['h1', 'h2'].map((host) => beat(host, [], { opinions: [] }));
+  expect([await pass(9_500, others), await pass(500, others)]).toEqual([[], ['h3']]);
+});
+
+it('calls the hosts for which a new network is news', async () => {
+  const { mark } = await world.domain.enrolments.of('h1', { remainingMs: () => 1_000 } as never);
+  beat('h1', [], { enrolment: mark });
+  beat('h2');
+  await world.network('n1', 'web');
+  await settled();
+  await pass(500);
+  expect(called).toEqual(['h1']);
+});
+
+it('refuses another boot until the resting one has had time to answer', async () => {
+  beat('h1');
+  // The world lets two seconds pass before a new boot.
+  await expect(world.host('h1', { bootId: 'boot-2', features })).rejects.toMatchObject({
+    code: 'unavailable',
+  });
+  await pass(1_500);
+  expect(called).toContain('h1');
+  await expect(world.host('h1', { bootId: 'boot-2', features })).resolves.toBeDefined();
+});

@@ -1,0 +1,137 @@
+// Lets hosts rest between heartbeats while nothing depends on them, and calls a host for a heartbeat as soon as something does: the answer
+// would have news for it, or another host doubts that it is alive.
+// Invariant: a host's silence counts only from the end of its rest, and a rest ends early only with a call.
+
+import { every, type Time } from '@skein/basics';
+import { sendHeartbeatContract, type ReplyOf, type heartbeatContract } from '@skein/contracts';
+import type { Messenger } from '@skein/messaging';
+import type { Feeds } from '../feeds/feeds';
+import type { HostEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+import type { Enrolments } from './enrolments';
+import { shortestRestMs } from './liveness-rule';
+import type { Heartbeat, Roster } from './roster';
+
+export interface HeartbeatPaceOptions {
+  readonly view: FreshView;
+  readonly roster: Roster;
+  readonly feeds: Feeds;
+  readonly enrolments: Enrolments;
+  readonly managers?: { readonly revision: number; isNewFor(host: string): boolean } | undefined;
+  readonly messenger: Pick<Messenger, 'request'>;
+  readonly time: Time;
+}
+
+/** From all resting hosts together. */
+const heartbeatsPerSecond = 50;
+const checkEveryMs = 200;
+const callAgainMs = 1_000;
+/** So that their answers leave the registry time for other work. */
+const callsPerCheck = 400;
+
+const canRest = ({ features }: HostEntry): boolean => features?.includes('rest') === true;
+
+export class HeartbeatPace {
+  /** The last heartbeat of each resting host. */
+  readonly #resting = new Map<string, Heartbeat>();
+  /** When to call each host that owes a heartbeat. Those that have waited longest come first. */
+  readonly #calls = new Map<string, number>();
+  #checkedState = '';
+  #restMs = shortestRestMs;
+  #cancel: (() => void) | undefined;
+
+  constructor(private readonly options: HeartbeatPaceOptions) {}
+
+  /** Hosts may rest with the permission of an earlier registry. */
+  start(): void {
+    const { view, time } = this.options;
+    for (const host of view.state.hosts()) {
+      if (host.state === 'up' && canRest(host)) this.#calls.set(host.id, 0);
+    }
+    this.#cancel = every(time, checkEveryMs, () => this.check());
+  }
+
+  stop(): void {
+    this.#cancel?.();
+  }
+
+  /** Completes the answer to a heartbeat. */
+  answer(heartbeat: Heartbeat, reply: ReplyOf<typeof heartbeatContract>): typeof reply {
+    const { view, roster } = this.options;
+    const { host, opinions, isStopping } = heartbeat;
+    // A heartbeat of another boot says nothing about the one that rests.
+    if (view.state.host(host)?.bootId !== heartbeat.bootId) return reply;
+    this.#calls.delete(host);
+    this.#resting.delete(host);
+    const doubted = opinions.filter(
+      (each) => each.state !== 'alive' && view.state.host(each.host)?.state === 'up',
+    );
+    for (const each of doubted) this.endRest(each.host);
+    const news = this.#newsFor(heartbeat);
+    const isSettled = reply.leaseMs !== undefined && !reply.registerAgain && isStopping !== true;
+    const isCalm = doubted.length === 0 && Object.keys(news).length === 0;
+    if (!isSettled || !isCalm || !this.#mayRest(host)) return { ...reply, ...news };
+    this.#resting.set(host, heartbeat);
+    roster.rests(host, this.#restMs);
+    return { ...reply, restMs: this.#restMs };
+  }
+
+  /** Has no effect on a host that does not rest. */
+  endRest(host: string): void {
+    if (!this.#resting.delete(host)) return;
+    const { roster, time } = this.options;
+    roster.endRest(host, time.monotonicMs());
+    this.#calls.set(host, 0);
+  }
+
+  #newsFor(heartbeat: Heartbeat): Partial<ReplyOf<typeof heartbeatContract>> {
+    const { view, enrolments, managers } = this.options;
+    return {
+      ...(enrolments.isNew(heartbeat) && { isEnrolmentNew: true }),
+      ...(managers?.isNewFor(heartbeat.host) === true && { areManagersNew: true }),
+      ...(view.isRestored && { isRestored: true }),
+    };
+  }
+
+  #mayRest(hostId: string): boolean {
+    const { view, feeds } = this.options;
+    const host = view.state.host(hostId);
+    const needsLease = [...view.state.networksOf(hostId)].some(
+      (id) => view.state.network(id)?.onHostLoss === 'fence',
+    );
+    return (
+      host !== undefined && canRest(host) && !needsLease && feeds.feed(hostId)?.agrees === true
+    );
+  }
+
+  check(): void {
+    const { view, managers, time } = this.options;
+    const state = `${view.revision} ${managers?.revision}`;
+    if (state !== this.#checkedState) this.#followState();
+    this.#checkedState = state;
+    const now = time.monotonicMs();
+    const due = [...this.#calls].filter(([, at]) => at <= now).slice(0, callsPerCheck);
+    for (const [host] of due) {
+      this.#calls.delete(host);
+      if (view.state.host(host)?.state === 'up') this.#calls.set(host, now + callAgainMs);
+      // Its heartbeat is the answer that counts.
+      this.#call(host).catch(() => undefined);
+    }
+  }
+
+  async #call(instance: string): Promise<void> {
+    await this.options.messenger.request(sendHeartbeatContract, {}, { instance });
+  }
+
+  #followState(): void {
+    const { state } = this.options.view;
+    const up = state.hosts().filter((host) => host.state === 'up');
+    // While a host has an older release, an older registry may take over. It would take a long rest for a failure.
+    const sharedMs = up.every(canRest) ? (up.length * 1_000) / heartbeatsPerSecond : 0;
+    this.#restMs = Math.max(shortestRestMs, sharedMs);
+    for (const [host, heartbeat] of this.#resting) {
+      const hasNews = Object.keys(this.#newsFor(heartbeat)).length > 0;
+      if (hasNews || state.host(host)?.state !== 'up') this.endRest(host);
+    }
+  }
+}
