@@ -4,7 +4,7 @@
 
 # in_world COMMAND…: runs it in new network, mount and pid namespaces. All hosts end with it.
 in_world() {
-  mkdir -p "$world" "$groups"
+  mkdir -p "$world" "$world.disk" "$groups"
   local code=0
   unshare --net --mount --pid --fork --kill-child --mount-proc sh -ec '
     mount -t tmpfs tmpfs "$world"
@@ -19,6 +19,7 @@ in_world() {
     sleep 0.1
   done
   rmdir "$world"
+  rm -r "$world.disk"
   return $code
 }
 
@@ -38,7 +39,7 @@ boot() {
   local host=$world/$1 unit
   if [ ! -e "$host" ]; then
     make_disk "$1" "$2" "${4:-}"
-    mkdir -p "$groups/$1" "$host"/{,root/var/lib/}{docker,containers} "$host/root/etc/containers/containers.conf.d"
+    mkdir -p "$groups/$1" "$world.disk/$1" "$host/root/disk" "$host"/{,root/var/lib/}{docker,containers} "$host/root/etc/containers/containers.conf.d"
     # These would change the kernel that all hosts share with this machine.
     for unit in sysctl binfmt modules-load; do ln -s /dev/null "$host/root/etc/systemd/system/systemd-$unit.service"; done
     # The cgroup of a host may lack the controller for that limit.
@@ -56,6 +57,8 @@ boot() {
       # The engines cannot put their overlay file systems on another one.
       mount --bind ../docker var/lib/docker
       mount --bind ../containers var/lib/containers
+      # The only folder on a real disk.
+      mount --bind "$2" disk
       mount -t proc proc proc
       mount --bind ../boot_id proc/sys/kernel/random/boot_id
       mount -t sysfs sysfs sys
@@ -71,7 +74,7 @@ boot() {
       umount -l /old
       mount --make-rshared /
       exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin container=lxc /lib/systemd/systemd
-    ' sh "$host"
+    ' sh "$host" "$world.disk/$1"
   ) </dev/null >"$host/console" 2>&1 &
   until pgrep -P $! >"$host/pid"; do sleep 0.05; done
   local pid

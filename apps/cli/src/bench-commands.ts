@@ -15,6 +15,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
       new Argument('<what>', 'what to measure').choices([
         'all',
         'footprint',
+        'rest',
         'store',
         'addresses',
         'resync',
@@ -91,7 +92,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         '\n  skein bench store --vs etcd\n  skein bench store --quick --only puts,gets --json' +
         '\n  skein bench addresses --quick\n  skein bench addresses --store etcd --only attaches\n  skein bench addresses --only attaches --profile profiles' +
         '\n  skein bench resync\n  skein bench scale --endpoints 1000,10000\n  skein bench membership --vs serf\n  skein bench dataplane --vs swarm' +
-        '\n  skein bench docker --vs swarm\n  skein bench docker --vs swarm --engine docker-28\n  skein bench runtimes\n  skein bench services' +
+        '\n  skein bench docker --vs swarm\n  skein bench docker --vs swarm --engine docker-28\n  skein bench rest --vs swarm\n  skein bench runtimes\n  skein bench services' +
         '\n  skein bench kills --only registry,ipam',
     )
     .action(async (what: string, options: BenchFlags) => {

@@ -2,7 +2,7 @@
 // worker on each of Debian's kernels.
 
 export { addSmallHost, joinCommandIn } from './host-setup';
-export { Hosts } from './hosts';
+export { Hosts, type HostId } from './hosts';
 export {
   checkNames,
   kernels,
@@ -12,4 +12,4 @@ export {
   type KernelsReport,
 } from './kernels/run';
 export { runApplication, stepNamesOf, type ApplicationReport } from './run';
-export { lackingForHosts, system, type Distribution } from './systems';
+export { lackingForHosts, system, withPackage, type Distribution } from './systems';

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
 import { lostManagers, managerAddress, oneManagerAddress, workerAddress } from './address-steps';
 import { firstPing, fullDisk, restartAgents, restartAll, stopAgent, upgrade } from './agent-steps';
+import { busy } from './busy-step';
 import { secondsSince } from './checks';
 import { Client, rates, type Requests } from './client';
 import { clusterTest } from './cluster-test-step';
@@ -55,6 +56,7 @@ const steps = [
   killReplica,
   cutOff,
   controlPlane,
+  busy,
   restartAgents,
   restartAll,
   upgrade,

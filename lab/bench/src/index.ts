@@ -22,6 +22,7 @@ export type { LimitRow } from './limit-rows';
 export { benchMembership, type MembershipReport } from './membership/bench-membership';
 export { groups, planOf } from './plan';
 export { benchPolicy } from './policy/bench-policy';
+export { benchRest } from './rest/bench-rest';
 export { benchResync } from './resync/bench-resync';
 export { benchRuntimes, runtimeGroups, type RuntimesReport } from './runtimes/bench-runtimes';
 export { benchScale, sizesOf, type ScaleReport } from './scale/bench-scale';

@@ -40,6 +40,8 @@ export async function bench(
       return (await import('./bench-all')).benchAllCommand(settings);
     case 'footprint':
       return (await import('./bench-footprint')).benchFootprintCommand(settings);
+    case 'rest':
+      return (await import('./bench-rest')).benchRestCommand(settings);
     case 'store':
       return (await import('./bench')).benchStore(settings);
     case 'membership':

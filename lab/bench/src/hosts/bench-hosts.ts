@@ -20,8 +20,7 @@ export interface HostsReport {
   readonly rows: readonly HostsRow[];
 }
 
-/** Stays below the limit of networks in a cluster. */
-const maxHosts = 4_000;
+const maxHosts = 10_000;
 
 export class HostsBench {
   #plane: ControlPlane | undefined;

@@ -1,4 +1,5 @@
-// Measures one size of `bench hosts`. Each host has 50 endpoints: one in a network of all hosts, the others in a network of ten hosts.
+// Measures one size of `bench hosts`. Each host has one endpoint in a wide network of up to 1,000 hosts, and the others in a network of
+// ten hosts.
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { createHostKey, hostInboxPrefix } from '@skein/authority';
@@ -35,8 +36,13 @@ export interface HostsRunOptions {
 }
 
 export const hostsPerNetwork = 10;
-const endpointsPerHost = 50;
-const wideNetwork = 'all';
+const maxEndpointsPerHost = 50;
+const maxEndpoints = 50_000;
+/** A cluster can have 500 networks. */
+const maxSmallNetworks = 499;
+const wideNetwork = 'wide';
+/** Filling it takes a time that grows with the square of its hosts. */
+const maxWideHosts = 1_000;
 const batchSize = 250;
 /** Smaller, because each host that joins the network gets all of its endpoints and hosts. */
 const wideBatchSize = 50;
@@ -70,13 +76,13 @@ export class HostsRun {
     await this.#timed('fill the small networks', () =>
       inParallel(fillsAtOnce, (first) => this.#fillSmallNetworks(first)),
     );
-    await this.#timed('fill the network of all hosts', () =>
-      this.#fill(wideNetwork, this.#ids, wideBatchSize),
+    await this.#timed('fill the wide network', () =>
+      this.#fill(wideNetwork, this.#ids.slice(0, maxWideHosts), wideBatchSize),
     );
     const endpoints = this.#attached;
     await this.#idle();
     await this.#attaches('network of 10 hosts', 'small-0');
-    await this.#attaches('network of all hosts', wideNetwork);
+    await this.#attaches('wide network', wideNetwork);
     await this.#lists();
     await this.#snapshots();
     this.#notePause('registry', ['registry'], startedAt);
@@ -123,7 +129,9 @@ export class HostsRun {
   }
 
   async #fillSmallNetworks(first: number): Promise<void> {
-    for (let index = first; index * hostsPerNetwork < this.#ids.length; index += fillsAtOnce) {
+    const count = Math.min(maxSmallNetworks, this.#ids.length / hostsPerNetwork);
+    const endpointsPerHost = Math.min(maxEndpointsPerHost, maxEndpoints / this.#ids.length);
+    for (let index = first; index < count; index += fillsAtOnce) {
       const name = `small-${index}`;
       await this.#createNetwork(name, `10.${1 + (index >> 6)}.${(index & 63) * 4}.0/22`);
       const hosts = this.#ids.slice(index * hostsPerNetwork, (index + 1) * hostsPerNetwork);
@@ -134,7 +142,7 @@ export class HostsRun {
 
   async #idle(): Promise<void> {
     const { plane } = this;
-    const idleMs = this.options.quick ? 500 : 10_000;
+    const idleMs = this.options.quick ? 500 : 20_000;
     await delay(idleMs / 2);
     const leader = managerProcess(await this.#leader());
     const processes = Object.entries({ registry: 'registry', leader, ipam: 'ipam', NATS: 'nats' });

@@ -14,11 +14,13 @@ import { silentLogger, type Messenger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { ServiceTransport } from '@skein/service-boot';
 import { serveControllers } from '@skein/simulation';
+import { HeartbeatController } from '../../../../apps/host-agent/src/membership/heartbeat.controller';
 import { ShareController } from '../../../../apps/host-agent/src/share.controller';
 
 /** One in this many hosts keeps its share and checks the digests. The shares of all hosts would not fit into one process. */
 const checkingEvery = 20;
 const bootId = 'boot-1';
+const features = ['rest'];
 
 export const hostIdOf = (index: number): string => `h${index + 1}`;
 
@@ -52,19 +54,19 @@ export class SimulatedHost {
     const vtep = `198.18.${(index + 1) >> 8}.${(index + 1) & 255}`;
     const registration = { id, name: id, vtep, gossip: `${vtep}:7946`, underlayMtu: 1_500, bootId };
     const shares = new ShareController({ program: async (push) => this.#program(push) });
-    serveControllers(new ServiceTransport(messenger, id), [shares]);
+    const calls = new HeartbeatController({ endRest: async () => this.#heartbeats?.endRest() });
+    serveControllers(new ServiceTransport(messenger, id), [shares, calls]);
     return new Promise((resolve) => {
       this.#heartbeats = new HeartbeatLoop({
         messenger,
         time: systemTime,
         logger: silentLogger,
-        registration: () => registration,
+        registration: () => ({ ...registration, features }),
         heartbeat: () => ({
           host: id,
           bootId,
           repairs: {},
-          // As on a host with Docker, the registry compares this mark each time.
-          enrolment: '',
+          features,
           ...this.#programmed,
           ...this.#reports,
         }),

@@ -1,0 +1,110 @@
+// What a cluster costs while nothing happens: three booted hosts with a container each, first as a Swarm and then with Skein.
+
+import { setTimeout as delay } from 'node:timers/promises';
+import { addSmallHost, Hosts, joinCommandIn, system, withPackage } from '@skein/application';
+import { eventually } from '@skein/waiting';
+import type { BenchRun } from '../bench-run';
+import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
+import { usageOf, type Usage } from './host-usage';
+
+export interface RestOptions extends BenchRun {
+  readonly hasSwarm: boolean;
+  readonly seconds: number;
+  readonly signal: AbortSignal;
+}
+
+export interface RestReport {
+  readonly what: 'rest';
+  /** No goal of `rows` is missed. */
+  readonly passed: boolean;
+  readonly rows: readonly FigureRow[];
+  /** Three managers beside one. */
+  readonly managerRows: readonly FigureRow[];
+  readonly usage: Readonly<Record<string, readonly Usage[]>>;
+}
+
+const ids = ['h1', 'h2', 'h3'] as const;
+const workers = ['h2', 'h3'] as const;
+
+export async function benchRest(options: RestOptions): Promise<RestReport> {
+  const { home, signal, hasSwarm, seconds, progress } = options;
+  const run = { home, signal, step: progress, detail: progress };
+  const hostSystem = await system('host', 'debian-13', run);
+  const hosts = new Hosts({ home, system: hostSystem, hasSites: false, signal });
+  const measure = async (what: string): Promise<Usage[]> => {
+    progress(`${what}: let it settle, and measure for ${seconds} s`);
+    await delay(seconds * 500, undefined, { signal });
+    return usageOf(hosts, ids, seconds);
+  };
+  return withPackage(run, async (debianPackage) => {
+    await hosts.start();
+    await Promise.all(ids.map((host) => addSmallHost(hosts, host, debianPackage)));
+    const swarm = hasSwarm ? await inSwarm(hosts, () => measure('Swarm')) : [];
+    await startSkein(hosts);
+    const one = await measure('one manager');
+    for (const host of workers) await hosts.on('h1', `skein host promote ${host}`);
+    const three = await measure('three managers');
+    return reportOf(swarm, one, three);
+  }).finally(() => hosts.stop());
+}
+
+async function startContainers(hosts: Hosts): Promise<void> {
+  for (const host of ids) {
+    const start = `docker rm -f on-${host}; docker run -d --init --name on-${host} --network rest busybox sleep infinity`;
+    await eventually(() => hosts.on(host, start));
+  }
+  await eventually(() => hosts.on('h2', 'docker exec on-h2 ping -c 1 -W 2 on-h3'));
+}
+
+/** The engines restart afterwards, so that nothing of Swarm stays in them. */
+async function inSwarm<Result>(hosts: Hosts, work: () => Promise<Result>): Promise<Result> {
+  await hosts.on('h1', 'docker swarm init; docker network create -d overlay --attachable rest');
+  const join = await hosts.on('h1', "docker swarm join-token worker | grep 'swarm join'");
+  for (const host of workers) await hosts.on(host, join);
+  await startContainers(hosts);
+  const result = await work();
+  for (const host of ids.toReversed())
+    await hosts.on(
+      host,
+      `docker rm -f on-${host}; docker swarm leave -f; systemctl restart docker`,
+    );
+  return result;
+}
+
+async function startSkein(hosts: Hosts): Promise<void> {
+  const join = joinCommandIn(await hosts.on('h1', 'skein init'));
+  for (const host of workers) await hosts.on(host, join);
+  await hosts.on('h1', 'skein network create rest');
+  await startContainers(hosts);
+}
+
+function reportOf(swarm: Usage[], one: Usage[], three: Usage[]): RestReport {
+  const samples = (usage: readonly Usage[]): Sample[] =>
+    usage.map(({ kilobytes, cpuSeconds, privateMib }) => ({
+      'bytes a minute': kilobytes,
+      'processor time a minute': cpuSeconds,
+      ...(privateMib > 0 && { 'private memory': privateMib }),
+    }));
+  const cpu = (atMost: number): Measure => ({
+    name: 'processor time a minute',
+    unit: 's',
+    goal: { of: 'ratio', atMost },
+  });
+  const bytes: Measure = { name: 'bytes a minute', unit: 'kB' };
+  const memory: Measure = { name: 'private memory', unit: 'MiB' };
+  const rows = (title: string, measures: Measure[], skein: Usage[], peer: Usage[]): FigureRow[] =>
+    rowsOf({ figure: title, title }, measures, { skein: samples(skein), peer: samples(peer) });
+  const fewBytes: Measure = { ...bytes, goal: { of: 'ratio', atMost: 2 } };
+  const [manager, peer] = [one.slice(0, 1), swarm.slice(0, 1)];
+  const compared = [
+    ...rows('manager', [fewBytes, cpu(2), memory], manager, peer),
+    ...rows('worker', [fewBytes, cpu(1), memory], one.slice(1), swarm.slice(1)),
+  ];
+  return {
+    what: 'rest',
+    passed: compared.every(({ met }) => met !== false),
+    rows: compared,
+    managerRows: rows('each of three managers', [bytes, cpu(2)], three, manager),
+    usage: { swarm, one, three },
+  };
+}
