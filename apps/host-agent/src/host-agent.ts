@@ -25,7 +25,7 @@ import { kernelRepairedEvent, type SkeinError } from '@skein/contracts';
 import { Messenger, type Logger } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
 import { tunnelNetns } from '@skein/kernel';
-import { systemTime } from '@skein/machine';
+import { buildInfo, systemTime } from '@skein/machine';
 import { CONFIG, LOGGER } from '@skein/service-boot';
 import { tunnelMtuOf } from '@skein/share';
 import { isNamespace } from '@skein/netlink';
@@ -321,6 +321,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
         gossip: this.#gossip.address,
         underlayMtu: this.#underlay.mtu,
         features: this.#underlay.features,
+        version: buildInfo.version,
         bootId,
         labels: this.#config.hostLabels,
         ...this.#publicAddress.registration,
@@ -333,6 +334,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
         digest: this.#programmer.programmed.digest,
         repairs: this.#programmer.repairs,
         features: this.#underlay.features,
+        version: buildInfo.version,
         ...limitReports(hostId, {
           opinions: this.#sites.withPorts(this.#gossip.opinions()),
           reachability: this.#prober.report(),

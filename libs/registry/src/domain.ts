@@ -68,6 +68,7 @@ export interface DomainParts {
   readonly ids: IdGenerator;
   readonly managers?: HostRemovalOptions['managers'];
   readonly admit?: Admit | undefined;
+  readonly consensus?: DeclaredNetworksOptions['consensus'];
   readonly demandDeclares?: DeclaredNetworksOptions['demandDeclares'];
   /** Whether this process is certainly the active registry now. Default: always. */
   readonly isActive?: (() => boolean) | undefined;
@@ -141,6 +142,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     view,
     store,
     messenger,
+    consensus: parts.consensus,
     fence,
     time,
     logger,

@@ -25,6 +25,7 @@ import { natsFindings } from './nats-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from './recovery-key';
 import { spoofingRemedy } from '@skein/errors';
 import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
+import { versionFindings } from './version-checks';
 
 const marks = { ok: colors.green('✔'), warning: colors.yellow('!'), broken: colors.red('✘') };
 
@@ -155,6 +156,7 @@ async function hosts(api: Api): Promise<Finding[]> {
         const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port for UDP`;
         return from === undefined ? [] : [finding(`host ${name}`, 'warning', detail)];
       }),
+      ...versionFindings(known),
       ...managerFindings(managers, known),
       ...rolloutFindings(rollout),
       ...bigTcpFindings(known),

@@ -1,6 +1,6 @@
 // skein host …
 
-import type { HostFault, HostHoldings, HostView } from '@skein/contracts';
+import { versionOf, type HostFault, type HostHoldings, type HostView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
 import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';
@@ -11,7 +11,17 @@ export async function list({ api, out }: Session) {
   const hosts = await api.list('/v1/hosts', 'hosts');
   out.show({ hosts }, () =>
     out.table(
-      ['name', 'state', 'vtep', 'networks', 'endpoints', 'programmed', 'repairs', 'since'],
+      [
+        'name',
+        'state',
+        'vtep',
+        'networks',
+        'endpoints',
+        'programmed',
+        'repairs',
+        'since',
+        'version',
+      ],
       hosts.map((each) => [
         each.name,
         stateText(each),
@@ -21,6 +31,7 @@ export async function list({ api, out }: Session) {
         each.programmed,
         each.repairs,
         time(each.since),
+        versionOf(each),
       ]),
       'no hosts; a host registers when its agent starts',
     ),
@@ -40,6 +51,7 @@ export async function show({ api, out }: Session, host: string) {
       ['gossip', found.gossip],
       ['udp blocked', blockedText(found.udpBlockedFrom)],
       ['underlay mtu', found.underlayMtu],
+      ['version', versionOf(found)],
       ['features', featuresText(found)],
       ['own labels', labelsText(found.labels)],
       ['trusted labels', labelsText(found.trustedLabels)],

@@ -1,5 +1,6 @@
 // What `skein doctor` says about the NATS server of the gateway. Pure.
 
+import { compareVersions } from '@skein/basics';
 import type { GatewayAddress } from '../client/address';
 import type { Finding } from './finding';
 
@@ -13,7 +14,7 @@ export function natsFindings(
 ): Finding[] {
   const isLocal = source.endsWith('client.json') && url.startsWith('http://127.0.0.1:');
   if (version === undefined || isLocal) return [];
-  if (version.localeCompare(fixedIn, 'en', { numeric: true }) >= 0) return [];
+  if (compareVersions(version, fixedIn) >= 0) return [];
   const detail = `anyone who reaches the port of version ${version} can crash it without credentials (GHSA-g33f-6538-grxh): upgrade every NATS server to ${fixedIn} or newer; Skein's Debian package contains one`;
   return [{ check: 'nats-server', state: 'warning', detail }];
 }

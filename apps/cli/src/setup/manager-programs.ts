@@ -3,6 +3,7 @@
 
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { compareVersions } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { findProgram } from '@skein/local-cluster';
 import { homeFolder } from '@skein/machine';
@@ -30,7 +31,7 @@ export async function findRoutePings(): Promise<boolean | undefined> {
 export function knowsRoutePings(versionText: string): boolean | undefined {
   const [version] = /\d+\.\d+\.\d+/.exec(versionText) ?? [];
   if (version === undefined) return undefined;
-  return version.localeCompare('2.10.10', 'en', { numeric: true }) >= 0;
+  return compareVersions(version, '2.10.10') >= 0;
 }
 
 const natsServer = (): string =>

@@ -54,7 +54,7 @@ const memberExample = {
   lag: 0,
   healthy: true,
   isLearner: false,
-  version: '0.1.0',
+  version: '0.2.0',
   diskLatencyMs: 0.8,
   snapshotIndex: 1000,
   isRecovering: false,

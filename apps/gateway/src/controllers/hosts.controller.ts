@@ -46,6 +46,7 @@ const hostExample = {
   since: 1_795_000_000_000,
   labels: {},
   features: ['fencing', 'ipv6', 'multicast'],
+  version: '0.2.0',
   revision: 12,
   programmed: 21,
   networks: 1,

@@ -1,7 +1,12 @@
 // Routes for the options that new networks get.
 
 import { Controller } from '@nestjs/common';
-import { networkDefaultsContract, networkDefaultsSchema } from '@skein/contracts';
+import {
+  demandOfManagers,
+  needsOf,
+  networkDefaultsContract,
+  networkDefaultsSchema,
+} from '@skein/contracts';
 import type { Body, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
 
@@ -32,11 +37,13 @@ export class NetworkDefaultsController {
     needsBody: true,
     bodyExample: { services: 'vip', outbound: true },
     ...answer,
+    errors: [...answer.errors, 'version_unsupported'],
   })
-  setNetworkDefaults(
+  async setNetworkDefaults(
     { body, precondition }: Body<typeof networkDefaultsSchema>,
     context: RouteContext,
   ) {
+    await demandOfManagers(needsOf(body), context.ask);
     return context.ask(networkDefaultsContract, { change: body, ...precondition });
   }
 }

@@ -8,10 +8,12 @@ import {
   creationOf,
   fromStoredNetwork,
   deleteNetworkContract,
+  demandOfManagers,
   getNetworkContract,
   idSchema,
   keys,
   listNetworksContract,
+  needsOf,
   networkChangeSchema,
   networkSpecSchema,
   networkViewSchema,
@@ -129,6 +131,7 @@ export class NetworksController {
       'vni_taken',
       'address_outside_subnet',
       'address_reserved',
+      'version_unsupported',
     ],
     resume: (earlier, { body }, { ask, requestId }) =>
       earlier.unlessWritten<NetworkRecord>(
@@ -140,6 +143,7 @@ export class NetworksController {
       ),
   })
   async createNetwork({ body }: Body<typeof networkSpecSchema>, { ask }: RouteContext) {
+    await demandOfManagers(needsOf(body), ask);
     const { network, revision } = await ask(createNetworkContract, creationOf(body));
     return viewOf(ask, network, revision);
   }
@@ -183,12 +187,14 @@ export class NetworksController {
       'pool_exhausted',
       'precondition_failed',
       'unknown_outcome',
+      'version_unsupported',
     ],
   })
-  updateNetwork(
+  async updateNetwork(
     input: InNetwork & Query<typeof waitQuery> & Body<typeof networkChangeSchema>,
     { ask }: RouteContext,
   ) {
+    await demandOfManagers(needsOf(input.body), ask);
     const { waitMs, timeoutMs } = waitOf(input.query);
     const request = { ...input.params, change: input.body, waitMs, ...input.precondition };
     return ask(updateNetworkContract, request, { timeoutMs });

@@ -1,7 +1,12 @@
 // Routes for published ports: ports of the hosts that lead to a service.
 
 import { Controller } from '@nestjs/common';
-import { publishPortsContract, unpublishPortsContract } from '@skein/contracts';
+import {
+  demandOfManagers,
+  needOf,
+  publishPortsContract,
+  unpublishPortsContract,
+} from '@skein/contracts';
 import * as z from 'zod';
 import type { Body, Params, Query, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
@@ -51,13 +56,15 @@ export class PortsController {
       'feature_missing',
       'limit_reached',
       'unknown_outcome',
+      'version_unsupported',
     ],
     resume: (earlier) => earlier.run(),
   })
-  publishPorts(
+  async publishPorts(
     { params, query, body }: OfService & Query<typeof waitQuery> & Body<typeof portsBody>,
     { ask }: RouteContext,
   ) {
+    await demandOfManagers([needOf('ports')], ask);
     const { waitMs, timeoutMs } = waitOf(query);
     return ask(publishPortsContract, { ...params, ...body, waitMs }, { timeoutMs });
   }

@@ -46,7 +46,12 @@ beforeEach(() => {
       wallMs: () => now + 1_000_000,
     },
     logger: silentLogger,
-    registration: () => ({ ...registration, bootId: 'boot-1', features: ['ipv6'] }),
+    registration: () => ({
+      ...registration,
+      bootId: 'boot-1',
+      features: ['ipv6'],
+      version: '0.2.0',
+    }),
     heartbeat: () => ({
       host: 'h1',
       bootId: 'boot-1',
@@ -55,6 +60,7 @@ beforeEach(() => {
       repairs: {},
       opinions: [],
       features: ['ipv6'],
+      version: '0.2.0',
     }),
     onRegistered: () => undefined,
     onLease: (sentAt, leaseMs) => leases.push([sentAt.monotonicMs, sentAt.wallMs, leaseMs]),
@@ -100,6 +106,21 @@ describe('heartbeat loop', () => {
     expect(asked).toEqual(['register-host', 'register-host', ...Array(3).fill('heartbeat')]);
     expect(requests.map((each) => 'features' in each)).toEqual([true, false, true, false, true]);
     expect(leases).toHaveLength(1);
+  });
+
+  it('leaves out only what an older registry refuses, also in its last heartbeat', async () => {
+    const refuses = (field: string) => new SkeinError('invalid_request', 'unknown', { field });
+    answers = [refuses('features'), refuses('version'), welcome, refuses('version'), {}];
+    await next();
+    await heartbeats.announceStop();
+    const optional = ['features', 'version', 'isStopping'];
+    expect(requests.map((each) => optional.filter((field) => field in each).join())).toEqual([
+      'features,version',
+      'version',
+      '',
+      'features,version,isStopping',
+      'features,isStopping',
+    ]);
   });
 
   it('ignores an answer without a lease, or one that asks it to register again', async () => {

@@ -104,7 +104,10 @@ export class HeartbeatLoop {
     const remainingMs = (): number => Math.ceil(endMs - time.monotonicMs());
     const last = { ...heartbeat(), isStopping: true as const };
     await withRetry(
-      () => messenger.request(heartbeatContract, last, { timeoutMs: remainingMs() }),
+      () =>
+        withKnownFields(last, (request) =>
+          messenger.request(heartbeatContract, request, { timeoutMs: remainingMs() }),
+        ),
       {
         mayRepeat: asksForRetry,
         pause: (ms) => elapsed(time, ms),
@@ -163,7 +166,7 @@ export class HeartbeatLoop {
   async #register(): Promise<void> {
     const { messenger, registration, onRegistered, logger } = this.#options;
     const replaces = this.#replaces === undefined ? {} : { replaces: this.#replaces };
-    const reply = await withFeaturesIfKnown({ ...registration(), ...replaces }, (request) =>
+    const reply = await withKnownFields({ ...registration(), ...replaces }, (request) =>
       messenger.request(registerHostContract, request, { timeoutMs: registrationTimeoutMs }),
     );
     this.#isRegistered = true;
@@ -175,7 +178,7 @@ export class HeartbeatLoop {
   async #heartbeat(): Promise<void> {
     const { messenger, heartbeat, time, onLease, onEnrolment } = this.#options;
     const sentAt = { monotonicMs: time.monotonicMs(), wallMs: time.wallMs() };
-    const reply = await withFeaturesIfKnown(heartbeat(), (request) =>
+    const reply = await withKnownFields(heartbeat(), (request) =>
       messenger.request(heartbeatContract, request, { timeoutMs: heartbeatTimeoutMs }),
     );
     this.#isRestored = reply.isRestored === true;
@@ -186,17 +189,21 @@ export class HeartbeatLoop {
   }
 }
 
-/** Older registries refuse the field. Each request tries it, so that the host's record is corrected as soon as a newer one is active. */
-async function withFeaturesIfKnown<Request extends { features?: unknown }, Reply>(
+/**
+ * Older registries refuse the features and the version. Each request tries them, so that the host's record is corrected as soon as a newer
+ * one is active.
+ */
+async function withKnownFields<Request extends object, Reply>(
   request: Request,
-  send: (request: Omit<Request, 'features'>) => Promise<Reply>,
+  send: (request: Request) => Promise<Reply>,
 ): Promise<Reply> {
   try {
     return await send(request);
   } catch (thrown) {
-    const { code, field } = SkeinError.from(thrown);
-    if (code !== 'invalid_request' || field !== 'features') throw thrown;
-    const { features: _, ...older } = request;
-    return send(older);
+    const { code, field = '' } = SkeinError.from(thrown);
+    const mayGo = ['features', 'version'].includes(field) && field in request;
+    if (code !== 'invalid_request' || !mayGo) throw thrown;
+    const older = Object.entries(request).filter(([name]) => name !== field);
+    return withKnownFields(Object.fromEntries(older) as Request, send);
   }
 }

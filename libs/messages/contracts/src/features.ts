@@ -108,6 +108,18 @@ export function featuresOf({ features }: Pick<HostRecord, 'features'>): readonly
   return features ?? assumedFeatures;
 }
 
+/** Agents of 0.1.0 report no version. */
+export const versionOf = ({ version }: Pick<HostRecord, 'version'>): string => version ?? '0.1.0';
+
+/** The options of a new network, or of a change. */
+type GivenOptions = Partial<Record<Exclude<keyof NetworkOptions, 'subnets'>, unknown>>;
+
+/** The rows of `featureNeeds` for the options that are given and turned on. */
+export function needsOf(options: GivenOptions): FeatureNeed[] {
+  const network = { ...options, subnets: [] } as NetworkOptions;
+  return featureNeeds.filter(({ isNeededBy }) => isNeededBy(network));
+}
+
 /** The rows of `featureNeeds` whose feature the host does not have. */
 export function lackedBy(host: Pick<HostRecord, 'features'>): FeatureNeed[] {
   const features = featuresOf(host);

@@ -18,7 +18,7 @@ import { page, pageReply } from './page';
 import { ifRevisionsSchema } from './precondition';
 import { reachabilitySchema } from './reachability';
 import { digestSchema } from './share';
-import { featuresSchema, hostRecordSchema, publicPortsSchema } from './state';
+import { featuresSchema, hostRecordSchema, publicPortsSchema, versionSchema } from './state';
 
 const service = 'registry';
 
@@ -103,6 +103,8 @@ export const registerHostContract = defineContract({
     routes: z.array(cidrSchema).max(256).optional(),
     /** What its release and its kernel can do. Older registries refuse the field. */
     features: featuresSchema.optional(),
+    /** Of the agent. Older registries refuse the field. */
+    version: versionSchema.optional(),
     /** Its address outside its NAT. Absent: it is not behind NAT. Older registries refuse the field. */
     publicAddress: addressSchema.optional(),
   }),
@@ -139,15 +141,16 @@ export const heartbeatContract = defineContract({
     enrolment: z.string().max(128).optional(),
     /** The last heartbeat of an agent that was told to stop, usually for a restart. Older registries refuse it. */
     isStopping: z.literal(true).optional(),
-    /** As in its registration. Older registries refuse the field. */
+    /** Both as in its registration. Older registries refuse the fields. */
     features: featuresSchema.optional(),
+    version: versionSchema.optional(),
   }),
   speaker: 'host',
   reply: z.object({
     revision: revisionSchema,
     /**
-     * True if the registry does not know this host with this boot id, has it as `down`, or has other features in
-     * its record: the host must register again.
+     * True if the registry does not know this host with this boot id, has it as `down`, or has other features or another
+     * version in its record: the host must register again.
      */
     registerAgain: z.boolean(),
     /** Duration of the host's lease, counted from when this heartbeat was sent. Absent: none is granted now. */

@@ -21,6 +21,7 @@ export * from './replica';
 export * from './state-keys';
 export * from './state';
 export * from './features';
+export * from './manager-features';
 export * from './flows';
 export * from './runtimes';
 export * from './host-selector';

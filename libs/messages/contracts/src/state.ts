@@ -84,6 +84,8 @@ export type SubnetTable = z.output<typeof subnetTableSchema>;
 /** Any names, since a newer agent may know more features than the registry. */
 export const featuresSchema = z.array(z.string().regex(/^[a-z][a-z0-9-]{0,31}$/)).max(64);
 
+export const versionSchema = z.string().regex(/^\d{1,9}\.\d{1,9}\.\d{1,9}(-[\w.]{1,32})?$/);
+
 export const tunnelKeySchema = z.object({
   publicKey: publicKeySchema,
   slot: z.literal([0, 1]),
@@ -128,6 +130,8 @@ export const hostRecordSchema = z.object({
   routes: z.array(cidrSchema).max(256).optional(),
   /** What its release and its kernel can do. Absent: not reported; see `featuresOf`. */
   features: featuresSchema.optional(),
+  /** Of its agent. Absent: 0.1.0, which reports none. */
+  version: versionSchema.optional(),
   /** Absent until it first needs the tunnel. */
   tunnel: hostTunnelSchema.optional(),
   /** Its address outside its NAT. Absent: it is not behind NAT. */

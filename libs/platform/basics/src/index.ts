@@ -9,3 +9,4 @@ export * from './store-address';
 export * from './text';
 export * from './time';
 export { cniConfigurationOf } from './cni-configuration';
+export * from './versions';

@@ -15,9 +15,9 @@ const subnets = [
 ];
 const shown = (id: string) => world.domain.queries.host(world.view.state.host(id)!);
 
-function mustRegister(features: string[] | undefined): boolean {
+function mustRegister(features: string[] | undefined, version?: string): boolean {
   const programmed = { programmed: 0, digest: '', repairs: {}, opinions: [] };
-  const heartbeat = { host: 'h1', bootId: 'boot-1', ...programmed, features };
+  const heartbeat = { host: 'h1', bootId: 'boot-1', ...programmed, features, version };
   return world.domain.registry.heartbeat(heartbeat).registerAgain;
 }
 
@@ -52,6 +52,22 @@ describe('the features of a host', () => {
     await world.store.txn({ success: [putHost(dropped)] });
     await settled();
     expect(mustRegister(all)).toBe(true);
+  });
+});
+
+describe('the version of a host', () => {
+  it('is the one that it reports, and is gone after its agent has gone back to 0.1.0', async () => {
+    await world.host('h1', { features: all, version: '0.2.0' });
+    expect(shown('h1').version).toBe('0.2.0');
+    expect(mustRegister(all, '0.2.0')).toBe(false);
+    expect(mustRegister(all)).toBe(true);
+    await world.host('h1', { features: all });
+    expect(shown('h1').version).toBeUndefined();
+  });
+
+  it('is asked for again if the host has registered at an older registry', async () => {
+    await world.host('h1', { features: all });
+    expect(mustRegister(all, '0.2.0')).toBe(true);
   });
 });
 

@@ -42,7 +42,7 @@ export function registered(
   };
 }
 
-/** Not the features: an agent that reports none may be an older one than before. */
+/** Neither features nor version: an agent that reports none may be an older one than before. */
 function carriedOver(
   known: HostEntry,
   { publicAddress }: Partial<Registration>,

@@ -129,10 +129,12 @@ export class HostRegistry {
     roster.heartbeat(heartbeat, time.monotonicMs());
     const { programmed, digest, faults } = heartbeat;
     feeds.feed(heartbeat.host)?.heartbeat({ revision: programmed, digest }, faults);
-    // An older registry drops the features from a record that it writes, and keeps outdated ones in a record that it does not write.
+    // An older registry drops features and version from a record that it writes, and keeps outdated ones in a record that it does not write.
     const reply = {
       revision,
-      registerAgain: known.features?.join() !== heartbeat.features?.join(),
+      registerAgain:
+        known.features?.join() !== heartbeat.features?.join() ||
+        known.version !== heartbeat.version,
     };
     if (!this.#mayGrantLease(heartbeat)) return reply;
     roster.granted(heartbeat.host, time.monotonicMs());

@@ -6,9 +6,11 @@ import {
   createNetworkContract,
   creationOf,
   deleteNetworkContract,
+  demandOfManagers,
   dockerNetworkLabel,
   goesWithLastUser,
   keys,
+  needsOf,
   SkeinError,
   type declareNetworkContract,
   type NetworkRecord,
@@ -27,6 +29,8 @@ export interface DeclaredNetworksOptions {
   readonly view: FreshView;
   readonly store: Store;
   readonly messenger: Pick<Messenger, 'request'>;
+  /** Undefined with an external etcd. */
+  readonly consensus?: Pick<Messenger, 'request'> | undefined;
   readonly fence: Fence;
   readonly time: Time;
   readonly logger: Logger;
@@ -106,8 +110,12 @@ export class DeclaredNetworks {
   }
 
   async #create(host: string, spec: NetworkSpec, context: RequestContext): Promise<void> {
-    const { view, messenger, demandDeclares } = this.#options;
+    const { view, messenger, consensus, demandDeclares } = this.#options;
     await demandDeclares?.(host, context);
+    if (consensus !== undefined)
+      await demandOfManagers(needsOf(spec), (contract, body) =>
+        consensus.request(contract, body, { context }),
+      );
     try {
       const { revision } = await messenger.request(createNetworkContract, creationOf(spec), {
         context,
