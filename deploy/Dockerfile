@@ -1,5 +1,5 @@
 # One image for every service and the command line; which of them a container is, its first argument says (image/skein-service).
-# Built from a clone: `docker build -f deploy/Dockerfile .`. A folder `prepared` in the context, made by tools/release.mjs, is taken
+# Built from a clone: `docker build -f deploy/Dockerfile .`. A folder `prepared` in the context, made by tools/program-folder.mjs, is taken
 # as it is; nothing is fetched then.
 ARG NODE_IMAGE=node:20-bookworm
 
@@ -11,7 +11,7 @@ RUN set -eu; \
     if [ -d prepared ]; then mv prepared /release; exit 0; fi; \
     npm ci --workspaces=false --legacy-peer-deps --no-audit --no-fund; \
     node tools/build.mjs; \
-    node tools/release.mjs /release
+    node tools/program-folder.mjs /release
 
 FROM ${NODE_IMAGE}-slim
 # What an agent programs the kernel with; there already in a base image of one's own.

@@ -3,7 +3,10 @@
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
-import { bundlePrograms } from './build/bundle-programs.mjs';
+import { bundlePrograms, external } from './build/bundle-programs.mjs';
+import { npmComponents } from './build/npm-components.mjs';
+import { buildInfo } from './setup/build-info.mjs';
+import { writeContents } from './setup/contents.mjs';
 
 const root = new URL('..', import.meta.url).pathname;
 const entryPoints = {};
@@ -26,7 +29,10 @@ entryPoints['lab'] = `${root}lab/commands/src/index.ts`;
 // The build goes to another folder and is then renamed, so that a running cluster never sees a partial build.
 const fresh = `${root}dist.${process.pid}`;
 
-/** Writes the list of files that `npm pack` and tools/release.mjs leave out: source maps, and chunks that only the lab loads. */
+/**
+ * Writes the list of files that `npm pack` and tools/program-folder.mjs leave out: source maps, and chunks that only the lab loads.
+ * Returns the other chunks.
+ */
 function leaveOutLab(chunks) {
   const loadedBy = new Map(
     chunks.map(({ fileName, imports, dynamicImports }) => [
@@ -45,17 +51,18 @@ function leaveOutLab(chunks) {
   // npm ignores an .npmignore beside a package.json, so the files of dist/ itself are excluded by `files` in our package.json.
   const lines = ['*.map', ...left.map((file) => basename(file)), ''];
   writeFileSync(`${fresh}/chunks/.npmignore`, lines.join('\n'));
+  return chunks.filter(({ fileName }) => released.has(fileName));
 }
 
 /** The highest quality, 11, takes ten times as long and saves less than a tenth of the bytes. */
 const brotli = { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } };
 
-/** Builds the web page that the gateway serves, with compressed copies of its files. */
+/** Builds the web page that the gateway serves, with compressed copies of its files. Returns its chunks. */
 async function buildPage() {
   const page = `${fresh}/dashboard`;
   // Loaded while the programs are bundled.
   const vite = await import('vite');
-  await vite.build({
+  const { output } = await vite.build({
     configFile: `${root}apps/dashboard/vite.config.mjs`,
     build: { outDir: page, emptyOutDir: true },
     logLevel: 'error',
@@ -65,10 +72,22 @@ async function buildPage() {
     writeFileSync(`${page}/assets/${name}.br`, brotliCompressSync(content, brotli));
     writeFileSync(`${page}/assets/${name}.gz`, gzipSync(content));
   }
+  return output.filter(({ type }) => type === 'chunk');
 }
 
+/** The bundlers add helper code of their own, and SQLite's addon is loaded by node-gyp-build. */
+const unlistedPackages = [...external, 'node-gyp-build', 'rolldown', 'vite'];
+
 try {
-  await Promise.all([bundlePrograms(entryPoints, fresh).then(leaveOutLab), buildPage()]);
+  const info = buildInfo();
+  const programs = bundlePrograms(entryPoints, fresh, info).then(leaveOutLab);
+  const chunks = (await Promise.all([programs, buildPage()])).flat();
+  const files = [
+    ...chunks.flatMap(({ moduleIds }) => moduleIds),
+    ...unlistedPackages.map((name) => `${root}node_modules/${name}/package.json`),
+  ];
+  writeContents(fresh, npmComponents(files));
+  writeFileSync(`${fresh}/build.json`, `${JSON.stringify(info)}\n`);
 } catch (error) {
   rmSync(fresh, { recursive: true, force: true });
   throw error;

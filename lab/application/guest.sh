@@ -9,7 +9,7 @@ port=2323
 # Hardening and self-tests are slow under emulation. With random addresses, QEMU also finds less of the code that it has translated.
 faster='mitigations=off norandmaps init_on_alloc=0 cryptomgr.notests audit=0 nowatchdog'
 
-# boot HOST SYSTEM ADDRESS ROUTER PACKAGE: returns when QEMU runs. PACKAGE is installed before, since emulation makes that slow.
+# boot HOST SYSTEM ADDRESS ROUTER [PACKAGE]: returns when QEMU runs. PACKAGE is installed before, since emulation makes that slow.
 boot() {
   local host=$world/$1 root=$world/$1/root
   make_disk "$1" "$2" "$4"
@@ -30,7 +30,7 @@ WantedBy=multi-user.target
 END
   # It boots faster without the drivers and consoles that no check needs.
   local unit
-  for unit in modprobe@{drm,configfs,efi_pstore,fuse} serial-getty@ttyS0 getty-static getty@tty1; do
+  for unit in modprobe@{drm,configfs,efi_pstore,fuse} serial-getty@{ttyS0,ttyAMA0} getty-static getty@tty1; do
     ln -s /dev/null "$root/etc/systemd/system/$unit.service"
   done
   install -D -m 644 /dev/stdin "$root/etc/systemd/system/systemd-udev-trigger.service.d/few.conf" <<END
@@ -38,16 +38,23 @@ END
 ExecStart=
 ExecStart=udevadm trigger --action=add --subsystem-match=net --subsystem-match=block
 END
-  cp "$5" "$root/root/skein.deb"
-  # The agent would ask Podman every second, which takes much of the guest's time.
-  chroot "$root" sh -ec 'dpkg --purge podman-compose podman; dpkg --install /root/skein.deb; systemctl -q enable systemd-networkd commands'
+  if [ -n "${5:-}" ]; then
+    cp "$5" "$root/root/skein.deb"
+    # The agent would ask Podman every second, which takes much of the guest's time.
+    chroot "$root" sh -ec 'dpkg --purge podman-compose podman; dpkg --install /root/skein.deb'
+  fi
+  for unit in /lib/systemd/system/systemd-networkd /etc/systemd/system/commands; do
+    ln -sf "$unit.service" "$root/etc/systemd/system/multi-user.target.wants/"
+  done
+  local machine=(qemu-system-x86_64 -cpu Westmere) console=ttyS0
+  if [ -e "$root/usr/lib/aarch64-linux-gnu" ]; then machine=(qemu-system-aarch64 -machine virt -cpu cortex-a72) console=ttyAMA0; fi
   mkfs.ext4 -q -O ^has_journal -d "$root" "$host/disk" 3G
   ip tuntap add "to-$1" mode tap
   ip link set "to-$1" master br0 up
   # With one processor the agent is too slow to stay up. AppArmor is left out because Docker would need its parser.
-  qemu-system-x86_64 -accel tcg,thread=multi -cpu Westmere -smp 2 -m 2048 -nodefaults -display none -serial "file:$host/console" \
+  "${machine[@]}" -accel tcg,thread=multi -smp 2 -m 2048 -nodefaults -display none -serial "file:$host/console" \
     -kernel "$2"/boot/vmlinuz-* -initrd "$2"/boot/initrd.img-* \
-    -append "root=/dev/vda rw console=ttyS0 quiet net.ifnames=0 lsm=yama $faster" \
+    -append "root=/dev/vda rw console=$console quiet net.ifnames=0 lsm=yama $faster" \
     -drive "file=$host/disk,format=raw,if=virtio,cache=unsafe" -device virtio-rng-pci \
     -netdev "tap,id=lan,ifname=to-$1,script=no,downscript=no" -device virtio-net-pci,netdev=lan,romfile= \
     </dev/null >"$host/qemu" 2>&1 &

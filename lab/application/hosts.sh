@@ -33,17 +33,21 @@ make_disk() {
   echo "nameserver ${3:-127.0.0.1}" >"$host/root/etc/resolv.conf"
 }
 
+# make_host HOST SYSTEM [NAME_SERVER]: makes the disk of a host that shares this machine's kernel.
+make_host() {
+  local host=$world/$1 unit
+  make_disk "$@"
+  mkdir -p "$groups/$1" "$host"/{,root/var/lib/}{docker,containers} "$host/root/etc/containers/containers.conf.d"
+  # These would change the kernel that all hosts share with this machine.
+  for unit in sysctl binfmt modules-load; do ln -s /dev/null "$host/root/etc/systemd/system/systemd-$unit.service"; done
+  # The cgroup of a host may lack the controller for that limit.
+  printf '[containers]\npids_limit = 0\n' >"$host/root/etc/containers/containers.conf.d/lab.conf"
+}
+
 # boot HOST SYSTEM ADDRESS [ROUTER [BRIDGE]]: SYSTEM is a folder of systems.sh. A host that has booted before keeps its disk.
 boot() {
-  local host=$world/$1 unit
-  if [ ! -e "$host" ]; then
-    make_disk "$1" "$2" "${4:-}"
-    mkdir -p "$groups/$1" "$host"/{,root/var/lib/}{docker,containers} "$host/root/etc/containers/containers.conf.d"
-    # These would change the kernel that all hosts share with this machine.
-    for unit in sysctl binfmt modules-load; do ln -s /dev/null "$host/root/etc/systemd/system/systemd-$unit.service"; done
-    # The cgroup of a host may lack the controller for that limit.
-    printf '[containers]\npids_limit = 0\n' >"$host/root/etc/containers/containers.conf.d/lab.conf"
-  fi
+  local host=$world/$1
+  [ -e "$host" ] || make_host "$1" "$2" "${4:-}"
   cat /proc/sys/kernel/random/uuid >"$host/boot_id"
   rm -f "$host/wired"
   local group

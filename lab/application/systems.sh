@@ -1,5 +1,5 @@
 #!/bin/bash
-# Root file systems from Debian's packages: `systems.sh host|guest|image SUITE` prints the folder of one, and makes it first if need be.
+# Root file systems from Debian's packages: `systems.sh KIND SUITE` prints the folder of one, and makes it first if need be.
 # That takes some minutes, so all clones on a machine share a cache. Delete the cache to get newer packages.
 set -euo pipefail
 kind=$1 suite=$2
@@ -16,6 +16,10 @@ host)
   ;;
 # A host with the distribution's own kernel, for QEMU.
 guest) base=$("$0" host "$suite") packages='udev kmod initramfs-tools linux-image-amd64' ;;
+# The same for arm64, without an engine. The package for arm64 uses Debian's Node.
+arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping busybox-static nodejs udev kmod initramfs-tools linux-image-cloud-arm64' ;;
+# A host for the examples of cloud-init and Ansible.
+cloud) base=$("$0" host "$suite") packages='cloud-init ansible-core openssh-server openssh-client curl' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
 esac
@@ -26,12 +30,20 @@ make_system() {
   rm -rf "$root"
   if [ -n "${base:-}" ]; then
     cp -a "$base" "$root"
+  elif [ "$kind" = arm64 ]; then
+    # Only this user namespace gets the emulator for programs of arm64.
+    mount -t binfmt_misc binfmt_misc /proc/sys/fs/binfmt_misc
+    cat /usr/lib/binfmt.d/qemu-aarch64.conf >/proc/sys/fs/binfmt_misc/register
+    container=lxc debootstrap --variant=minbase --arch=arm64 "$suite" "$root"
+    mount --rbind /dev "$root/dev"
+  else
+    debootstrap --variant=minbase "$suite" "$root"
+  fi
+  if [[ $packages = *initramfs-tools* ]]; then
     # An initrd with all drivers is slow to start on an emulated processor.
     mkdir -p "$root/etc/initramfs-tools/conf.d" "$root/usr/share/initramfs-tools/modules.d"
     printf '%s\n' MODULES=list COMPRESS=gzip RESUME=none >"$root/etc/initramfs-tools/conf.d/guest"
     printf '%s\n' virtio_pci virtio_blk virtio_net crc32c_generic ext4 >"$root/usr/share/initramfs-tools/modules.d/guest"
-  else
-    debootstrap --variant=minbase "$suite" "$root"
   fi
   # No service may start here.
   printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$root/usr/sbin/policy-rc.d"
@@ -47,14 +59,25 @@ make_system() {
   touch "$root.done"
 }
 
+# In namespaces, so that no mount or process stays if this is interrupted.
+isolated=(setpriv --pdeathsig KILL unshare --mount --pid --fork --kill-child)
+
+# From Linux 6.7 on, a user namespace has its own binfmt_misc. This one has the same users as the machine.
+with_own_binfmt() {
+  "${isolated[@]}" --user --mount-proc bash -c 'until grep -q . /proc/self/uid_map; do sleep 0.05; done; exec "$@"' sh "$@" &
+  while [ "/proc/$!/ns/user" -ef /proc/self/ns/user ]; do sleep 0.05; done
+  for map in gid_map uid_map; do echo '0 0 65536' >"/proc/$!/$map"; done
+  wait $!
+}
+
 if [ ! -e "$root.done" ]; then
   mkdir -p "$cache"
   exec 9>"$root.lock"
   flock 9
   export -f make_system
-  export root base packages suite
-  # In namespaces, so that no mount or process stays if this is interrupted.
-  [ -e "$root.done" ] || setpriv --pdeathsig KILL unshare --mount --pid --fork --kill-child bash -c make_system >"$root.log" 2>&1 ||
+  export root base packages kind suite
+  if [ "$kind" = arm64 ]; then run=(with_own_binfmt); else run=("${isolated[@]}"); fi
+  [ -e "$root.done" ] || "${run[@]}" bash -c make_system >"$root.log" 2>&1 ||
     { tail -n 20 "$root.log" >&2 && exit 1; }
 fi
 echo "$root"

@@ -40,7 +40,7 @@ describeWherePossible(lacking, 'the agent', () => {
       expect((await heard.next()).value).toBe('listening');
       // As installed: in a clone it would also find packages that are missing from its bundle.
       const installed = join(folder, 'skein');
-      execFileSync(process.execPath, [join(home, 'tools/release.mjs'), installed]);
+      execFileSync(process.execPath, [join(home, 'tools/program-folder.mjs'), installed]);
       const agent = spawn(process.execPath, [join(installed, 'dist/host-agent.js')], {
         env: {
           PATH: process.env['PATH'],

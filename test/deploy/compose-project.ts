@@ -36,7 +36,7 @@ export class ComposeProject {
       cpSync(join(home, 'deploy'), join(clone, 'deploy'), { recursive: true });
       cpSync(join(home, '.dockerignore'), join(clone, '.dockerignore'));
       const prepared = join(clone, 'prepared');
-      execFileSync(process.execPath, [join(home, 'tools/release.mjs'), prepared]);
+      execFileSync(process.execPath, [join(home, 'tools/program-folder.mjs'), prepared]);
       await importBaseImages(engine.client);
       return new ComposeProject(engine, join(clone, 'deploy/docker-compose.yml'));
     } catch (thrown) {

@@ -3,10 +3,17 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { addSmallHost, Hosts, joinCommandIn, lackingForHosts, system } from '@skein/application';
+import {
+  addSmallHost,
+  Hosts,
+  joinCommandIn,
+  lackingForHosts,
+  quickPackage,
+  system,
+} from '@skein/application';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
@@ -50,9 +57,8 @@ describeWherePossible(lacking, 'the Debian package', () => {
   let archive = '';
   const ask = (...args: string[]) => execFileSync('dpkg-deb', args, { encoding: 'utf8' });
 
-  beforeAll(() => {
-    const make = [join(home, 'tools/debian-package.mjs'), '--quick', folder];
-    archive = execFileSync(process.execPath, make, { encoding: 'utf8' }).trim();
+  beforeAll(async () => {
+    archive = await quickPackage(folder, { home, signal });
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -69,12 +75,40 @@ describeWherePossible(lacking, 'the Debian package', () => {
       '-rwxr-xr-x ./usr/bin/skein',
       '-rwxr-xr-x ./usr/lib/skein/nats/lib/nats-server',
       '-rwxr-xr-x ./usr/lib/skein/nats/nats-server',
-      '-rwxr-xr-x ./usr/lib/skein/node',
+      '-rwxr-xr-x ./usr/lib/skein/runtime/bin/node',
+      'lrwxrwxrwx ./usr/lib/skein/node',
     ]);
     const paths = files.map(([, , , , , path = '']) => path);
     expect(paths).toContain('./usr/lib/skein/deploy/cni/skein');
     const misplaced = /^\.\/(etc|var|opt)\/|\.(ts|map)$|\/(test|lab|simulation)s?[./]/;
     expect(paths.filter((path) => misplaced.test(path))).toEqual([]);
+  });
+
+  it('has the license of each component in its CycloneDX list', () => {
+    const print = 'dpkg-deb --fsys-tarfile "$1" | tar -xO ./usr/share/doc/skein/copyright';
+    const copyright = execFileSync('sh', ['-c', print, 'sh', archive], {
+      maxBuffer: 2 ** 24,
+    }).toString();
+    const list = readdirSync(folder).find((name) => name.endsWith('.cdx.json')) ?? '';
+    const { components } = JSON.parse(readFileSync(join(folder, list), 'utf8')) as {
+      components: { type: string; name: string }[];
+    };
+    const names = components.filter(({ type }) => type === 'library').map(({ name }) => name);
+    const samples = [
+      'nodejs',
+      'openssl',
+      'nats-server',
+      'fastify',
+      'react',
+      'koffi',
+      'node-gyp-build',
+    ];
+    expect(names).toEqual(expect.arrayContaining(samples));
+    // Only the lab loads it.
+    expect(names).not.toContain('fast-check');
+    // Debian has renamed the package of this module, and koffi's license covers its addon.
+    const lacking = names.filter((name) => !copyright.includes(`\n==== ${name}`));
+    expect(lacking.filter((name) => !/^(golang-go\.crypto|@koromix\/)/.test(name))).toEqual([]);
   });
 
   it('starts only programs that it contains', () => {
@@ -102,7 +136,7 @@ describeWherePossible(lacking, 'the Debian package', () => {
     });
     const [installed = '', kept = '', left = stderr] = stdout.split(/^(?:kept|left)\n/m);
     const [version = '', target, nats] = installed.split('\n');
-    expect(version.split(' ')[0]).toBe(ask('--field', archive, 'Version').trim());
+    expect(version.split(' ')[0]).toBe(ask('--field', archive, 'Version').trim().replace('~', '-'));
     expect(target).toBe('skein.target');
     expect(nats).toMatch(/^nats-server: v2\./);
     expect(kept.trim().split('\n')).toEqual(

@@ -32,8 +32,9 @@ function type(line: string) {
 const files = () => readdirSync(place, { recursive: true }).map(String).sort();
 
 beforeAll(() => {
-  const pack = ['pack', '--silent', '--pack-destination', folder];
-  archive = join(folder, execFileSync('npm', pack, { cwd: home, encoding: 'utf8' }).trim());
+  const release = [join(home, 'dist/cli.js'), 'release', folder, '--only', 'npm', '--quick'];
+  execFileSync(process.execPath, release, { env: { ...process.env, SKEIN_HOME: home } });
+  archive = join(folder, readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '');
   mkdirSync(state);
   const install = ['install', '--global', '--prefer-offline', '--loglevel=error'];
   execFileSync('npm', [...install, '--prefix', join(folder, 'prefix'), archive], { cwd: folder });
@@ -47,6 +48,7 @@ afterAll(() => {
 it('contains the product, but no sources, tests or lab', () => {
   const packed = execFileSync('tar', ['-tzf', archive], { encoding: 'utf8' }).trim().split('\n');
   expect(packed).toContain('package/dist/cli.js');
+  expect(packed).toContain('package/dist/LICENSES.txt');
   expect(packed).toContain('package/dist/dashboard/index.html');
   expect(
     packed.filter((path) => /\.(ts|tsx|map)$|lab(?!el)|test|^package\/tools/.test(path)),
@@ -56,7 +58,7 @@ it('contains the product, but no sources, tests or lab', () => {
 it('prints its build', () => {
   const { said } = type('skein --version');
   expect(said).toMatch(
-    /^\d+\.\d+\.\d+ \((commit [0-9a-f]{7}|built without git).*, data format \d+\)\n$/,
+    /^\d+\.\d+\.\d+(-dev\.\d+)? \((commit [0-9a-f]{7}|built without git).*, data format \d+\)\n$/,
   );
 });
 

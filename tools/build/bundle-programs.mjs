@@ -1,7 +1,6 @@
 // Bundles programs with the packages that they use. Code that several of them use, or that is loaded on demand, goes into chunks.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { build } from 'rolldown';
-import { buildInfo } from '../setup/build-info.mjs';
 
 const root = new URL('../..', import.meta.url).pathname;
 const manifest = JSON.parse(readFileSync(`${root}package.json`, 'utf8'));
@@ -21,17 +20,17 @@ const isOptionalPeer = ({ id }) => id.includes('node_modules/@nestjs/');
  * The dependencies of the npm package are not bundled: native addons, packages that load their own files at run time, and
  * reflect-metadata, which must run before any decorator. The bundler would not keep that order.
  */
-const external = Object.keys(manifest.dependencies);
+export const external = Object.keys(manifest.dependencies);
 
 /** `entryPoints`: the source file of each program, by name. Returns the descriptions of the written files. */
-export async function bundlePrograms(entryPoints, folder) {
+export async function bundlePrograms(entryPoints, folder, buildInfo) {
   const { output } = await build({
     cwd: root,
     input: { ...entryPoints, 'crash-report': crashReport },
     platform: 'node',
     external,
     tsconfig: 'tsconfig.json',
-    transform: { target: 'node20', define: { skeinBuild: JSON.stringify(buildInfo()) } },
+    transform: { target: 'node20', define: { skeinBuild: JSON.stringify(buildInfo) } },
     onLog: (level, log, print) => {
       if (log.code === 'UNRESOLVED_IMPORT' && !isOptionalPeer(log)) print('error', log);
     },

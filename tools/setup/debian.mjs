@@ -4,16 +4,17 @@ import { join } from 'node:path';
 import { onPath, run, SetupError } from './process.mjs';
 
 const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';
+export const debianArchitectures = { x64: 'amd64', arm64: 'arm64' };
 const lists = new Map();
 
 /** Options that keep apt's state in a temporary folder. The package lists of each release are fetched once. */
-function aptOptions(temporary, suite) {
-  const fetched = lists.get(suite) ?? fetchLists(temporary, suite);
+function aptOptions(temporary, suite, architecture) {
+  const fetched = lists.get(suite) ?? fetchLists(temporary, suite, architecture);
   lists.set(suite, fetched);
   return fetched;
 }
 
-async function fetchLists(temporary, suite) {
+async function fetchLists(temporary, suite, architecture) {
   const work = join(temporary, `apt-${suite ?? 'own'}`);
   for (const path of ['lists/partial', 'cache/archives/partial'])
     mkdirSync(join(work, path), { recursive: true });
@@ -25,6 +26,9 @@ async function fetchLists(temporary, suite) {
     'APT::Sandbox::User=',
     'Acquire::Retries=0',
     ...sources,
+    ...(architecture === undefined
+      ? []
+      : [`APT::Architecture=${architecture}`, `APT::Architectures=${architecture}`]),
   ];
   const options = settings.flatMap((setting) => ['-o', setting]);
   await run('apt-get', [...options, '--error-on=any', 'update']);
@@ -47,11 +51,11 @@ async function sourcesOf(suite, work) {
   ];
 }
 
-/** Returns one folder with the files of all packages. The default `suite` is the machine's own release. */
-export async function unpackDebianPackages(names, temporary, suite) {
+/** Returns one folder with the files of all packages. The defaults are the machine's own release and processor type. */
+export async function unpackDebianPackages(names, temporary, suite, architecture) {
   if (!onPath('apt-get') || !onPath('dpkg-deb'))
     throw new SetupError('this is not a Debian system');
-  const options = await aptOptions(temporary, suite);
+  const options = await aptOptions(temporary, suite, architecture);
   const folder = join(temporary, names[0]);
   mkdirSync(folder, { recursive: true });
   await run('apt-get', [...options, 'download', ...names], { cwd: folder });

@@ -1,5 +1,6 @@
 // Runs the programs of set-up and shows its steps. When set-up exits, it kills the programs that still run.
 import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -10,6 +11,11 @@ export const setupFolder = join(root, '.skein', 'setup');
 export class SetupError extends Error {}
 
 export const isFile = (path) => existsSync(path) && statSync(path).isFile();
+
+export function demandChecksum(name, content, wanted, algorithm = 'sha256') {
+  const digest = createHash(algorithm).update(content).digest('hex');
+  if (digest !== wanted) throw new SetupError(`${name} has checksum ${digest}, expected ${wanted}`);
+}
 
 export function onPath(program) {
   const folders = `${process.env.PATH ?? ''}:/usr/local/sbin:/usr/sbin:/sbin`.split(':');

@@ -1,47 +1,18 @@
 // Finds the programs of local clusters, tests and benchmarks on PATH, or unpacks them into .skein/tools, where libs/local-cluster looks
 // too. Nothing is installed on the machine, and root is not needed.
-import { createHash } from 'node:crypto';
-import {
-  chmodSync,
-  cpSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
 import { unpackDebianPackages } from './debian.mjs';
-import { isFile, onPath, root, run, SetupError } from './process.mjs';
+import { natsPins, unpackNatsRelease, unpackPortableNats } from './nats.mjs';
+import { createCondaFolder, nodePins, unpackNode } from './node.mjs';
+import { demandChecksum, isFile, onPath, root, run, SetupError } from './process.mjs';
 
 const tools = join(root, '.skein', 'tools');
 
-/**
- * The pinned nats-server, of the Debian package and for machines that have none on PATH. The checksums are those of the archive at
- * https://github.com/nats-io/nats-server/releases and of Debian's package. Raise the image in deploy/docker-compose.yml with it.
- */
-const natsRelease = {
-  version: '2.15.1',
-  debian: { suite: 'forky', revision: '1' },
-  builds: {
-    x64: {
-      arch: 'amd64',
-      archive: 'bf5edc7b1ce98e885c368cb43a886eb148dc5d0551d99f3cf6141fb5e1954c70',
-      deb: '31ef4ceaa84e8248d449e508472e3770c17c3695cb5cb0ee96e03912724ea884',
-    },
-    arm64: {
-      arch: 'arm64',
-      archive: 'e2fbab4cad7d3c76e3052eb959570393c9d73ba756b70bf8e9eea61e9ae6d49c',
-      deb: '68923b614b6b5594bbd63ffdce7258c2155ec448fb4cb7efd099bf9273eca128',
-    },
-  },
-};
-
-const natsSource = (name) => [
-  `release ${natsRelease.version}`,
-  (temporary) => fetchNatsRelease(temporary, name),
+const natsSource = (name, arch = process.arch) => [
+  `release ${natsPins.version}`,
+  async (temporary) => install(await unpackNatsRelease(arch, temporary), name),
 ];
 
 const debian = (name) => [
@@ -56,7 +27,7 @@ const debian = (name) => [
 export const programs = {
   'nats-server': {
     paths: ['nats-server/nats-server', 'nats-server/usr/sbin/nats-server'],
-    version: natsRelease.version,
+    version: natsPins.version,
     sources: [natsSource('nats-server'), debian('nats-server')],
     remedy: 'Install nats-server 2.9 or newer and run this again: https://nats.io/download',
   },
@@ -136,35 +107,56 @@ const newerPrograms = Object.fromEntries(
   ]),
 );
 
-/** Official builds of Node, from npm. They run on Debian 11, Ubuntu 20.04 and newer. The Debian package contains `node-26`. */
-const nodeReleases = { 'node-22': '22.24.0', 'node-24': '24.24.0', 'node-26': '26.15.1' };
+function nodeOf(name, packages, arch = process.arch) {
+  const unpack = async (temporary) => install(await unpackNode(packages, arch, temporary), name);
+  return {
+    paths: [`${name}/bin/node`],
+    version: packages.join('\n'),
+    sources: [["conda-forge's packages", unpack]],
+    remedy: 'It needs micromamba and readelf.',
+  };
+}
+
+/** Other releases of Node for tests. */
 const nodePrograms = Object.fromEntries(
-  Object.entries(nodeReleases).map(([name, version]) => [
-    name,
-    {
-      paths: [`${name}/bin/node`],
-      version,
-      sources: [[`release ${version}`, (temporary) => unpackNode(temporary, name, version)]],
-      remedy: 'The Debian package and tests on this release of Node are skipped without it.',
-    },
-  ]),
+  [22, 24, 26].map((major) => [`node-${major}`, nodeOf(`node-${major}`, [`nodejs=${major}`])]),
 );
 
 /**
- * The nats-server of the Debian package. It needs no library of its machine, so it runs on every supported distribution. Debian's
- * mirrors drop a version when the next one arrives; then the release's own archive is used.
+ * What the packages of `skein release` contain besides Skein. The names for the other processor type end with it, as in `node-26-arm64`.
+ * The pinned Node is also the `node-26` of the tests.
  */
-const packagedPrograms = {
-  'nats-portable': {
-    paths: ['nats-portable/nats-server'],
-    version: natsRelease.version,
+const packagedPrograms = {};
+for (const arch of ['x64', 'arm64']) {
+  const [node, nats] = ['node-26', 'nats-portable'].map((name) =>
+    arch === process.arch ? name : `${name}-${arch}`,
+  );
+  if (arch in nodePins) packagedPrograms[node] = nodeOf(node, nodePins[arch], arch);
+  // It needs no library of its machine. Debian's mirrors drop a version when the next one arrives; then the makers' build is used.
+  packagedPrograms[nats] = {
+    paths: [`${nats}/nats-server`],
+    version: JSON.stringify(natsPins),
     sources: [
-      [`Debian's package of ${natsRelease.debian.suite}`, unpackPortableNats],
-      natsSource('nats-portable'),
+      [
+        "Debian's packages",
+        async (temporary) => install(await unpackPortableNats(arch, temporary), nats),
+      ],
+      natsSource(nats, arch),
     ],
-    remedy: 'The Debian package cannot be built without it.',
-  },
-};
+    remedy: 'Raise the pins in tools/setup/nats.mjs.',
+  };
+  const koffi = `@koromix/koffi-linux-${arch}`;
+  packagedPrograms[`koffi-${arch}`] = {
+    paths: [`koffi-${arch}/package.json`],
+    get version() {
+      return locked(koffi).integrity;
+    },
+    sources: [
+      ["its makers' npm package", (temporary) => unpackLocked(temporary, koffi, `koffi-${arch}`)],
+    ],
+    remedy: `The packages for ${arch} cannot be built without it.`,
+  };
+}
 
 /** A newer etcd than the machine's, for tests of what differs between releases. */
 const storePrograms = {
@@ -307,46 +299,20 @@ async function unpackNewerNftables(temporary, suite) {
   install(folder, `nftables-${suite}`);
 }
 
-async function unpackNode(temporary, name, version) {
-  const source = `node-linux-${process.arch}`;
-  // npm verifies the download with the registry's checksum.
-  await run('npm', ['pack', '--silent', `${source}@${version}`, '--pack-destination', temporary]);
-  await run('tar', ['-xzf', join(temporary, `${source}-${version}.tgz`), '-C', temporary]);
-  install(join(temporary, 'package'), name);
-}
+const locked = (name) =>
+  JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages[
+    `node_modules/${name}`
+  ];
 
-/** Debian's build needs a newer libc than Debian 11 has, so it is started by the loader of its own. */
-async function unpackPortableNats(temporary) {
-  const {
-    version,
-    debian: { suite, revision },
-  } = natsRelease;
-  const { arch, deb } = natsBuild();
-  const nats = await unpackDebianPackages([`nats-server=${version}-${revision}`], temporary, suite);
-  const file = `nats-server_${version}-${revision}_${arch}.deb`;
-  demandChecksum(file, readFileSync(join(nats, '..', file)), deb);
-  const libc = await unpackDebianPackages(['libc6'], temporary, 'trixie');
-  const libraries = join(libc, 'usr/lib', `${machine()}-linux-gnu`);
-  const loader = readdirSync(libraries).find((name) => name.startsWith('ld-linux'));
-  const folder = join(temporary, 'portable');
-  const places = {
-    server: join(nats, 'usr/sbin/nats-server'),
-    // `ps` shows the loader's name.
-    'lib/nats-server': join(libraries, loader),
-    'lib/libc.so.6': join(libraries, 'libc.so.6'),
-  };
-  for (const [place, from] of Object.entries(places))
-    cpSync(from, join(folder, place), { dereference: true });
-  const notices = Object.entries({ 'nats-server': nats, libc6: libc }).map(([name, unpacked]) =>
-    readFileSync(join(unpacked, 'usr/share/doc', name, 'copyright'), 'utf8'),
-  );
-  writeFileSync(join(folder, 'LICENSE'), notices.join('\n'));
-  const script = `#!/bin/sh
-# Go's own resolver, since the modules of the machine's libc do not fit this one.
-GODEBUG=netdns=go exec "\${0%/*}/lib/nats-server" --library-path "\${0%/*}/lib" "\${0%/*}/server" "$@"
-`;
-  writeFileSync(join(folder, 'nats-server'), script, { mode: 0o755 });
-  install(folder, 'nats-portable');
+/** A package of the lock file that npm does not install on this machine. */
+async function unpackLocked(temporary, name, place) {
+  const { version, integrity } = locked(name);
+  const packed = await run('npm', ['pack', '--silent', `${name}@${version}`], { cwd: temporary });
+  const archive = join(temporary, packed.trim());
+  const sha512 = Buffer.from(integrity.replace('sha512-', ''), 'base64').toString('hex');
+  demandChecksum(name, readFileSync(archive), sha512, 'sha512');
+  await run('tar', ['-xzf', archive, '-C', temporary]);
+  install(join(temporary, 'package'), place);
 }
 
 async function unpackNewerEtcd(temporary) {
@@ -356,35 +322,6 @@ async function unpackNewerEtcd(temporary) {
 /** For programs that need no library but libc. */
 async function unpackConda(temporary, name, packages) {
   const folder = join(temporary, name);
-  const places = ['--prefix', folder, '--root-prefix', join(temporary, 'cache')];
-  const source = ['--override-channels', '--channel', 'conda-forge', '--no-deps'];
-  await run('micromamba', ['create', '--yes', ...places, ...source, ...packages]);
+  await createCondaFolder(folder, temporary, ['--no-deps', ...packages]);
   install(folder, name);
-}
-
-function natsBuild() {
-  const build = natsRelease.builds[process.arch];
-  if (build === undefined) throw new SetupError(`no release is pinned for ${process.arch}`);
-  return build;
-}
-
-function demandChecksum(name, content, sha256) {
-  const digest = createHash('sha256').update(content).digest('hex');
-  if (digest !== sha256) throw new SetupError(`${name} has checksum ${digest}, expected ${sha256}`);
-}
-
-async function fetchNatsRelease(temporary, place) {
-  const { arch, archive: sha256 } = natsBuild();
-  const name = `nats-server-v${natsRelease.version}-linux-${arch}`;
-  const url = `https://github.com/nats-io/nats-server/releases/download/v${natsRelease.version}/${name}.tar.gz`;
-  const answer = await fetch(url, { signal: AbortSignal.timeout(60_000) });
-  if (!answer.ok) throw new SetupError(`${url} answered ${answer.status}`);
-  const archive = Buffer.from(await answer.arrayBuffer());
-  demandChecksum(url, archive, sha256);
-  const folder = join(temporary, 'nats-release');
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, 'nats.tar.gz'), archive);
-  await run('tar', ['-xzf', join(folder, 'nats.tar.gz'), '-C', folder]);
-  chmodSync(join(folder, name, 'nats-server'), 0o755);
-  install(join(folder, name), place);
 }

@@ -1,13 +1,33 @@
-// Commands that verify a clone: its promises on real processes, and whether its tests detect broken rules.
+// Commands that verify a clone and release it: its promises on real processes, whether its tests detect broken rules, and its packages.
 
 import { homeFolder } from '@skein/machine';
 import { Argument, Option } from 'commander';
-import type { Verifiable, VerifyOptions } from '@skein/commands';
+import type { ReleaseFlags, Verifiable, VerifyOptions } from '@skein/commands';
 import { commas, count, repeat } from './command-options';
 import { loadLab } from './load-lab';
 import type { SkeinCommand } from './skein-command';
 
 export function registerProofCommands(program: SkeinCommand): void {
+  program
+    .command('release <folder>')
+    .description('make the packages, the apt repository and install.sh of this commit')
+    .option('--key <name>', 'sign with this key of gpg; without it, there is no apt repository')
+    .option(
+      '--url <address>',
+      'where the folder will be served; without it, there is no install.sh',
+    )
+    .option('--arch <types>', 'only some of amd64,arm64', commas)
+    .option('--only <kinds>', 'only some of deb,archive,npm', commas)
+    .option('--quick', 'for tests: use the existing build, and compress less')
+    .outputOptions()
+    .examples(
+      'skein release out --key releases@example.org --url https://example.org/skein',
+      'skein release out --only deb --arch amd64',
+    )
+    .action(async (folder: string, flags: ReleaseFlags) => {
+      const { release } = await (await loadLab('release')).release();
+      await release(homeFolder(), folder, flags);
+    });
   program
     .command('sabotage')
     .description('break one safety rule at a time in a copy, and check that the tests detect it')
@@ -32,6 +52,7 @@ export function registerProofCommands(program: SkeinCommand): void {
         'etcd-api',
         'application',
         'kernels',
+        'release',
       ]),
     )
     .description('verify the promises on real processes, disks and kernels while faults occur')
@@ -42,7 +63,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--only <proofs>',
-      'all: some of its trials; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; kernels: some of its checks',
+      'all: some of its trials; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; kernels: some of its checks; release: some of install,examples,upgrade,arm64',
       commas,
     )
     .option('--skip <trials>', 'all: leave these trials out', commas)
@@ -99,6 +120,7 @@ export function registerProofCommands(program: SkeinCommand): void {
       'skein verify application --only restore,power-cut',
       'skein verify application --distribution debian-11',
       'skein verify kernels --kernel 5.10 --only encrypted,reboot',
+      'skein verify release --only install,upgrade',
     )
     .action(async (what: Verifiable, options: Omit<VerifyOptions, 'home' | 'path'>) => {
       const { verify } = await (await loadLab('verify')).verify();

@@ -19,7 +19,7 @@ async function onEachHost(operator: Operator, script: string): Promise<string[]>
 }
 
 /** The agent has the share when it can start a container. */
-function untilAgentWorks({ hosts }: Operator, host: HostId): Promise<string> {
+export function untilAgentWorks({ hosts }: Operator, host: HostId): Promise<string> {
   return soon(() =>
     hosts.on(host, `docker run --rm --network ${networks.back} shop getent hosts cache`),
   );

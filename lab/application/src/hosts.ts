@@ -17,6 +17,9 @@ export const internetAddress = '192.0.2.254';
 export const natHosts = ['h2', 'h3'] as const;
 export const privateAddressOf = (host: HostId): string => `192.168.1.${host.slice(1)}`;
 
+/** `skein init` takes minutes on an emulated processor. */
+const guestTimeoutMs = 900_000;
+
 export interface HostsOptions {
   readonly home: string;
   /** Root file system of the hosts. */
@@ -85,9 +88,17 @@ export class Hosts {
     await once(world, 'exit');
   }
 
+  /** Runs a shell script in the root folder of a host that has not booted yet. */
+  async prepareDisk(host: HostId, script: string): Promise<void> {
+    succeeded(
+      await this.#inWorld(this.#script, 'make_host', host, this.#options.system, internetAddress),
+    );
+    await this.outside(`cd "$world/$1/root"; ${script}`, host);
+  }
+
   /** Resolves when systemd runs, not when its units do. */
-  async boot(host: HostId): Promise<void> {
-    const { system, hasSites } = this.#options;
+  async boot(host: HostId, system = this.#options.system): Promise<void> {
+    const { hasSites } = this.#options;
     const place =
       hasSites && host !== 'h1'
         ? [privateAddressOf(host), '192.168.1.1', `lan-${host}`]
@@ -101,8 +112,8 @@ export class Hosts {
     );
   }
 
-  /** Starts a QEMU guest with the kernel of its system, and with the package installed. Resolves before it has booted. */
-  async startGuest(host: HostId, system: string, debianPackage: string): Promise<void> {
+  /** Starts a QEMU guest with the kernel of its system, and with the package installed if one is given. Resolves before it has booted. */
+  async startGuest(host: HostId, system: string, debianPackage = ''): Promise<void> {
     const args = [host, system, addressOf(host), internetAddress, debianPackage];
     succeeded(await this.#inWorld(this.#file('guest.sh'), 'boot', ...args));
     this.#guests.add(host);
@@ -124,8 +135,10 @@ export class Hosts {
 
   /** Runs a shell script as root. */
   try(host: HostId, script: string): Promise<Outcome> {
-    const runner = this.#guests.has(host) ? this.#file('guest.sh') : this.#script;
-    return this.#inWorld(runner, 'on', host, 'sh', '-ec', script);
+    const call = ['on', host, 'sh', '-ec', script];
+    if (!this.#guests.has(host)) return this.#inWorld(this.#script, ...call);
+    const options = { signal: this.#options.signal, env: this.#env, timeoutMs: guestTimeoutMs };
+    return execute([...this.#enter, this.#file('guest.sh'), ...call], options);
   }
 
   /** Returns the output. Throws if the script fails. */

@@ -1,5 +1,5 @@
-// Booted hosts with systemd, Docker and the Debian package: an ordinary application through restarts, a restore and a power cut, and a
-// worker on each of Debian's kernels.
+// Booted hosts with systemd, Docker and the Debian package: an ordinary application through restarts, a restore and a power cut, a
+// worker on each of Debian's kernels, and the installation of a release.
 
 export { addSmallHost, joinCommandIn } from './host-setup';
 export { Hosts } from './hosts';
@@ -11,5 +11,6 @@ export {
   type Kernel,
   type KernelsReport,
 } from './kernels/run';
+export { programsForRelease, releasePartNames, runRelease } from './release/run';
 export { runApplication, stepNamesOf, type ApplicationReport } from './run';
-export { lackingForHosts, system, type Distribution } from './systems';
+export { lackingForHosts, quickPackage, system, type Distribution } from './systems';

@@ -96,13 +96,21 @@ export interface ApplicationReport {
 }
 
 export async function runApplication(options: ApplicationOptions): Promise<ApplicationReport> {
-  const { home, variant, only, signal, step: say, detail } = options;
+  const { variant, only, signal } = options;
   const programs = variant.sites
     ? ['tcpdump']
     : (only?.includes(loadBalancer.name) ?? true)
       ? ['haproxy']
       : [];
   await demandMachine('application', programs, signal);
+  return runSteps(variant.sites ? siteSteps : steps, options);
+}
+
+export async function runSteps(
+  given: readonly Step[],
+  options: ApplicationOptions,
+): Promise<ApplicationReport> {
+  const { home, variant, only, signal, step: say, detail } = options;
   const hostSystem = await system('host', variant.distribution, options);
   const image = await system('image', 'debian-12', options);
   const hosts = new Hosts({ home, system: hostSystem, hasSites: variant.sites, signal });
@@ -132,7 +140,7 @@ export async function runApplication(options: ApplicationOptions): Promise<Appli
     for (const line of problems) detail(line);
     const isWanted = ({ name, isFor, isNeeded }: Step): boolean =>
       (isFor?.(variant) ?? true) && (isNeeded ?? only?.includes(name) ?? true);
-    for (const step of (variant.sites ? siteSteps : steps).filter(isWanted)) {
+    for (const step of given.filter(isWanted)) {
       say(step.title);
       const report = await runStep(step, operator);
       signal.throwIfAborted();

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/contracts';
+import { makeRelease, type Architecture } from '@skein/release';
 import { execute, succeeded } from './execute';
 
 /** `compose` is the major version of Docker Compose. */
@@ -30,7 +31,7 @@ const downloadTimeoutMs = 1_800_000;
 
 /** Returns the folder of a root file system of systems.sh. */
 export async function system(
-  kind: 'host' | 'guest' | 'image',
+  kind: 'host' | 'guest' | 'arm64' | 'cloud' | 'image',
   distribution: Distribution,
   { home, signal, step }: Pick<RunOptions, 'home' | 'signal' | 'step'>,
 ): Promise<string> {
@@ -43,6 +44,18 @@ export async function system(
   return succeeded(await execute(command, { signal, timeoutMs: downloadTimeoutMs }));
 }
 
+export const ownArchitecture: Architecture = process.arch === 'arm64' ? 'arm64' : 'amd64';
+
+/** Returns the path of a Debian package of the clone's build, for this machine's processor. */
+export async function quickPackage(
+  out: string,
+  { home, signal }: Pick<RunOptions, 'home' | 'signal'>,
+): Promise<string> {
+  const choices = { architectures: [ownArchitecture], kinds: ['deb'], isQuick: true } as const;
+  const { files } = await makeRelease({ home, out, signal, step: () => undefined, ...choices });
+  return join(out, files.find((name) => name.endsWith('.deb')) ?? '');
+}
+
 /** Runs the work with the given package, or with a temporary one of this clone. */
 export async function withPackage<Result>(
   { home, signal, debianPackage }: RunOptions,
@@ -51,8 +64,7 @@ export async function withPackage<Result>(
   if (debianPackage !== undefined) return work(debianPackage);
   const folder = mkdtempSync(join(tmpdir(), 'skein-package-'));
   try {
-    const build = [process.execPath, join(home, 'tools/debian-package.mjs'), '--quick', folder];
-    return await work(succeeded(await execute(build, { signal })));
+    return await work(await quickPackage(folder, { home, signal }));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -61,6 +73,9 @@ export async function withPackage<Result>(
 /** Debian's packages, for the programs that have another name. */
 const packageOf: Readonly<Record<string, string>> = {
   'qemu-system-x86_64': 'qemu-system-x86',
+  'qemu-system-aarch64': 'qemu-system-arm',
+  'qemu-aarch64-static': 'qemu-user-static',
+  gpg: 'gnupg',
   'mkfs.ext4': 'e2fsprogs',
 };
 

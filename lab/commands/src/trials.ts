@@ -1,7 +1,7 @@
 // The long trials that `skein verify all` runs. Each is a command of this clone.
 
 import { existsSync } from 'node:fs';
-import { lackingForHosts, programsForKernels } from '@skein/application';
+import { lackingForHosts, programsForKernels, programsForRelease } from '@skein/application';
 import { lackingForEngines } from '@skein/docker-engines';
 import { wireguardSupport } from '@skein/netlink';
 import { chosenNames } from './known-names';
@@ -59,6 +59,14 @@ export const trials: readonly Trial[] = [
   { name: 'gateway', command: 'verify gateway' },
   { name: 'etcd-api', command: 'verify etcd-api' },
   { name: 'application', command: 'verify application', lacking: toBoot('haproxy') },
+  ...[
+    { name: 'release', parts: ['install', 'examples', 'upgrade'] },
+    { name: 'arm64', parts: ['arm64'] },
+  ].map(({ name, parts }) => ({
+    name,
+    command: `verify release --only ${parts.join()}`,
+    lacking: toBoot(...programsForRelease(parts)),
+  })),
   {
     name: 'oldest-kernel',
     command: 'verify kernels --kernel 5.10',

@@ -1,10 +1,12 @@
-// skein verify application: runs an application on booted hosts, and prints the failed requests of each step. The implementation is in
+// skein verify application and release: run steps on booted hosts, and print the failed requests of each step. The implementation is in
 // lab/application.
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import {
+  releasePartNames,
   runApplication,
+  runRelease,
   stepNamesOf,
   type ApplicationReport,
   type Distribution,
@@ -45,11 +47,24 @@ export async function verifyApplication(
         debianPackage,
         variant: { distribution, swarm, adopt, sites },
       }),
-    reportText,
+    (out, report) => reportText(out, report, '--only STEP'),
   );
 }
 
-function reportText(out: Output, { passed, steps }: ApplicationReport): string {
+export async function verifyRelease(
+  options: Omit<ProofOptions, 'seconds'> & Pick<ApplicationChoices, 'only'>,
+): Promise<void> {
+  const { only } = options;
+  chosenNames('Part', 'only', only, releasePartNames);
+  return runProof(
+    'steps',
+    { ...options, seconds: 0 },
+    (run) => runRelease({ ...run, only }),
+    (out, report) => reportText(out, report, `--only and one of ${releasePartNames.join(', ')}`),
+  );
+}
+
+function reportText(out: Output, { passed, steps }: ApplicationReport, again: string): string {
   const rows = steps.map(({ name, seconds, sent, failed, outageMs, slowestMs }) => [
     name,
     `${seconds} s`,
@@ -65,6 +80,6 @@ function reportText(out: Output, { passed, steps }: ApplicationReport): string {
       ),
     ),
     `\n${out.table(['step', 'took', 'requests', 'failed', 'outage', 'slowest'], rows, 'no steps')}\n`,
-    `${mark(passed)} ${passed ? 'all steps passed' : 'a step failed; repeat it with --only STEP'}`,
+    `${mark(passed)} ${passed ? 'all steps passed' : `a step failed; repeat it with ${again}`}`,
   ].join('\n');
 }

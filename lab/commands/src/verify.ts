@@ -62,7 +62,8 @@ export type Verifiable =
   | 'policy'
   | 'etcd-api'
   | 'application'
-  | 'kernels';
+  | 'kernels'
+  | 'release';
 
 const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> = {
   all: ['only', 'skip'],
@@ -74,6 +75,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   'etcd-api': ['requests', 'seed'],
   application: ['only', 'package', 'swarm', 'adopt', 'sites', 'distribution'],
   kernels: ['only', 'package', 'kernel'],
+  release: ['only'],
 };
 
 /** Throws `invalid_request` for an option that belongs to another part. */
@@ -94,6 +96,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
   if (what === 'application') {
     const { verifyApplication } = await import('./verify-application');
     return verifyApplication({ ...options, json });
+  }
+  if (what === 'release') {
+    const { verifyRelease } = await import('./verify-application');
+    return verifyRelease({ ...options, json });
   }
   if (what === 'kernels') {
     const { verifyKernels } = await import('./verify-kernels');

@@ -18,7 +18,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'Try Skein on this machine:': ['demo', 'up', 'down', 'container', 'exec'],
   'Connect runtimes and tools:': ['docker', 'cni', 'attach', 'detach', 'completion'],
   'Advanced set-up and the store:': ['authority', 'agent', 'store', 'kv', 'lease'],
-  'For developers of Skein:': ['test', 'verify', 'simulate', 'bench', 'sabotage'],
+  'For developers of Skein:': ['test', 'verify', 'simulate', 'bench', 'sabotage', 'release'],
 };
 
 /** Call it after the commands are defined, or their own help inherits the order. */

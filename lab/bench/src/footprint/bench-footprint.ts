@@ -56,7 +56,10 @@ export async function benchFootprint(options: FootprintOptions): Promise<Footpri
   const { NODE_COMPILE_CACHE: cache } = process.env;
   delete process.env['NODE_COMPILE_CACHE'];
   try {
-    await promisify(execFile)(process.execPath, [join(options.home, 'tools/release.mjs'), home]);
+    await promisify(execFile)(process.execPath, [
+      join(options.home, 'tools/program-folder.mjs'),
+      home,
+    ]);
     // Keeps the cluster's files out of the user's state folder.
     mkdirSync(join(home, '.skein'));
     return await measurePackage({ ...options, home, path: searchPath(options.home, options.path) });

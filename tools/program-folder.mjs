@@ -1,12 +1,13 @@
-// `node tools/release.mjs OUT` creates a self-contained release folder from a clone that is set up. It contains the bundles and the
-// run-time files of the unbundled packages, and no build or test tools. The image and the Debian package are made from it.
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+// `node tools/program-folder.mjs FOLDER [x64|arm64]` copies the build of a clone into a folder that needs only Node: the bundles and the
+// run-time files of the unbundled packages, and no build or test tools. The image and the packages of `skein release` are made from it.
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { root } from './setup/process.mjs';
 
-const [target] = process.argv.slice(2);
+const [target, arch = process.arch] = process.argv.slice(2);
 if (target === undefined) {
-  console.error('usage: node tools/release.mjs FOLDER');
+  console.error('usage: node tools/program-folder.mjs FOLDER [x64|arm64]');
   process.exit(2);
 }
 const out = resolve(target);
@@ -17,22 +18,18 @@ if (existsSync(out)) {
 
 /** The unbundled packages (tools/build/bundle-programs.mjs) and their dependencies, with the files that each needs at run time. */
 const packages = {
-  '@photostructure/sqlite': new RegExp(`^(dist/[^/]*\\.[cm]js$|prebuilds/linux-${process.arch}/)`),
+  '@photostructure/sqlite': new RegExp(`^(dist/[^/]*\\.[cm]js$|prebuilds/linux-${arch}/)`),
   'node-gyp-build': /^(index|node-gyp-build)\.js$/,
   'reflect-metadata': /^Reflect[^/]*\.js$/,
   koffi: /^(index|src\/koffi\/(index|src\/static))\.cjs$/,
-  // Its build for this machine's processor.
-  ...Object.fromEntries(
-    readdirSync(join(root, 'node_modules/@koromix')).map((name) => [`@koromix/${name}`, /./]),
-  ),
 };
 
-const copy = (place, wanted = () => true) => {
+const copy = (place, wanted = () => true, source = join(root, place)) => {
   mkdirSync(dirname(join(out, place)), { recursive: true });
-  cpSync(join(root, place), join(out, place), {
+  cpSync(source, join(out, place), {
     recursive: true,
     dereference: true,
-    filter: (from) => wanted(from.slice(join(root, place).length + 1)),
+    filter: (from) => wanted(from.slice(source.length + 1)),
   });
 };
 
@@ -50,12 +47,20 @@ for (const [name, files] of Object.entries(packages)) {
     (file) => file === '' || files.test(file) || leadsTo(files, file),
   );
 }
+copy(`node_modules/@koromix/koffi-linux-${arch}`, (file) => file !== 'PINNED', foreignKoffi());
 writeFileSync(
   join(out, 'package.json'),
   '{ "name": "skein", "private": true, "type": "module" }\n',
 );
 
+/** npm installs only the build of koffi for this machine's processor. */
+function foreignKoffi() {
+  if (arch === process.arch) return undefined;
+  const provide = [join(root, 'tools/setup/provide.mjs'), `koffi-${arch}`];
+  return dirname(execFileSync(process.execPath, provide, { encoding: 'utf8' }).trim());
+}
+
 function leadsTo(files, folder) {
-  const folders = ['prebuilds', `prebuilds/linux-${process.arch}`, 'dist'];
+  const folders = ['prebuilds', `prebuilds/linux-${arch}`, 'dist'];
   return [...folders, 'src', 'src/koffi', 'src/koffi/src'].includes(folder) && !files.test(folder);
 }

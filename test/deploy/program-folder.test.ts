@@ -10,7 +10,7 @@ import { join } from 'node:path';
 const home = process.env['SKEIN_HOME'] ?? new URL('../..', import.meta.url).pathname;
 const folder = mkdtempSync(join(tmpdir(), 'skein-release-'));
 const installed = join(folder, 'skein');
-execFileSync(process.execPath, [join(home, 'tools/release.mjs'), installed]);
+execFileSync(process.execPath, [join(home, 'tools/program-folder.mjs'), installed]);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe('the installed package', () => {
@@ -22,14 +22,17 @@ describe('the installed package', () => {
     expect(stdout).toContain('Usage: skein');
   });
 
-  it.each([['simulate', 'raft'], ['sabotage'], ['bench', 'store'], ['verify', 'gateway']])(
-    'reports that `skein %s` needs a clone',
-    (...args) => {
-      const run = spawnSync(join(installed, 'skein'), args, { encoding: 'utf8' });
-      expect(run.status).not.toBe(0);
-      expect(run.stderr).toContain(`skein ${args[0]} is not part of the installed package`);
-    },
-  );
+  it.each([
+    ['simulate', 'raft'],
+    ['sabotage'],
+    ['bench', 'store'],
+    ['verify', 'gateway'],
+    ['release', 'out'],
+  ])('reports that `skein %s` needs a clone', (...args) => {
+    const run = spawnSync(join(installed, 'skein'), args, { encoding: 'utf8' });
+    expect(run.status).not.toBe(0);
+    expect(run.stderr).toContain(`skein ${args[0]} is not part of the installed package`);
+  });
 
   it('loads no package that only a clone has', () => {
     const dist = join(installed, 'dist');

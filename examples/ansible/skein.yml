@@ -1,0 +1,52 @@
+# Installs Skein on the hosts of the group `skein`, and makes them one cluster. Run it again to add hosts; it changes nothing on the others.
+#
+#   ansible-playbook -i inventory.ini skein.yml -e skein_url=DOWNLOAD_URL
+- name: Set up a Skein cluster
+  hosts: skein
+  become: true
+  gather_facts: false
+  vars:
+    first_host: "{{ groups['skein'][0] }}"
+  tasks:
+    - name: Install Skein
+      ansible.builtin.shell:
+        cmd: |
+          set -e
+          installer=$(curl -fsSL {{ (skein_url ~ '/install.sh') | quote }})
+          printf '%s\n' "$installer" | sh
+        creates: /usr/bin/skein
+
+    - name: Find the hosts that are in a cluster already
+      ansible.builtin.stat:
+        path: /etc/skein/host.json
+      register: member
+
+    - name: Create the cluster
+      when: inventory_hostname == first_host and not member.stat.exists
+      ansible.builtin.command: skein init --json
+      register: created
+      no_log: true
+
+    - name: Save the recovery key on this machine, because Skein shows it only once
+      when: created is changed
+      delegate_to: localhost
+      become: false
+      ansible.builtin.copy:
+        content: "{{ (created.stdout | from_json).recoveryKey }}\n"
+        dest: '{{ playbook_dir }}/recovery-key'
+        mode: '0600'
+      no_log: true
+
+    - name: Join the other hosts
+      when: inventory_hostname != first_host and not member.stat.exists
+      block:
+        - name: Create a token for one host
+          delegate_to: '{{ first_host }}'
+          ansible.builtin.command: skein host token create --json
+          register: token
+          no_log: true
+
+        - name: Join with the token
+          ansible.builtin.command:
+            cmd: skein join -
+            stdin: '{{ (token.stdout | from_json).clusterToken }}'

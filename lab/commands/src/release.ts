@@ -1,0 +1,49 @@
+// skein release: makes the files of a release, and lists them. The implementation is in lab/release.
+
+import { resolve } from 'node:path';
+import { colors, type Output } from '@skein/cli-output';
+import { architectures, kinds, makeRelease, type Release } from '@skein/release';
+import { chosenNames } from './known-names';
+import { runProof } from './verify-run';
+
+export interface ReleaseFlags {
+  readonly key?: string;
+  readonly url?: string;
+  readonly arch?: readonly string[];
+  readonly only?: readonly string[];
+  readonly quick?: boolean;
+  readonly json?: boolean;
+}
+
+export async function release(home: string, folder: string, flags: ReleaseFlags): Promise<void> {
+  const { key, url, quick: isQuick = false, json = false } = flags;
+  const choices = {
+    out: resolve(folder),
+    architectures: chosenNames('Processor type', 'arch', flags.arch, architectures),
+    kinds: chosenNames('Kind', 'only', flags.only, kinds),
+  };
+  return runProof(
+    'steps',
+    { home, path: '', seconds: 0, json },
+    async (run) => ({
+      passed: true,
+      ...(await makeRelease({ ...run, ...choices, key, url, isQuick })),
+    }),
+    (_: Output, made) => reportText(made, folder),
+  );
+}
+
+function reportText({ version, modified, files, fingerprint }: Release, folder: string): string {
+  const notes = [
+    modified && 'The clone has changes that are not committed, so nobody can repeat this build.',
+    version.includes('-dev.') && 'This is a build between releases. A release needs its tag.',
+    fingerprint === undefined &&
+      'Nothing is signed, and there is no apt repository: that needs --key.',
+    !files.includes('install.sh') && 'There is no install.sh: that needs --key and --url.',
+  ].filter((note) => note !== false);
+  return [
+    `Skein ${version} is in ${folder}${fingerprint === undefined ? '' : `, signed with ${fingerprint}`}:`,
+    ...files.map((name) => `  ${name}`),
+    ...notes.map((note) => `${colors.yellow('!')} ${note}`),
+  ].join('\n');
+}

@@ -1,0 +1,124 @@
+// The Debian package of one processor type.
+
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { digestOf, filesBelow, put, readJson, type Job, type Package } from './job';
+import { setModes, type ProgramTree } from './program-tree';
+
+const installedAt = '/usr/lib/skein';
+
+export async function makeDebianPackage(job: Job, program: ProgramTree): Promise<Package> {
+  const root = join(job.work, program.architecture, 'debian');
+  const home = join(root, installedAt);
+  cpSync(program.folder, home, { recursive: true, verbatimSymlinks: true });
+  if (!program.hasNode) symlinkSync('../../bin/node', join(home, 'node'));
+  rmSync(join(home, 'skein'));
+  const launch = `SKEIN_HOME=${installedAt} exec ${installedAt}/node --no-warnings ${installedAt}/dist/cli.js "$@"`;
+  put(join(root, 'usr/bin/skein'), `#!/bin/sh\n${launch}\n`);
+  moveUnits(root);
+  await putDocumentation(job, root);
+  await putCompletions(job, root);
+  mkdirSync(join(root, 'etc/skein'), { recursive: true });
+  setModes(root);
+  putControl(job, root, program);
+
+  const name = `skein_${job.build.version}_${program.architecture}.deb`;
+  const compression = job.isQuick ? ['-Zgzip', '-z1'] : ['-Zxz', '-z6'];
+  await job.run('find', [root, '-exec', 'touch', '-hd', `@${job.build.committedAt}`, '{}', '+']);
+  await job.run('dpkg-deb', [
+    '--root-owner-group',
+    ...compression,
+    '--build',
+    root,
+    join(job.out, name),
+  ]);
+  return { name, components: program.components };
+}
+
+/** The units of deploy/systemd, with this package's paths. */
+function moveUnits(root: string): void {
+  const units = join(root, 'lib/systemd/system');
+  mkdirSync(dirname(units), { recursive: true });
+  renameSync(join(root, installedAt, 'deploy/systemd'), units);
+  for (const path of filesBelow(units)) {
+    const text = readFileSync(path, 'utf8')
+      .replace(/^(ExecStart=(?:env \S+ )?)node /gm, `$1${installedAt}/node `)
+      .replace(/^ExecStart=nats-server /m, `ExecStart=${installedAt}/nats/nats-server `)
+      .replaceAll('/opt/skein/', `${installedAt}/`);
+    put(path, text);
+  }
+}
+
+async function putDocumentation({ home, run }: Job, root: string): Promise<void> {
+  const pages = {
+    'CHANGELOG.md': 'usr/share/doc/skein/changelog',
+    'deploy/skein.1': 'usr/share/man/man1/skein.1',
+  };
+  for (const [from, place] of Object.entries(pages)) {
+    if (!existsSync(join(home, from))) continue;
+    put(join(root, place), readFileSync(join(home, from)));
+    await run('gzip', ['--best', '--no-name', join(root, place)]);
+  }
+  renameSync(join(root, installedAt, 'LICENSES.txt'), join(root, 'usr/share/doc/skein/copyright'));
+}
+
+/** Shells load these files at the first completion of `skein`. */
+async function putCompletions({ run }: Job, root: string): Promise<void> {
+  const places = {
+    bash: 'usr/share/bash-completion/completions/skein',
+    fish: 'usr/share/fish/vendor_completions.d/skein.fish',
+  };
+  const home = join(root, installedAt);
+  for (const [shell, place] of Object.entries(places)) {
+    const cli = [`SKEIN_HOME=${home}`, process.execPath, join(home, 'dist/cli.js')];
+    put(join(root, place), `${await run('env', [...cli, 'completion', shell])}\n`);
+  }
+}
+
+function putControl({ home, build }: Job, root: string, program: ProgramTree): void {
+  const { description, engines } = readJson<{ description: string; engines: { node: string } }>(
+    home,
+    'package.json',
+  );
+  const files = filesBelow(root);
+  const forNode = program.hasNode ? [] : [`nodejs (${engines.node.replace('>=', '>= ')})`];
+  const control = {
+    Package: 'skein',
+    // Debian sorts a build before its release only with `~`.
+    Version: build.version.replace('-', '~'),
+    Architecture: program.architecture,
+    Maintainer: 'The Skein authors <skein@localhost>',
+    'Installed-Size': files.reduce((sum, path) => sum + Math.ceil(statSync(path).size / 1024), 0),
+    // The programs that the agent runs, and the libraries that Node and the addons need.
+    Depends: [
+      'iproute2',
+      'nftables',
+      'iputils-ping',
+      'libc6 (>= 2.31)',
+      'libstdc++6 (>= 10)',
+      ...forNode,
+    ].join(', '),
+    // For encrypted networks on a kernel without the module.
+    Recommends: 'wireguard-go',
+    Suggests: 'docker.io',
+    Section: 'net',
+    Priority: 'optional',
+    Description: `${description.replace(/\.$/, '')}\n The managers, services and agent of a cluster, and its command line.`,
+  };
+  const lines = Object.entries(control).map(([name, value]) => `${name}: ${value}\n`);
+  const digests = files.map((path) => `${digestOf('md5', path)}  ${relative(root, path)}\n`);
+  put(join(root, 'DEBIAN/control'), lines.join(''));
+  put(join(root, 'DEBIAN/md5sums'), digests.join(''));
+  setModes(join(root, 'DEBIAN'));
+  for (const name of ['preinst', 'postinst', 'prerm', 'postrm'])
+    put(join(root, 'DEBIAN', name), readFileSync(join(home, 'deploy/debian', name)), 0o755);
+}

@@ -1,0 +1,32 @@
+// Says what a folder contains that others have written. `skein release` makes the copyright file and the CycloneDX list from these files.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/**
+ * @typedef {object} Component
+ * @property {string} name
+ * @property {string} version
+ * @property {string} purl Its package URL.
+ * @property {string} [license] An SPDX expression.
+ * @property {string} [sha256] Of the file that it came in.
+ * @property {string} [text] Its license. Absent if the text of another component covers it.
+ */
+
+/**
+ * Writes `components.json` and `LICENSES.txt`.
+ *
+ * @param {string} folder
+ * @param {Component[]} components
+ */
+export function writeContents(folder, components) {
+  const sorted = components.toSorted((one, other) => (one.purl < other.purl ? -1 : 1));
+  const facts = sorted.map(({ text: _, ...rest }) => rest);
+  writeFileSync(join(folder, 'components.json'), `${JSON.stringify(facts, null, 2)}\n`);
+  const notices = sorted
+    .filter(({ text }) => text !== undefined)
+    .map(({ name, version, text }) => `==== ${name} ${version}\n\n${text.trim()}\n`);
+  writeFileSync(join(folder, 'LICENSES.txt'), notices.join('\n'));
+}
+
+/** @param {string} name The name of a license of which Debian and Ubuntu have a copy, such as `GPL-3`. */
+export const commonLicense = (name) => readFileSync(`/usr/share/common-licenses/${name}`, 'utf8');
