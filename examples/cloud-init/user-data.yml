@@ -2,9 +2,9 @@
 # Installs Skein at the first boot of a machine, and joins a cluster. Replace both placeholders:
 #
 #   DOWNLOAD_URL  where the release is served
-#   JOIN_TOKEN    from `skein host token create --uses 20 --ttl 12h` on a manager
+#   JOIN_TOKEN    from `skein host token create` on a manager
 #
-# Programs on the machine can read its user data later, so give the token a short life and no more uses than you need.
+# Give each machine a token of its own, for one use. Its containers may be able to read the user data later.
 write_files:
   - path: /run/skein-token
     permissions: '0600'
