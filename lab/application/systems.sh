@@ -19,7 +19,7 @@ guest) base=$("$0" host "$suite") packages='udev kmod initramfs-tools linux-imag
 # The same for arm64, without an engine. The package for arm64 uses Debian's Node.
 arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping busybox-static nodejs udev kmod initramfs-tools linux-image-cloud-arm64' ;;
 # A host for the examples of cloud-init and Ansible.
-cloud) base=$("$0" host "$suite") packages='cloud-init ansible-core openssh-server openssh-client curl' ;;
+cloud) base=$("$0" host "$suite") packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
 esac
