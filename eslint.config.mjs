@@ -53,10 +53,11 @@ const types = {
   page: ['core', 'contract'],
   // Of the lab, only its commands, which the command line loads on demand.
   app: [...base, 'platform', 'domain', 'component', 'commands'],
-  // The lab: simulations, runs of real clusters, and the commands that start them.
+  // The lab: simulations, the packages of a release, runs of real clusters, and the commands that start them.
   simulation: [...base, 'platform', 'domain'],
-  proof: [...base, 'platform', 'domain', 'simulation'],
-  commands: [...base, 'platform', 'domain', 'simulation', 'proof'],
+  packaging: base,
+  proof: [...base, 'platform', 'domain', 'simulation', 'packaging'],
+  commands: [...base, 'platform', 'domain', 'simulation', 'packaging', 'proof'],
 };
 
 // Browsers offer these only to pages served over HTTPS or from the browser's own machine.

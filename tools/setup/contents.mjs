@@ -20,7 +20,7 @@ import { join } from 'node:path';
  */
 export function writeContents(folder, components) {
   const sorted = components.toSorted((one, other) => (one.purl < other.purl ? -1 : 1));
-  const facts = sorted.map(({ text: _, ...rest }) => rest);
+  const facts = sorted.map((each) => ({ ...each, text: undefined }));
   writeFileSync(join(folder, 'components.json'), `${JSON.stringify(facts, null, 2)}\n`);
   const notices = sorted
     .filter(({ text }) => text !== undefined)

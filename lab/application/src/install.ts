@@ -75,7 +75,7 @@ async function initAndJoin(operator: Operator): Promise<Installation> {
   );
   const join = joinCommandIn(printed);
   const created = elapsed();
-  await hosts.outside('echo "$1" | grep skein-recovery- >"$world/recovery-key"', printed);
+  await hosts.outside('echo "$1" | sed -n /skein-recovery-/p >"$world/recovery-key"', printed);
   if (operator.variant.sites) await operator.skein('host relay h1');
   await hosts.on('h2', join);
   await hosts.on('h3', join);

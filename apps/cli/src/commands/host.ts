@@ -1,6 +1,7 @@
 // skein host …
 
-import { versionOf, type HostFault, type HostHoldings, type HostView } from '@skein/contracts';
+import { versionOf } from '@skein/basics';
+import type { HostFault, HostHoldings, HostView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
 import { colors, counted, fields, formatDuration, time } from '@skein/cli-output';

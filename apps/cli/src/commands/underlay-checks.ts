@@ -78,7 +78,7 @@ export function wireguardFindings(
   ];
 }
 
-function listed(hosts: readonly Pick<HostView, 'name'>[]): string {
+export function listed(hosts: readonly Pick<HostView, 'name'>[]): string {
   const names = hosts.slice(0, maxNamedHosts).map(({ name }) => name);
   const more = hosts.length - names.length;
   return `${names.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;

@@ -1,8 +1,9 @@
 // What `skein doctor` says about the releases that the hosts run. Pure.
 
-import { compareVersions, newestVersion } from '@skein/basics';
-import { hostNames, versionOf, type HostView } from '@skein/contracts';
+import { compareVersions, newestVersion, versionOf } from '@skein/basics';
+import type { HostView } from '@skein/contracts';
 import type { Finding } from './finding';
+import { listed } from './underlay-checks';
 
 /** One warning for each version that is older than the newest in the cluster. */
 export function versionFindings(hosts: readonly Pick<HostView, 'name' | 'version'>[]): Finding[] {
@@ -11,7 +12,7 @@ export function versionFindings(hosts: readonly Pick<HostView, 'name' | 'version
   return versions.slice(0, -1).map((version) => {
     const behind = hosts.filter((host) => versionOf(host) === version);
     const verb = behind.length === 1 ? 'runs' : 'run';
-    const detail = `${hostNames(behind)} still ${verb} ${version}: upgrade to ${newest}, the managers first`;
+    const detail = `${listed(behind)} still ${verb} ${version}: upgrade to ${newest}, the managers first`;
     return { check: 'versions', state: 'warning', detail };
   });
 }

@@ -108,9 +108,6 @@ export function featuresOf({ features }: Pick<HostRecord, 'features'>): readonly
   return features ?? assumedFeatures;
 }
 
-/** Agents of 0.1.0 report no version. */
-export const versionOf = ({ version }: Pick<HostRecord, 'version'>): string => version ?? '0.1.0';
-
 /** The options of a new network, or of a change. */
 type GivenOptions = Partial<Record<Exclude<keyof NetworkOptions, 'subnets'>, unknown>>;
 

@@ -1,11 +1,11 @@
 // Refuses a feature while a manager runs a release without it. The services of that manager can become active at any time, and would then
 // give hosts the network without the option.
 
-import { compareVersions, newestVersion } from '@skein/basics';
+import { compareVersions, newestVersion, versionOf } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { clusterStatusContract } from './consensus';
 import type { Contract, ReplyOf, RequestOf } from './contract';
-import { featuresOf, hostNames, versionOf, type FeatureNeed } from './features';
+import { featuresOf, hostNames, type FeatureNeed } from './features';
 import type { HostRecord } from './state';
 import { keys } from './state-keys';
 import { rangeContract } from './store';

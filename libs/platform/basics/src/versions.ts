@@ -17,3 +17,7 @@ export function compareVersions(one: string, other: string): number {
 
 export const newestVersion = (versions: readonly string[]): string | undefined =>
   versions.toSorted(compareVersions).at(-1);
+
+/** The version of a host. Agents of 0.1.0 report none. */
+export const versionOf = (host: { readonly version?: string | undefined }): string =>
+  host.version ?? '0.1.0';
