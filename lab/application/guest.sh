@@ -17,7 +17,7 @@ boot() {
   printf '[Match]\nName=eth0\n[Network]\nAddress=%s/24\nGateway=%s\n' "$3" "$4" >"$root/etc/systemd/network/eth0.network"
   install /dev/stdin "$root/usr/local/bin/run-command" <<'END'
 #!/bin/bash
-read -r command
+IFS= read -r command
 (eval "$command") </dev/null 2>&1
 printf '\nexit %s' $?
 END
