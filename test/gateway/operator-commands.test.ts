@@ -32,6 +32,22 @@ afterAll(async () => {
 const skein = (args: string, options?: RunOptions) => cli.run(args.split(' '), options);
 const json = async (args: string) => JSON.parse((await skein(`${args} --json`)).stdout);
 
+describe('while only some managers are upgraded', () => {
+  afterEach(() => services.cluster.upgraded.clear());
+
+  it.each([
+    ['network create shop --policy deny', 'policy'],
+    ['network update shop --encrypted', 'encryption'],
+    ['cluster defaults --outbound', 'outbound'],
+    ['service publish shop web 8080:80', 'ports'],
+  ])('refuses skein %s', async (command, feature) => {
+    services.cluster.upgraded.add('m1').add('m2');
+    const { stderr } = await skein(command);
+    expect(stderr).toContain(`Manager m3 (0.1.0) lacks the feature ${feature}`);
+    expect(stderr).toContain('version_unsupported');
+  });
+});
+
 describe('skein cluster', () => {
   it('shows the state of the managers and how many failures the cluster tolerates', async () => {
     const { stdout, code } = await skein('cluster status');

@@ -35,6 +35,7 @@ export class StandInCluster {
   /** Managers that do not answer and that the leader reports as unhealthy. */
   readonly dead = new Set<string>();
   readonly locked = new Set<string>();
+  readonly upgraded = new Set<string>();
   /** Damages the next piece of a backup, or interrupts the backup. */
   backupFault: 'damaged' | 'cut' | undefined;
   private leading: Serving[] = [];
@@ -133,7 +134,7 @@ export class StandInCluster {
       lag: 0,
       healthy,
       isLearner,
-      version: '0.1.0',
+      version: this.upgraded.has(id) ? '0.2.0' : '0.1.0',
       diskLatencyMs: 0.5,
       snapshotIndex: 3,
     };
