@@ -26,7 +26,7 @@ import { DiscoveryFeed, DiscoveryProcess } from '@skein/discovery';
 import { Messenger, type Logger } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
 import { hostNetns, tunnelNetns } from '@skein/kernel';
-import { systemTime } from '@skein/machine';
+import { buildInfo, systemTime } from '@skein/machine';
 import { CONFIG, LOGGER } from '@skein/service-boot';
 import { tunnelMtuOf } from '@skein/share';
 import { isNamespace } from '@skein/netlink';
@@ -349,6 +349,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
         gossip: this.#gossip.address,
         underlayMtu: this.#underlay.mtu,
         features: this.#underlay.features,
+        version: buildInfo.version,
         bootId,
         labels: this.#config.hostLabels,
         ...this.#publicAddress.registration,
@@ -361,6 +362,7 @@ export class HostAgent implements OnApplicationBootstrap, OnModuleDestroy {
         digest: this.#programmer.programmed.digest,
         repairs: this.#programmer.repairs,
         features: this.#underlay.features,
+        version: buildInfo.version,
         ...limitReports(hostId, {
           opinions: this.#sites.withPorts(this.#gossip.opinions()),
           reachability: this.#prober.report(),

@@ -69,6 +69,7 @@ export interface DomainParts {
   readonly ids: IdGenerator;
   readonly managers?: HostRemovalOptions['managers'] & HeartbeatPaceOptions['managers'];
   readonly admit?: Admit | undefined;
+  readonly consensus?: DeclaredNetworksOptions['consensus'];
   readonly demandDeclares?: DeclaredNetworksOptions['demandDeclares'];
   /** Whether this process is certainly the active registry now. Default: always. */
   readonly isActive?: (() => boolean) | undefined;
@@ -145,6 +146,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     view,
     store,
     messenger,
+    consensus: parts.consensus,
     fence,
     time,
     logger,

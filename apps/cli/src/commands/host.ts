@@ -1,5 +1,6 @@
 // skein host …
 
+import { versionOf } from '@skein/basics';
 import type { HostFault, HostHoldings, HostView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { stderr } from '@skein/machine';
@@ -11,7 +12,17 @@ export async function list({ api, out }: Session) {
   const hosts = await api.list('/v1/hosts', 'hosts');
   out.show({ hosts }, () =>
     out.table(
-      ['name', 'state', 'vtep', 'networks', 'endpoints', 'programmed', 'repairs', 'since'],
+      [
+        'name',
+        'state',
+        'vtep',
+        'networks',
+        'endpoints',
+        'programmed',
+        'repairs',
+        'since',
+        'version',
+      ],
       hosts.map((each) => [
         each.name,
         stateText(each),
@@ -21,6 +32,7 @@ export async function list({ api, out }: Session) {
         each.programmed,
         each.repairs,
         time(each.since),
+        versionOf(each),
       ]),
       'no hosts; a host registers when its agent starts',
     ),
@@ -40,6 +52,7 @@ export async function show({ api, out }: Session, host: string) {
       ['gossip', found.gossip],
       ['udp blocked', blockedText(found.udpBlockedFrom)],
       ['underlay mtu', found.underlayMtu],
+      ['version', versionOf(found)],
       ['features', featuresText(found)],
       ['own labels', labelsText(found.labels)],
       ['trusted labels', labelsText(found.trustedLabels)],

@@ -116,6 +116,15 @@ export function featuresOf({ features }: Pick<HostRecord, 'features'>): readonly
   return features ?? assumedFeatures;
 }
 
+/** The options of a new network, or of a change. */
+type GivenOptions = Partial<Record<Exclude<keyof NetworkOptions, 'subnets'>, unknown>>;
+
+/** The rows of `featureNeeds` for the options that are given and turned on. */
+export function needsOf(options: GivenOptions): FeatureNeed[] {
+  const network = { ...options, subnets: [] } as NetworkOptions;
+  return featureNeeds.filter(({ isNeededBy }) => isNeededBy(network));
+}
+
 /** The rows of `featureNeeds` whose feature the host does not have. */
 export function lackedBy(host: Pick<HostRecord, 'features'>): FeatureNeed[] {
   const features = featuresOf(host);
