@@ -119,10 +119,16 @@ export function featuresOf({ features }: Pick<HostRecord, 'features'>): readonly
 /** The options of a new network, or of a change. */
 type GivenOptions = Partial<Record<Exclude<keyof NetworkOptions, 'subnets'>, unknown>>;
 
-/** The rows of `featureNeeds` for the options that are given and turned on. */
-export function needsOf(options: GivenOptions): FeatureNeed[] {
+export type ManagersNeed = Pick<FeatureNeed, 'feature' | 'option'>;
+
+/** What the managers need for the options that are given and turned on. */
+export function needsOf(options: GivenOptions): ManagersNeed[] {
   const network = { ...options, subnets: [] } as NetworkOptions;
-  return featureNeeds.filter(({ isNeededBy }) => isNeededBy(network));
+  return [
+    ...featureNeeds.filter(({ isNeededBy }) => isNeededBy(network)),
+    // An older registry would empty the lists of all proxies.
+    ...(network.discovery === true ? [{ feature: 'discovery', option: '--discovery' }] : []),
+  ];
 }
 
 /** The rows of `featureNeeds` whose feature the host does not have. */

@@ -50,6 +50,11 @@ it.each<[string, Manager]>([
   expect(await outcome(manager, { policy: 'deny' })).toBe('accepted');
 });
 
+it('refuses discovery, which hosts may lack, while a manager lacks it', async () => {
+  const older = { member: '0.1.0', agent: { features: ['policy'] } };
+  expect(await outcome(older, { discovery: true })).toMatchObject({ code: 'version_unsupported' });
+});
+
 it('accepts options of every release, and those that are turned off', async () => {
   const options = { multicast: true, policy: 'allow', encrypted: false } as const;
   expect(await outcome({ member: '0.1.0', agent: { features: [] } }, options)).toBe('accepted');

@@ -5,7 +5,7 @@ import { compareVersions, newestVersion, versionOf } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { clusterStatusContract } from './consensus';
 import type { Contract, ReplyOf, RequestOf } from './contract';
-import { featuresOf, hostNames, type FeatureNeed } from './features';
+import { featuresOf, hostNames, type ManagersNeed } from './features';
 import type { HostRecord } from './state';
 import { keys } from './state-keys';
 import { rangeContract } from './store';
@@ -24,7 +24,7 @@ interface Manager {
  * Throws `version_unsupported`. Only a manager that is behind another program of the managers can lack a feature: one that is up to date
  * and does not report it has a kernel without it, which does not concern its services.
  */
-export async function demandOfManagers(needs: readonly FeatureNeed[], ask: Ask): Promise<void> {
+export async function demandOfManagers(needs: readonly ManagersNeed[], ask: Ask): Promise<void> {
   const newer = needs.filter(({ feature }) => !featuresOf({}).includes(feature));
   if (newer.length === 0) return;
   const { store, members } = await ask(clusterStatusContract, {});
@@ -49,7 +49,7 @@ export async function demandOfManagers(needs: readonly FeatureNeed[], ask: Ask):
   }
 }
 
-function refusal({ feature, option }: FeatureNeed, lacking: readonly Manager[], newest: string) {
+function refusal({ feature, option }: ManagersNeed, lacking: readonly Manager[], newest: string) {
   const names = hostNames(lacking.map(({ name, version }) => ({ name: `${name} (${version})` })));
   const who = lacking.length === 1 ? `Manager ${names} lacks` : `Managers ${names} lack`;
   const message = `${who} the feature ${feature}, which is needed for ${option}: upgrade all managers to ${newest} first`;
