@@ -15,10 +15,10 @@ const nodeFlags = ['--no-warnings', '--v8-pool-size=1', '--max-semi-space-size=4
 const restartMs = { from: 50, to: 10_000 } as const;
 
 /** To be called before the runtimes start, since their containers mount the folder. Never throws: the host works without it. */
-export function makeDiscoveryFolder(folder: string, logger: Logger): void {
+export function makeDiscoveryFolder(folder: string, logger: Logger, mode?: number): void {
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    chmodSync(folder, 0o755);
+    if (mode !== undefined) chmodSync(folder, mode);
   } catch (thrown) {
     logger.warn({ folder, fault: String(thrown) }, 'failed to create the folder for discovery');
   }
@@ -42,7 +42,8 @@ export class DiscoveryProcess implements ListServer {
 
   start(whole: () => CatalogUpdate): Promise<void> {
     const { folder, hostName, logger, program } = this;
-    makeDiscoveryFolder(folder, logger);
+    // Proxies run as any user.
+    makeDiscoveryFolder(folder, logger, 0o755);
     const child = spawn(process.execPath, [...nodeFlags, program, hostName], {
       cwd: folder,
       env: {},
