@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { colors, Output } from '@skein/cli-output';
-import { discoveryReportPath, type DiscoveryReport, type LeftOutReason } from '@skein/contracts';
+import type { DiscoveryReport, LeftOutReason } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { maxListingBytes } from '@skein/share';
+import { discoveryReportPath, maxListingBytes } from '@skein/share';
 import { invalidField } from '../invalid-field';
 
 export interface DiscoveryOptions {

@@ -6,10 +6,11 @@ import { get, type IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { discoverySocketName, type ShareEndpoint, type ShareNetwork } from '@skein/contracts';
+import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { DiscoveryFeed, DiscoveryProcess } from '@skein/discovery';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
+import { discoverySocketName } from '@skein/share';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 
 const few = 20;

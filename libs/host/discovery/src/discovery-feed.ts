@@ -1,10 +1,14 @@
 // Passes the part of the share that concerns networks with `discovery` to the server of the socket. A host without such a network starts
 // no server. Until the first share, the server of an earlier agent keeps answering.
 
-import type { ShareChanges } from '@skein/agent';
 import { atMost, type Time } from '@skein/basics';
 import type { Share, ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import type { CatalogUpdate } from './catalog';
+
+interface EndpointChange {
+  readonly before: ShareEndpoint | undefined;
+  readonly after: ShareEndpoint | undefined;
+}
 
 export interface ListServer {
   /** Also true for the socket of an earlier agent's server. */
@@ -41,7 +45,7 @@ export class DiscoveryFeed {
   constructor(private readonly options: DiscoveryFeedOptions) {}
 
   /** To be called with each share. `changes` is null if not only endpoints have changed. */
-  follow(changes: ShareChanges['endpoints'] | null): void {
+  follow(changes: readonly EndpointChange[] | null): void {
     if (changes === null) return this.#followAll();
     const put = changes.flatMap(({ after }) =>
       after !== undefined && this.#networks.has(after.networkId) ? [after] : [],

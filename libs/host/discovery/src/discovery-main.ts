@@ -5,8 +5,8 @@
 // whole list, and the old process then ends. It also ends when its socket is deleted, and when it has neither an agent nor a network.
 
 import { chmodSync, renameSync, rmSync, statSync } from 'node:fs';
-import { discoverySocketName as socketName } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
+import { discoverySocketName as socketName } from '@skein/share';
 import { ApiServer } from './api-server';
 import type { CatalogUpdate } from './catalog';
 

@@ -4,9 +4,9 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { discoverySocketName } from '@skein/contracts';
 import { builtFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
+import { discoverySocketName } from '@skein/share';
 import type { CatalogUpdate } from './catalog';
 import type { ListServer } from './discovery-feed';
 

@@ -1,6 +1,7 @@
 // Answers the calls of Docker's API that proxies and Prometheus make, in any version, and refuses all others. Pure.
 
-import { discoveryReportPath, type DiscoveryReport } from '@skein/contracts';
+import type { DiscoveryReport } from '@skein/contracts';
+import { discoveryReportPath } from '@skein/share';
 import type { Catalog } from './catalog';
 import { inspectionOf, networkOf, summaryJson } from './docker-objects';
 import type { Subscriber } from './events';

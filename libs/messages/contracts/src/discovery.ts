@@ -2,11 +2,6 @@
 
 import type { UnreadyFact } from '@skein/share';
 
-/** In the agent's folder `discoveryDir`. */
-export const discoverySocketName = 'docker.sock';
-/** The only path of that socket that Docker does not have. */
-export const discoveryReportPath = '/skein/containers';
-
 export type LeftOutReason =
   | UnreadyFact
   | 'host_lost'

@@ -70,8 +70,8 @@ export const errorCodes = {
   lease_not_found: entry(404, 'notFound', 'Lease not found'),
   key_not_found: entry(404, 'notFound', 'Key not found'),
   token_not_found: entry(404, 'notFound', 'Token not found'),
-  member_not_found: entry(404, 'notFound', 'Member not found'),
   target_not_found: entry(404, 'notFound', 'Metrics target not found'),
+  member_not_found: entry(404, 'notFound', 'Member not found'),
   agent_not_installed: entry(404, 'notFound', 'No agent installed on this machine'),
   backup_not_found: entry(404, 'notFound', 'Backup not found on the replica'),
   // In conflict with the current state.

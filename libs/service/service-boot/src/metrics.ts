@@ -44,6 +44,7 @@ export async function startMetrics(
   });
   if (instance !== undefined) {
     const scrape = async () => ({ text: await (await meter.open()).text() });
+    // eslint-disable-next-line no-restricted-syntax -- Each process answers this beside its application, as it does on its own port.
     messenger.serve(metricsContracts[name], scrape, { instance, maxPending: maxScrapes });
   }
   if (own !== undefined) return { meter: await meter.open(), close };

@@ -6,6 +6,11 @@ import * as z from 'zod';
 /** Label of a network that is deleted when no engine has an object for it. The value is the object's name. */
 export const dockerNetworkLabel = 'skein.docker-network';
 
+/** In the agent's folder `discoveryDir`. */
+export const discoverySocketName = 'docker.sock';
+/** The only path of that socket that Docker does not have. */
+export const discoveryReportPath = '/skein/containers';
+
 /** For one endpoint, as JSON. Each host of the network keeps them in memory, and gets them again with each change of health. */
 export const maxListingBytes = 65_536;
 
