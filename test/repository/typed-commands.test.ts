@@ -82,11 +82,16 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     curl: 'not tried: it needs the two lines before it',
   },
   'docs/getting-started/install.md': {
-    './skein setup': 'not tried: tests run in a clone that was set up',
-    'node tools/debian-package.mjs': 'test/deploy/debian-package.test.ts',
-    'apt install': 'test/deploy/debian-package.test.ts',
-    'skein init': 'lab/application/src/install.ts',
-    'skein join': 'lab/application/src/host-setup.ts',
+    curl: 'lab/application/src/release/install-part.ts',
+    'sudo skein init': 'lab/application/src/release/install-part.ts',
+    gpgv: 'deploy/install.sh',
+    sha256sum: 'deploy/install.sh',
+    'sudo apt install': 'test/deploy/debian-package.test.ts',
+    './skein release': 'test/deploy/npm-package.trial.test.ts',
+  },
+  'docs/maintainers/make-a-release.md': {
+    'git tag': 'test/deploy/versions.test.ts',
+    './skein release': 'test/deploy/npm-package.trial.test.ts',
   },
   'docs/reference/nats.md': {
     'skein nats credentials': 'not tried: a fast test calls only its function',
@@ -138,7 +143,11 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein host demote': 'test/deploy/debian-package.test.ts',
     'skein host': 'lab/application/src/member-steps.ts',
   },
-  'docs/runbooks/upgrade.md': { 'skein cluster adopt': 'lab/application/src/member-steps.ts' },
+  'docs/runbooks/upgrade.md': {
+    'apt-mark': 'not tried: it is a command of apt alone',
+    apt: 'lab/application/src/release/upgrade-part.ts',
+    'skein cluster adopt': 'lab/application/src/member-steps.ts',
+  },
 };
 
 const program = await makeProgram();
