@@ -28,20 +28,21 @@ const lacking =
 const oldestSystemd = 245;
 /** Directives by the release of systemd that introduced them, according to its manual pages. 0: before those mention releases. */
 const directives: Readonly<Record<number, string>> = {
-  0: `CapabilityBoundingSet ConditionPathExists Environment EnvironmentFile ExecReload ExecStart ExecStartPre NotifyAccess OnActiveSec OnUnitInactiveSec PathExists PrivateTmp Restart RestartSec Type UMask
-    User WorkingDirectory`,
+  0: `CapabilityBoundingSet ConditionPathExists Environment EnvironmentFile ExecReload ExecStart ExecStartPre Nice NotifyAccess OnActiveSec OnUnitInactiveSec OOMScoreAdjust
+    PathExists PrivateTmp Restart RestartSec Type UMask User WorkingDirectory`,
   229: 'RandomizedDelaySec',
   187: 'KillMode KillSignal NoNewPrivileges PartOf SyslogIdentifier SystemCallFilter',
   188: 'TimeoutStartSec TimeoutStopSec',
-  201: 'After Before Description Documentation WantedBy Wants',
+  201: 'After Before Description Documentation StopWhenUnneeded WantedBy Wants',
+  208: 'Slice',
   209: 'PrivateDevices SystemCallArchitectures SystemCallErrorNumber',
   211: 'RestrictAddressFamilies RuntimeDirectory StateDirectory',
   214: 'ProtectHome ProtectSystem',
   227: 'TasksMax',
-  230: 'StartLimitIntervalSec',
+  230: 'IOWeight StartLimitIntervalSec',
   231: 'MemoryMax RestrictRealtime',
-  232: 'DynamicUser ProtectControlGroups ProtectKernelModules ProtectKernelTunables',
-  233: 'RestrictNamespaces',
+  232: 'CPUWeight DynamicUser ProtectControlGroups ProtectKernelModules ProtectKernelTunables',
+  233: 'MemoryLow RestrictNamespaces',
   234: 'RuntimeDirectoryMode StateDirectoryMode',
   235: 'LockPersonality',
   242: 'ProtectHostname RestrictSUIDSGID',
