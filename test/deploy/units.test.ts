@@ -43,7 +43,7 @@ const directives: Readonly<Record<number, string>> = {
   232: 'DynamicUser ProtectControlGroups ProtectKernelModules ProtectKernelTunables',
   233: 'RestrictNamespaces',
   234: 'RuntimeDirectoryMode StateDirectoryMode',
-  235: 'LockPersonality',
+  235: 'LockPersonality RuntimeDirectoryPreserve',
   242: 'ProtectHostname RestrictSUIDSGID',
   244: 'ProtectKernelLogs',
   245: 'ProtectClock',

@@ -8,6 +8,7 @@ import { lackingNamespaces, runScenario } from './run-scenario';
 const lacking = (await lackingNamespaces()) ?? lackingBigTcp();
 const { kind } = await wireguardSupport();
 const usual = [
+  'discovery',
   ...featureNeeds
     .map(({ feature }) => feature)
     .filter((each) => each !== 'encryption' || kind !== 'none'),
