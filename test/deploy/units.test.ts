@@ -44,7 +44,7 @@ const directives: Readonly<Record<number, string>> = {
   232: 'CPUWeight DynamicUser ProtectControlGroups ProtectKernelModules ProtectKernelTunables',
   233: 'MemoryLow RestrictNamespaces',
   234: 'RuntimeDirectoryMode StateDirectoryMode',
-  235: 'LockPersonality',
+  235: 'LockPersonality RuntimeDirectoryPreserve',
   242: 'ProtectHostname RestrictSUIDSGID',
   244: 'ProtectKernelLogs',
   245: 'ProtectClock',
