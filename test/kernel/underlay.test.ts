@@ -9,6 +9,7 @@ const lacking = (await lackingNamespaces()) ?? lackingBigTcp();
 const { kind } = await wireguardSupport();
 const usual = [
   'discovery',
+  'rest',
   ...featureNeeds
     .map(({ feature }) => feature)
     .filter((each) => each !== 'encryption' || kind !== 'none'),
