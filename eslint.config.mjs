@@ -53,11 +53,12 @@ const types = {
   page: ['core', 'contract'],
   // Of the lab, only its commands, which the command line loads on demand.
   app: [...base, 'platform', 'domain', 'component', 'commands'],
-  // The lab: simulations, the packages of a release, runs of real clusters, and the commands that start them.
+  // The lab: simulations, the packages of a release, runs of real clusters, benchmarks, and the commands that start them.
   simulation: [...base, 'platform', 'domain'],
   packaging: base,
   proof: [...base, 'platform', 'domain', 'simulation', 'packaging'],
-  commands: [...base, 'platform', 'domain', 'simulation', 'packaging', 'proof'],
+  bench: [...base, 'platform', 'domain', 'simulation', 'packaging', 'proof'],
+  commands: [...base, 'platform', 'domain', 'simulation', 'packaging', 'proof', 'bench'],
 };
 
 // Browsers offer these only to pages served over HTTPS or from the browser's own machine.

@@ -47,7 +47,7 @@ describe('withTable', () => {
       '|---|---:|---:|---:|---:|---|',
       '| put | 1.00 ms | etcd 2.00 ms | 0.50× | ≤ 1× | met |',
       '| put | 1.00 ms |  |  | ≤ 1× | etcd not measured: not found |',
-      expect.stringContaining('at commit abc1234, on 2 × EPYC'),
+      expect.stringContaining('of Skein 1.0.0, on 2 × EPYC'),
       '<!-- bench all: end -->',
       'below',
     ]);

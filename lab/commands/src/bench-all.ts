@@ -89,7 +89,7 @@ function cellsOf(row: GoalRow): string[] {
 }
 
 function footOf({ build, machine, engine, quick }: AllReport): string {
-  const commit = `${build.commit ?? 'unknown'}${build.modified ? ' with changes' : ''}`;
+  const version = `${build.version}${build.modified ? ' with changes' : ''}`;
   const docker = engine === null ? '' : `, Docker ${engine}`;
-  return `Medians of one ${quick ? 'quick ' : ''}run at commit ${commit}, on ${machineLine(machine)}${docker}.`;
+  return `Medians of one ${quick ? 'quick ' : ''}run of Skein ${version}, on ${machineLine(machine)}${docker}.`;
 }

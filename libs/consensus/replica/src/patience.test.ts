@@ -13,11 +13,14 @@ beforeEach(() => {
 
 /** The leader does not run for this time. Returns whether the others have elected another one. */
 function isReplacedAfter(ms: number): boolean {
-  const { term } = cluster.leader().core.status();
+  const { core } = cluster.leader();
+  const { term } = core.status();
   const others = cluster.followers().map(({ id }) => id);
   cluster.reachable = new Set(others);
   cluster.pass(ms, others);
   cluster.reachable = undefined;
+  // Its first tick afterwards is that late.
+  core.tick(0, ms);
   cluster.pass(500);
   return cluster.leader().core.status().term > term;
 }
