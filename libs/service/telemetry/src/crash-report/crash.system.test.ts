@@ -11,7 +11,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const bundler = new URL('../../../../../tools/build/bundle-programs.mjs', import.meta.url);
 const bundle = `import { bundlePrograms } from '${bundler.href}';
-  await bundlePrograms({ program: process.argv[1] }, process.argv[2]);`;
+  await bundlePrograms({ program: process.argv[1] }, process.argv[2], {});`;
 
 function crash(statement: string) {
   const source = `
