@@ -1,6 +1,6 @@
 // Hosts that rest between heartbeats, with a store in memory.
 
-import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
 import { settled } from '../../test/records';
 import { World } from '../../test/world';
 
@@ -47,6 +47,23 @@ async function pass(ms: number, turn = (): unknown => undefined): Promise<string
 it('lets calm hosts rest for five seconds, and does not call them', async () => {
   expect(hosts.map((host) => beat(host))).toEqual([5_000, 5_000, 5_000]);
   expect([await pass(5_000), called]).toEqual([[], []]);
+});
+
+it('does not count the old silence of a host that is just coming up', async () => {
+  const accuse = (): unknown => ['h1', 'h2'].map((host) => beat(host, ['h3']));
+  expect(await pass(3_000, accuse)).toEqual(['h3']);
+  // The view shows the host as up before the answer to the commit arrives.
+  const { view, liveness } = world.domain;
+  const reached = view.reached.bind(view);
+  let down: readonly string[] | undefined;
+  jest.spyOn(view, 'reached').mockImplementationOnce(async (...args) => {
+    await reached(...args);
+    down = await liveness.check();
+    return true;
+  });
+  await pass(30_000, accuse);
+  await world.host('h3', { features });
+  expect(down).toEqual([]);
 });
 
 it('gives no rest to an older agent, or to a host with a fenced network', async () => {

@@ -247,6 +247,8 @@ export class HostRegistry {
     const known = view.state.host(registration.id);
     this.#refuseConflict(registration);
     this.#refuseFlapping(known);
+    // The view can show the host as up before the commit is answered. Its old silence must not take it down again then.
+    if (known?.state !== 'up') roster.registered(registration.id, time.monotonicMs());
     // Invariant (P4): the commit proves that this replica is still active, so no agent had a later attach when it sent this request.
     const minRevision = view.revision;
     const revision = await this.#commit(registration, known, context);
