@@ -150,6 +150,7 @@ describeWherePossible(lacking, 'the first up', () => {
       log = await docker.engines[host].run('logs', container);
       expect(log).toMatch(/end$/);
     });
-    return log.match(/(?<=eth\d+\s+inet )[\d.]+/g) ?? [];
+    // Not the address on docker_gwbridge, which Docker adds for outbound traffic.
+    return log.match(/(?<=eth\d+\s+inet )10\.[\d.]+/g) ?? [];
   }
 });
