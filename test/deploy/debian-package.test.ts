@@ -3,7 +3,7 @@
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -14,6 +14,7 @@ import {
   quickPackage,
   system,
 } from '@skein/application';
+import { newLogFolder } from '../support/save-logs';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
@@ -147,7 +148,15 @@ describeWherePossible(lacking, 'the Debian package', () => {
 
   describeWherePossible(lackingToBoot, 'on two hosts with Debian 13', () => {
     let hosts: Hosts;
-    afterAll(() => hosts?.stop());
+    afterAll(async () => {
+      if (hosts === undefined) return;
+      const logs = newLogFolder();
+      for (const host of ['h1', 'h2'] as const) {
+        const { stdout } = await hosts.try(host, 'journalctl --no-pager -o short-precise');
+        writeFileSync(join(logs, `${host}.log`), stdout);
+      }
+      await hosts.stop();
+    });
 
     // The time includes the download of Debian, which .ci/run has done before.
     it('connects containers with the commands of the README', async () => {

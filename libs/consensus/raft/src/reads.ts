@@ -74,9 +74,13 @@ function hasCommittedInTerm(node: RaftNode): boolean {
   return node.log.termAt(node.commit) === node.term;
 }
 
-/** Called when the commit index advances: starts the reads that waited for the term's first commit. */
+/**
+ * Called when the commit index advances. Starts the reads that waited for the term's first commit. Also checks the open rounds again,
+ * because after the removal of a voter they may have their quorum without a further response.
+ */
 export function releaseReads(node: RaftNode): void {
-  if (node.leaderReads.hasQueued && !node.leaderReads.hasRound) startRound(node);
+  if (node.leaderReads.hasRound) confirmReads(node);
+  else startRound(node);
 }
 
 function startRound(node: RaftNode): void {
