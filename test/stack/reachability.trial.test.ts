@@ -1,10 +1,14 @@
 // Reachability between hosts as the agents' probes find it, and what the API reports when the underlay has a fault.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { unusedProbeEveryMs } from '@skein/agent';
 import { eventually } from '@skein/waiting';
 import { ClusterPoller } from '../../apps/cli/src/top/cluster-poller';
 import { apiOf } from '../support/cli-api';
 import { Stack } from '../support/stack';
+
+/** Nothing but probes is sent in this network, so the next one may be far off. */
+const probedWithinMs = unusedProbeEveryMs + 15_000;
 
 let stack: Stack;
 
@@ -36,7 +40,7 @@ async function becomes(state: string): Promise<Pair[]> {
     const found = await pairs();
     expect(found).toMatchObject([{ state }, { state }]);
     return found;
-  });
+  }, probedWithinMs);
 }
 
 async function faultyInTop(): Promise<string[]> {
@@ -77,11 +81,10 @@ it('counts the frames that arrive between hosts, on request', async () => {
   };
   const before = await frames();
   expect(Object.keys(before).sort()).toEqual(['h1 h2', 'h2 h1']);
-  // Agents send probes all the time.
   await eventually(async () => {
     const now = await frames();
     for (const [way, some] of Object.entries(before)) expect(now[way]).toBeGreaterThan(some + 3);
-  });
+  }, probedWithinMs);
 });
 
 it('distinguishes an underlay that drops large frames from one that drops all', async () => {

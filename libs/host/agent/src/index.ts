@@ -17,7 +17,7 @@ export { LeaseGuard, type LeaseGuardOptions } from './overlay/lease-guard';
 export type { ChangeWatch, Names } from './ports';
 export {
   Prober,
-  probeEveryMs,
+  unusedProbeEveryMs,
   type OpenProbeSocket,
   type ProberOptions,
   type ProbeSocket,
