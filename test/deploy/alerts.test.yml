@@ -1,5 +1,5 @@
-# Tests of alerts.yml: `promtool test rules alerts.test.yml`.
-rule_files: [alerts.yml]
+# Situations for the alert rules. alerts.test.ts runs them with `promtool test rules`.
+rule_files: [../../deploy/observability/alerts.yml]
 evaluation_interval: 15s
 tests:
   - name: a cluster that is well
