@@ -4,7 +4,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { simulateSystem } from './simulate-system';
 
-const options = { focus: 'addresses', faultMs: 12_000 } as const;
+const options = { focus: 'addresses', faultMs: 20_000 } as const;
 
 describe('addresses under faults', () => {
   it.each([1, 2, 3, 4, 5, 6])('keep every promise with seed %i', async (seed) => {
