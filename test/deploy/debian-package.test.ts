@@ -150,12 +150,15 @@ describeWherePossible(lacking, 'the Debian package', () => {
     let hosts: Hosts;
     afterAll(async () => {
       if (hosts === undefined) return;
-      const logs = newLogFolder();
-      for (const host of ['h1', 'h2'] as const) {
-        const { stdout } = await hosts.try(host, 'journalctl --no-pager -o short-precise');
-        writeFileSync(join(logs, `${host}.log`), stdout);
+      try {
+        const logs = newLogFolder();
+        for (const host of ['h1', 'h2'] as const) {
+          const { stdout } = await hosts.try(host, 'journalctl --no-pager -o short-precise');
+          writeFileSync(join(logs, `${host}.log`), stdout);
+        }
+      } finally {
+        await hosts.stop();
       }
-      await hosts.stop();
     });
 
     // The time includes the download of Debian, which .ci/run has done before.
