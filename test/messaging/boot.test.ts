@@ -86,6 +86,21 @@ describe('a booted service', () => {
     expect(lines.map(({ msg }) => msg)).toEqual(['ready', 'handler failed', 'stopping', 'stopped']);
   });
 
+  it('gets ready although NATS has dropped it while it was too busy to answer pings', async () => {
+    const strict = await startNatsServer({ config: 'ping_interval: "300ms"\nping_max: 2' });
+    try {
+      const { ready, output } = start({ SKEIN_NATS_URL: strict.url, SKEIN_BUSY_MS: '2500' });
+      await ready;
+      expect(output()).toContain('NATS connection lost');
+      const client = await connect({ servers: strict.url });
+      const reply = await client.request('skein.v1.hello.greet', '{"name":"ann"}');
+      await client.close();
+      expect(reply.json()).toMatchObject({ text: 'hello ann' });
+    } finally {
+      await strict.stop();
+    }
+  });
+
   it('reports all configuration errors and exits with 2', async () => {
     const { exit, output } = start({ SKEIN_LOG_LEVEL: 'loud', SKEIN_VOLUME: 'eleven' });
     expect(await exit).toBe(2);

@@ -38,6 +38,10 @@ await service({
   configSchema: z.object({
     greeting: z.string().default('hello'),
     volume: z.enum(['low', 'high']).default('low'),
+    busyMs: z.coerce.number().default(0),
   }),
-  module: () => ({ module: HelloModule }),
+  module: ({ busyMs }) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, busyMs);
+    return { module: HelloModule };
+  },
 }).run();

@@ -1,6 +1,6 @@
 // One connection to NATS. The base class sends and receives over it.
 
-import type { NatsConnection } from '@nats-io/transport-node';
+import { errors, type NatsConnection } from '@nats-io/transport-node';
 import type { Contract, ReplyOf, RequestOf } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import {
@@ -126,9 +126,18 @@ export class Messenger extends Conversations {
     if (current !== undefined && !servers.includes(current)) await this.reconnect();
   }
 
-  /** Resolves when the server has received everything sent so far. */
+  /**
+   * Resolves when a server has all subscriptions. If the connection is lost meanwhile, it waits for the next one: NATS drops a client that
+   * is too busy to answer pings, as a service is that starts on a slow machine.
+   */
   async flush(): Promise<void> {
-    await this.#connection.flush();
+    for (;;) {
+      try {
+        return await this.#connection.flush();
+      } catch (thrown) {
+        if (!(thrown instanceof errors.RequestError)) throw thrown;
+      }
+    }
   }
 
   /** Stops all services, answers the requests that have arrived, sends all pending messages and closes the connection. */
