@@ -1,7 +1,8 @@
 // Hosts that register, stop sending heartbeats, return and are removed, with a store in memory.
 
-import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { keys } from '@skein/contracts';
+import { silentLogger } from '@skein/messaging';
 import { settled } from '../../test/records';
 import { context, World } from '../../test/world';
 
@@ -115,6 +116,14 @@ describe('liveness', () => {
     await silence('h1');
     world.agent('h1').isSilent = true;
     expect((await world.attach('web', 'h2')).behind).toEqual([]);
+  });
+
+  it('warns once about a host that stays up because too many went down', async () => {
+    const warn = jest.spyOn(silentLogger, 'warn');
+    expect([...(await silence('h1', 'h2')), ...(await silence('h1', 'h2'))]).toEqual(['h1']);
+    const warnings = warn.mock.calls.filter(([, text]) => text.startsWith('too many hosts'));
+    warn.mockRestore();
+    expect(warnings.map(([facts]) => facts)).toEqual([{ hosts: ['h2'] }]);
   });
 
   it('marks no host as down while heartbeats arrive', async () => {

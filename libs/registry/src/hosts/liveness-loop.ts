@@ -29,6 +29,8 @@ export class LivenessLoop {
   #holdDownUntil: number;
   #checkedAt: number;
   #cutsAt: number[] = [];
+  /** The hosts that the last check has left up because of the limit. */
+  #braked = new Set<string>();
   readonly #rounds: Rounds;
 
   constructor(options: LivenessOptions) {
@@ -67,8 +69,9 @@ export class LivenessLoop {
     const hosts = roster.observe(view.state.hosts());
     const holdDownUntil = this.#holdDownUntil;
     const cut = decideCut({ now, holdDownUntil, hosts, cutsAt: this.#cutsAt }, limits);
-    if (cut.braked.length > 0)
+    if (cut.braked.some((host) => !this.#braked.has(host)))
       logger.warn({ hosts: cut.braked }, 'too many hosts went down at once: these stay up for now');
+    this.#braked = new Set(cut.braked);
     if (cut.down.length === 0) return [];
     const down = cut.down.slice(0, maxDownAtOnce);
     if (!(await registry.takeDown(down))) return [];
