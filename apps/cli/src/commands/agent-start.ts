@@ -13,6 +13,8 @@ import { invalidField } from '../invalid-field';
 /** Longer than an election of managers, and than a change of the active registry. */
 const upTimeoutMs = 60_000;
 const pollMs = 250;
+/** On a slow machine, asking would take the processor from the services that start. So a pause is this many times as long as the asking. */
+const pausePerAsking = 3;
 
 interface Listener {
   /** Such as `7946/tcp`. */
@@ -104,6 +106,7 @@ export async function waitUntilUp(
   for (;;) {
     const status = await askAgent(stateDir);
     if (isInCluster(status)) return;
+    const askedAtMs = performance.now();
     const error = await logged();
     if (error?.isFinal === true) throw notUp(error.text);
     if (performance.now() > endMs) {
@@ -112,7 +115,7 @@ export async function waitUntilUp(
       );
       throw new NotUpYet(code, message, { facts });
     }
-    await delay(pollMs);
+    await delay(Math.max(pollMs, pausePerAsking * (performance.now() - askedAtMs)));
   }
 }
 
