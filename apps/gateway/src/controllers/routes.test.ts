@@ -2,6 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { errorCodes } from '@skein/contracts';
 import { methodsOf } from '../http/problem.filter';
 import { errorsOf, openApiDocument } from '../http/openapi';
+import { takesKey } from '../http/route';
 import { bigSum } from './networks.controller';
 import { parseAt } from './history.controller';
 import { routes } from './index';
@@ -26,6 +27,12 @@ describe('route table', () => {
   it('has no duplicate operations or paths', () => {
     expect(new Set(routes.map((route) => route.operation)).size).toBe(routes.length);
     expect(new Set(named.map(({ name }) => name)).size).toBe(routes.length);
+  });
+
+  it('takes a key for each POST below /v1/networks, which the client repeats after an unknown outcome', () => {
+    const posts = named.filter(({ name }) => name.startsWith('POST /v1/networks'));
+    expect(posts.length).toBeGreaterThan(3);
+    expect(posts.filter(({ route }) => !takesKey(route))).toEqual([]);
   });
 
   // Add a new route to this list. Never remove a released one.

@@ -11,6 +11,8 @@ const defaultAttempts = 4;
 const pauses = { from: 300, to: 1_200 };
 /** Longer than any timeout of the gateway itself. */
 const timeoutMs = 60_000;
+/** Every POST below this path is carried out once for each key. Some others ignore the key, such as the one that creates a token. */
+const keyedPath = '/v1/networks';
 
 export interface Query {
   readonly [name: string]: string | number | boolean | undefined;
@@ -162,19 +164,28 @@ export class GatewayClient {
       ...(method === 'POST' ? { 'idempotency-key': key ?? newKey() } : {}),
     };
     const endsAt = performance.now() + timeoutMs;
+    const isKeyed = method === 'POST' && path.startsWith(keyedPath);
     let attempts = 0;
+    let unknown: SkeinError | undefined;
     const attempt = (): Promise<unknown> => {
       attempts += 1;
       return this.#once(method, path, { body, headers });
     };
+    const mayRepeat = (error: SkeinError): boolean => {
+      if (attempts >= (this.#options.attempts ?? defaultAttempts)) return false;
+      if (error.code !== 'unknown_outcome')
+        return error.retryable && error.facts['refused'] !== true;
+      unknown = error;
+      return isKeyed;
+    };
     return withRetry(attempt, {
-      mayRepeat: ({ retryable, facts }) =>
-        attempts < (this.#options.attempts ?? defaultAttempts) &&
-        retryable &&
-        facts['refused'] !== true,
+      mayRepeat,
       pause: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
       remainingMs: () => endsAt - performance.now(),
       pauses,
+    }).catch((thrown: unknown) => {
+      // A cluster that is unavailable now may have carried out an earlier attempt.
+      throw unknown !== undefined && SkeinError.from(thrown).retryable ? unknown : thrown;
     });
   }
 
