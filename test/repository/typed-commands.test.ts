@@ -31,7 +31,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'CONTRIBUTING.md': {
     './skein setup': 'not tried: tests run in a clone that was set up',
     'npm run test:fast': 'not tried: it would run itself',
-    'npx prettier': '.ci/run',
+    'npx oxfmt': '.ci/run',
     'npx nx show projects': '.ci/run',
     'npm run check:types': '.ci/run',
     './skein up --single': 'test/stack/single.test.ts',

@@ -16,7 +16,16 @@ export type Goal =
 export interface Measure {
   readonly name: string;
   readonly unit:
-    'per second' | 'Gbit/s' | 'ms' | 'µs' | 'ms per Gbit' | 's' | 'kB' | 'MiB' | '%' | 'count';
+    | 'per second'
+    | 'Gbit/s'
+    | 'ms'
+    | 'µs'
+    | 'ms per Gbit'
+    | 's'
+    | 'kB'
+    | 'MiB'
+    | '%'
+    | 'count';
   readonly goal?: Goal;
 }
 

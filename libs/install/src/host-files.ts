@@ -19,7 +19,8 @@ export interface HostSetup {
   readonly access: ClusterAccess;
   /** Present on a manager. */
   readonly manager?:
-    { readonly secrets: ManagerSecrets; readonly certificate: CertificateAndKey } | undefined;
+    | { readonly secrets: ManagerSecrets; readonly certificate: CertificateAndKey }
+    | undefined;
 }
 
 export const secretsName = 'manager-secrets.json';

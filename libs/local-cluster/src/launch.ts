@@ -194,7 +194,9 @@ function calledOff(signal: AbortSignal | undefined): Promise<never> {
 }
 
 type SupervisorMessage =
-  { type: 'progress'; step: string } | { type: 'ready' } | { type: 'failed'; error: unknown };
+  | { type: 'progress'; step: string }
+  | { type: 'ready' }
+  | { type: 'failed'; error: unknown };
 
 /** Used in a race: rejects if the supervisor fails before it is ready. */
 function supervisorReady(

@@ -17,7 +17,14 @@ const unpacked = [
 ];
 
 export type Program =
-  'nats-server' | 'etcd' | 'ping' | 'ip' | 'nft' | 'unshare' | 'nsenter' | 'mount';
+  | 'nats-server'
+  | 'etcd'
+  | 'ping'
+  | 'ip'
+  | 'nft'
+  | 'unshare'
+  | 'nsenter'
+  | 'mount';
 
 /** PATH for the programs in a cluster. Adds the folders of `ip` and `bridge`, which ordinary users often lack. */
 export function searchPath(home: string, path: string): string {

@@ -19,7 +19,9 @@ export interface Manager {
   readonly version: string | undefined;
   /** Its own latest status. Undefined: not requested yet. Null: no answer. */
   readonly own:
-    Pick<ClusterStatus, 'role' | 'term' | 'lastIndex' | 'commitIndex'> | null | undefined;
+    | Pick<ClusterStatus, 'role' | 'term' | 'lastIndex' | 'commitIndex'>
+    | null
+    | undefined;
 }
 
 export interface Election {

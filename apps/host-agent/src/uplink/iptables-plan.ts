@@ -19,7 +19,10 @@ export type Listing = readonly string[];
 
 export interface FirewallFinding {
   readonly code:
-    'firewall_blocks' | 'firewall_may_block' | 'firewall_opened' | 'firewall_closes_port';
+    | 'firewall_blocks'
+    | 'firewall_may_block'
+    | 'firewall_opened'
+    | 'firewall_closes_port';
   /** If no client reaches a port of this service. */
   readonly serviceId?: string;
   readonly message: string;

@@ -4,7 +4,12 @@
 import { swimConfig, type SwimConfig } from '@skein/swim';
 
 export type LifeguardConfiguration =
-  'SWIM' | 'LHA-Probe' | 'LHA-Suspicion' | 'Buddy System' | 'Lifeguard' | 'Skein';
+  | 'SWIM'
+  | 'LHA-Probe'
+  | 'LHA-Suspicion'
+  | 'Buddy System'
+  | 'Lifeguard'
+  | 'Skein';
 
 /** The suspicion timeout is fixed, so no confirmations are needed or gossiped. */
 const plain: Partial<SwimConfig> = {

@@ -3,6 +3,16 @@
 import type { Violations } from '../violations';
 
 export type SystemRule =
-  'P1' | 'P2' | 'P3' | 'P4' | 'P5' | 'P6' | 'P7' | 'P9' | 'P10' | 'audit' | 'liveness';
+  | 'P1'
+  | 'P2'
+  | 'P3'
+  | 'P4'
+  | 'P5'
+  | 'P6'
+  | 'P7'
+  | 'P9'
+  | 'P10'
+  | 'audit'
+  | 'liveness';
 
 export type SystemViolations = Violations<SystemRule>;

@@ -23,7 +23,8 @@ export interface AttachCommand extends Command {
   readonly endpoints: readonly EndpointRequest[];
   /** The request's idempotency key, stored in the same transaction. */
   readonly once?:
-    { readonly key: string; readonly request: string; readonly lease: string } | undefined;
+    | { readonly key: string; readonly request: string; readonly lease: string }
+    | undefined;
 }
 
 /** Replaces an endpoint's record. The names may change too. */

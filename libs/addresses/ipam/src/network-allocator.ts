@@ -88,7 +88,13 @@ interface Decided {
 }
 
 type Phase =
-  'idle' | 'activating' | 'deactivating' | 'loading' | 'rereading' | 'ready' | 'committing';
+  | 'idle'
+  | 'activating'
+  | 'deactivating'
+  | 'loading'
+  | 'rereading'
+  | 'ready'
+  | 'committing';
 
 export interface AllocatorOptions {
   readonly keys: Keyspace;

@@ -79,7 +79,8 @@ export type RefusalCode =
 
 export type Refusal = StoreRefusal<RefusalCode>;
 export type Outcome<Reply> =
-  { readonly ok: true; readonly reply: Reply } | { readonly ok: false; readonly refusal: Refusal };
+  | { readonly ok: true; readonly reply: Reply }
+  | { readonly ok: false; readonly refusal: Refusal };
 
 export function accept<Reply>(reply: Reply): Outcome<Reply> {
   return { ok: true, reply };

@@ -22,7 +22,8 @@ export function readFirstSchema(connection: Connection, location: LogLocation): 
   const replicaId = String(read.get('replica_id'));
   demandOwner({ clusterId, replicaId }, location);
   const hardState = connection.prepare('SELECT term, vote, committed FROM hard_state').get() as
-    Pick<typeof initialState, 'term' | 'vote' | 'committed'> | undefined;
+    | Pick<typeof initialState, 'term' | 'vote' | 'committed'>
+    | undefined;
   const last = connection
     .prepare('SELECT log_index, crc FROM entries ORDER BY log_index DESC LIMIT 1')
     .get() as LastEntry | undefined;

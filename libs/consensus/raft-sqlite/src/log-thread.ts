@@ -31,7 +31,8 @@ export interface LogThread {
 }
 
 export type ToLogThread =
-  { readonly verb: LogVerb; readonly args: readonly unknown[] } | { readonly verb: 'close' };
+  | { readonly verb: LogVerb; readonly args: readonly unknown[] }
+  | { readonly verb: 'close' };
 export type FromLogThread =
   | { readonly type: 'restored'; readonly log: RestoredLog }
   | { readonly type: 'done'; readonly answer: unknown }

@@ -37,7 +37,8 @@ export function stateCrc(row: StateRow): number {
 /** Null if it is missing or damaged. */
 export function readState(connection: Connection): StateRow | null {
   const row = connection.prepare('SELECT * FROM state WHERE only = 1').get() as
-    (StateRow & { crc: number }) | undefined;
+    | (StateRow & { crc: number })
+    | undefined;
   return row !== undefined && stateCrc(row) === row.crc ? row : null;
 }
 

@@ -51,7 +51,11 @@ export interface RaftStatus {
 }
 
 export type StepDownReason =
-  'higher_term' | 'quorum_lost' | 'disk_stalled' | 'leader_found' | 'removed';
+  | 'higher_term'
+  | 'quorum_lost'
+  | 'disk_stalled'
+  | 'leader_found'
+  | 'removed';
 
 export type DropReason =
   | 'old_term'

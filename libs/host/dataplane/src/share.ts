@@ -54,7 +54,8 @@ export interface OverlayEndpoint {
   readonly allowedAddresses?: readonly string[] | undefined;
   readonly mac: string;
   readonly sandbox?:
-    { readonly netns: string; readonly interface?: string | undefined } | undefined;
+    | { readonly netns: string; readonly interface?: string | undefined }
+    | undefined;
   readonly engine?: 'docker' | undefined;
   /** The families in which the default route of its sandbox uses this endpoint. Known only on its own host. */
   readonly defaultRoutes?: readonly Family[] | undefined;

@@ -65,4 +65,9 @@ export interface PushPullMessage {
 export type OpinionMessage = AliveMessage | SuspectMessage | DeadMessage;
 
 export type SwimMessage =
-  PingMessage | PingReqMessage | AckMessage | NackMessage | OpinionMessage | PushPullMessage;
+  | PingMessage
+  | PingReqMessage
+  | AckMessage
+  | NackMessage
+  | OpinionMessage
+  | PushPullMessage;

@@ -36,11 +36,7 @@ it('accepts a late result of an attempt that counted as lost, but not a late err
     newId: () => `id-${sent.length}`,
     maxPayloadBytes: 1_000_000,
     isConnected: () => true,
-    request: (
-      _subject: string,
-      _data: Uint8Array,
-      { headers: all }: { headers: typeof unknown },
-    ) =>
+    request: (_subject: string, _data: Uint8Array, { headers: all }: { headers: typeof unknown }) =>
       all.has(awaitsHeader)
         ? Promise.resolve(message({}, unknown))
         : new Promise<Message>((resolve) => sent.push(resolve)),

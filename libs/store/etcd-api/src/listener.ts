@@ -12,7 +12,8 @@ export interface ListenOptions {
   readonly fd?: number | undefined;
   /** PEM texts. `clientCa`: clients need a certificate that it has signed. */
   readonly tls?:
-    { readonly cert: Buffer; readonly key: Buffer; readonly clientCa?: Buffer } | undefined;
+    | { readonly cert: Buffer; readonly key: Buffer; readonly clientCa?: Buffer }
+    | undefined;
 }
 
 /** No method of HTTP/1.1 starts like this. */

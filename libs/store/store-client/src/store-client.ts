@@ -66,7 +66,9 @@ const openTimeoutMs = 1_000;
 
 /** Writes of which the store recognizes repetitions. */
 export type NumberedContract =
-  typeof transactionContract | typeof grantLeaseContract | typeof revokeLeaseContract;
+  | typeof transactionContract
+  | typeof grantLeaseContract
+  | typeof revokeLeaseContract;
 
 type Batched<T extends BatchedType> = RequestOf<(typeof batchedContracts)[T]>;
 

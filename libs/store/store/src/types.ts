@@ -197,7 +197,8 @@ export interface Refusal<Code = RefusalCode> {
 }
 
 export type Outcome<Reply> =
-  { readonly ok: true; readonly reply: Reply } | { readonly ok: false; readonly refusal: Refusal };
+  | { readonly ok: true; readonly reply: Reply }
+  | { readonly ok: false; readonly refusal: Refusal };
 
 export interface PutReply {
   readonly revision: number;

@@ -90,7 +90,12 @@ function utf8Bytes(text: string): number {
 }
 
 export type ReadFault =
-  'truncated' | 'numberTooLarge' | 'fieldTooLong' | 'notUtf8' | 'unknownKind' | 'trailingBytes';
+  | 'truncated'
+  | 'numberTooLarge'
+  | 'fieldTooLong'
+  | 'notUtf8'
+  | 'unknownKind'
+  | 'trailingBytes';
 
 /** After the first error it returns zeros and empty texts, and `fault` has the reason. */
 export class WireReader {

@@ -19,7 +19,11 @@ export const encryptionReserveBytes = 29;
 const maxParts = 255;
 
 export type FrameFault =
-  ReadFault | 'unknownFrameKind' | 'encryptedFrame' | 'unsupportedVersion' | 'checksumMismatch';
+  | ReadFault
+  | 'unknownFrameKind'
+  | 'encryptedFrame'
+  | 'unsupportedVersion'
+  | 'checksumMismatch';
 
 export type SwimFrameDecoded =
   | { readonly ok: true; readonly messages: readonly SwimMessage[] }
