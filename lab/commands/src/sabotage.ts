@@ -35,6 +35,7 @@ interface Outcome {
   readonly by: string;
 }
 
+/** For each file or folder of tests. A sabotage may make them hang. */
 const testLimitMs = 300_000;
 
 export async function sabotage(options: { home: string; only?: string[]; json: boolean }) {
@@ -167,9 +168,10 @@ async function test(copy: string, paths: readonly string[]) {
     if (built.code !== 0)
       throw new SkeinError('internal', `Failed to build the copy: ${built.output}`);
   }
-  const args = ['tools/jest.mjs', ...paths, '--selectProjects', 'fast', 'system'];
-  args.push('--silent', '--bail');
-  return run(process.execPath, args, copy);
+  // Not through tools/jest.mjs, since Jest would outlive that process when it is killed at the limit.
+  const jest = ['--experimental-vm-modules', '--no-warnings', 'node_modules/jest/bin/jest.js'];
+  const options = ['--selectProjects', 'fast', 'system', '--silent', '--bail', '--forceExit'];
+  return run(process.execPath, [...jest, ...paths, ...options], copy, paths.length * testLimitMs);
 }
 
 /** System tests run the built programs. */
@@ -182,14 +184,14 @@ export function failedTest(output: string): string {
   return /^FAIL .*$/m.exec(plain)?.[0] ?? 'the test run failed';
 }
 
-function run(program: string, args: readonly string[], cwd: string) {
+function run(program: string, args: readonly string[], cwd: string, limitMs = testLimitMs) {
   return new Promise<{ code: number | null; output: string }>((resolve, reject) => {
     const child = spawn(program, args, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
     let output = '';
     const collect = (part: Buffer): void => void (output += part.toString());
     child.stdout.on('data', collect);
     child.stderr.on('data', collect);
-    const limit = setTimeout(() => child.kill('SIGKILL'), testLimitMs);
+    const limit = setTimeout(() => child.kill('SIGKILL'), limitMs);
     child.once('error', reject);
     child.once('close', (code) => {
       clearTimeout(limit);
