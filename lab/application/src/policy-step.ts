@@ -70,7 +70,9 @@ export const policy: Step = {
     await replaceReplica(operator);
     demand(!(await reachesDatabase(operator)), 'nginx still reaches the database');
     const listed = await operator.skein(`flows ${front} --denied`);
-    const attempt = /^nginx +redis +6379\/tcp .* denied$/m.exec(listed)?.[0];
+    // A container that was connected by hand has no service in that network, so it is listed under its own name.
+    const row = new RegExp(`^nginx +${databaseOf(operator)} +6379/tcp .* denied$`, 'm');
+    const attempt = row.exec(listed)?.[0];
     demand(attempt !== undefined, `the attempt is not among the denied flows: ${listed}`);
     return [
       `suggested: ${rules.join('; ')}`,
