@@ -6,8 +6,10 @@ import { demandEqual, soon } from './checks';
 import { nameInSkein, networks, type Operator, type Step } from './step';
 
 const { back } = networks;
+/** Docker refuses `--ip` in the networks of the application, since their Compose file has no subnets. */
+const older = 'older';
 
-/** The running containers on a network of the application, as the engines show them. */
+/** The running containers on a network, as the engines show them. */
 async function running(operator: Operator, network: string): Promise<string[]> {
   const format = `{{.NetworkSettings.Networks.${network}.IPAddress}} {{slice .Name 1}}`;
   const list = `docker ps -q --filter network=${network} | xargs -r docker inspect -f '${format}'`;
@@ -32,12 +34,13 @@ export const restore: Step = {
   title: 'restore a backup from before some containers started',
   prepare: async (operator) => {
     const { hosts, client } = operator;
-    await operator.run('h1', 'early', `--network ${back}`);
+    await createNetwork(operator, older);
+    await operator.run('h1', 'early', `--network ${older}`);
     await operator.skein('cluster backup /root/backup');
     // A container on another host takes the address of one that is in the backup.
-    const address = await operator.addressOf('h1', 'early', back);
+    const address = await operator.addressOf('h1', 'early', older);
     await hosts.on('h1', 'docker rm -f early');
-    await soon(() => operator.run('h3', 'heir', `--rm --network ${back} --ip ${address}`));
+    await soon(() => operator.run('h3', 'heir', `--rm --network ${older} --ip ${address}`));
     await operator.run('h1', 'late', `--network ${back}`);
     const [web] = await operator.replicas('h2');
     await hosts.on('h2', `docker restart ${web}`);
@@ -48,6 +51,7 @@ export const restore: Step = {
   run: async (operator) => {
     const { hosts } = operator;
     const before = await running(operator, back);
+    const heir = await running(operator, older);
     // This agent starts after the store was replaced, and knows its endpoints only from its file.
     await hosts.on('h2', 'systemctl stop skein-agent');
     const restored = operator.trySkein('cluster restore /root/backup --yes');
@@ -57,7 +61,9 @@ export const restore: Step = {
     succeeded(await restored);
     const said = await operator.untilDoctorSays('unlucky runs without its interface');
     demandEqual('the endpoints', String(await stored(operator, back)), String(before));
+    demandEqual('the holder of the address', String(await stored(operator, older)), String(heir));
     await operator.run('h2', 'latest', `--network ${back}`);
+    await hosts.on('h2', `docker network connect ${older} latest`);
     const [web] = await operator.replicas('h2');
     for (const name of ['heir', 'late', web, 'cache'])
       await hosts.on('h2', `docker exec latest ping -c 1 -W 2 ${name}`);
@@ -68,6 +74,7 @@ export const restore: Step = {
     await soon(() => operator.run('h1', 'last', `--rm --network ${back}`));
     await soon(() => hosts.on('h1', 'docker exec last ping -c 1 -W 2 latest'));
     await hosts.onAll('docker rm -f last late latest heir unlucky 2>/dev/null || true');
+    await soon(() => operator.skein(`network delete ${older} --yes`));
     return [
       `all ${before.length} running containers of a network kept their addresses and names`,
       said,
