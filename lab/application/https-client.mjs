@@ -8,7 +8,13 @@ import { text } from 'node:stream/consumers';
 const [certificate, name, rate, ...addresses] = process.argv.slice(2);
 const tickMs = 5;
 const timeoutMs = 10_000;
-const agent = new Agent({ ca: readFileSync(certificate), servername: name, keepAlive: true });
+// Without a limit, a late tick opens a connection for each of its requests, and their handshakes make the next tick later still.
+const agent = new Agent({
+  ca: readFileSync(certificate),
+  servername: name,
+  keepAlive: true,
+  maxSockets: 32,
+});
 /** `firstAt`: when each text was first answered. */
 const report = { ended: 0, failed: {}, firstAt: {} };
 
