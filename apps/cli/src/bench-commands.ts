@@ -2,7 +2,7 @@
 
 import { Argument, Option } from 'commander';
 import type { BenchFlags } from '@skein/commands';
-import { commas, count, milliseconds, seconds } from './command-options';
+import { commaList, count, milliseconds, seconds } from './command-options';
 import { loadLab } from './load-lab';
 import type { SkeinCommand } from './skein-command';
 
@@ -49,7 +49,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
       ).conflicts(['store', 'vs']),
     )
     .option('--quick', 'make a short run as a check')
-    .option('--only <groups>', 'of puts,gets,… or attaches,keyed,batches,…: see below', commas)
+    .option('--only <groups>', 'of puts,gets,… or attaches,keyed,batches,…: see below', commaList)
     .option('--rounds <n>', 'rounds of each measurement', count)
     .option('--duration <seconds>', 'duration of each measurement', seconds)
     .option('--kills <n>', 'number of leaders or agents to kill; kills: of each target', count)

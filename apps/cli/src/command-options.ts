@@ -12,6 +12,12 @@ export const repeat = (value: string, earlier: string[] | false | undefined) => 
 
 export const commas = (text: string): string[] => text.split(',').map((part) => part.trim());
 
+/** Names that are separated by commas, given by repeating the option, or both. */
+export const commaList = (text: string, earlier: readonly string[] = []): string[] => [
+  ...earlier,
+  ...commas(text),
+];
+
 const wholeNumber =
   (expected: string) =>
   (text: string): number => {

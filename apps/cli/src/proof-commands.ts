@@ -3,7 +3,7 @@
 import { homeFolder } from '@skein/machine';
 import { Argument, Option } from 'commander';
 import type { ReleaseFlags, Verifiable, VerifyOptions } from '@skein/commands';
-import { commas, count, repeat } from './command-options';
+import { commaList, count } from './command-options';
 import { loadLab } from './load-lab';
 import type { SkeinCommand } from './skein-command';
 
@@ -16,8 +16,8 @@ export function registerProofCommands(program: SkeinCommand): void {
       '--url <address>',
       'where the folder will be served; without it, there is no install.sh',
     )
-    .option('--arch <types>', 'only some of amd64,arm64', commas)
-    .option('--only <kinds>', 'only some of deb,archive,npm', commas)
+    .option('--arch <types>', 'only some of amd64,arm64', commaList)
+    .option('--only <kinds>', 'only some of deb,archive,npm', commaList)
     .option('--quick', 'for tests: use the existing build, and compress less')
     .outputOptions()
     .examples(
@@ -31,13 +31,12 @@ export function registerProofCommands(program: SkeinCommand): void {
   program
     .command('sabotage')
     .description('break one safety rule at a time in a copy, and check that the tests detect it')
-    .option('--only <name>', 'only this sabotage or list; can be repeated', repeat)
+    .option('--only <names>', 'only these sabotages or lists, separated by commas', commaList)
     .outputOptions()
-    .examples('skein sabotage', 'skein sabotage --only leases --only raft-two-votes')
+    .examples('skein sabotage', 'skein sabotage --only leases,raft-two-votes')
     .action(async ({ json = false, only }: { json?: boolean; only?: string[] }) => {
       const { sabotage } = await (await loadLab('sabotage')).sabotage();
-      const home = homeFolder();
-      await sabotage({ home, json, ...(only === undefined ? {} : { only }) });
+      await sabotage({ home: homeFolder(), path: process.env['PATH'] ?? '', json, only });
     });
   program
     .command('verify')
@@ -64,9 +63,9 @@ export function registerProofCommands(program: SkeinCommand): void {
     .option(
       '--only <proofs>',
       'all: some of its trials; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; kernels: some of its checks; release: some of install,examples,upgrade,arm64',
-      commas,
+      commaList,
     )
-    .option('--skip <trials>', 'all: leave these trials out', commas)
+    .option('--skip <trials>', 'all: leave these trials out', commaList)
     .option(
       '--seed <n>',
       'system, encryption: the order of faults and attaches; gateway, etcd-api: the requests; policy: the rules and changes',
@@ -108,7 +107,7 @@ export function registerProofCommands(program: SkeinCommand): void {
         'debian-testing',
       ]),
     )
-    .option('--kernel <versions>', 'kernels: some of 5.10,6.1,6.12', commas)
+    .option('--kernel <versions>', 'kernels: some of 5.10,6.1,6.12', commaList)
     .outputOptions()
     .examples(
       'skein verify all --skip application,oldest-kernel',

@@ -2,6 +2,7 @@
 // no test protects the rule.
 
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -9,7 +10,8 @@ import { basename, dirname, join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { readJson, readOwnFile } from '@skein/machine';
 import * as z from 'zod';
-import { colors, Output } from '@skein/cli-output';
+import type { Output } from '@skein/cli-output';
+import { mark, runProof, type ProofOptions, type ProofRun } from './verify-run';
 
 const sabotageSchema = z.strictObject({
   id: z.string(),
@@ -35,42 +37,63 @@ interface Outcome {
   readonly by: string;
 }
 
+interface Report {
+  readonly passed: boolean;
+  readonly outcomes: readonly Outcome[];
+  readonly caught: number;
+  readonly escaped: number;
+}
+
+/** Where programs run, and the signal that interrupts them. */
+interface Tree {
+  readonly folder: string;
+  readonly signal: AbortSignal;
+}
+
+/** `code` is null if the program was ended at its time limit. */
+interface Ended {
+  readonly code: number | null;
+  readonly output: string;
+}
+
 /** For each file or folder of tests. A sabotage may make them hang. */
 const testLimitMs = 300_000;
 
-export async function sabotage(options: { home: string; only?: string[]; json: boolean }) {
-  const out = new Output(options.json);
-  const all = await readSabotages(join(options.home, 'lab', 'sabotage'));
-  const chosen = choose(all, options.only);
-  const copy = await mkdtemp(join(tmpdir(), 'skein-sabotage-'));
+export async function sabotage(
+  options: Omit<ProofOptions, 'seconds'> & { readonly only?: readonly string[] | undefined },
+): Promise<void> {
+  const chosen = choose(await readSabotages(join(options.home, 'lab', 'sabotage')), options.only);
+  const inCopy = (proof: ProofRun): Promise<Report> => sabotageCopy(chosen, proof);
+  await runProof('sabotages', { ...options, seconds: 0 }, inCopy, reportText);
+}
+
+async function sabotageCopy(chosen: readonly Sabotage[], proof: ProofRun): Promise<Report> {
+  const copy = { folder: await mkdtemp(join(tmpdir(), 'skein-sabotage-')), signal: proof.signal };
   try {
-    await out.progress('copying the working tree', copyTree(options.home, copy));
-    await demandHealthy(out, copy, chosen);
+    proof.step('copy the working tree');
+    await copyTree(proof.home, copy);
+    proof.step('test the copy as it is');
+    await demandHealthy(copy, chosen);
     const outcomes: Outcome[] = [];
     for (const each of chosen) {
-      outcomes.push(await out.progress(each.rule, testWith(copy, each)));
-      const { outcome, id, by } = outcomes.at(-1) as Outcome;
-      out.note(
-        `${outcome === 'caught' ? colors.green('✔') : colors.red('✘')} ${id} ${outcome}: ${by}`,
+      proof.at(outcomes.length, chosen.length, each.rule);
+      const result = await testWith(copy, each);
+      outcomes.push(result);
+      proof.detail(
+        `${mark(result.outcome === 'caught')} ${each.id} ${result.outcome}: ${result.by}`,
       );
     }
-    report(out, outcomes);
+    const escaped = outcomes.filter(({ outcome }) => outcome !== 'caught').length;
+    return { passed: escaped === 0, outcomes, caught: outcomes.length - escaped, escaped };
   } finally {
-    await rm(copy, { recursive: true, force: true });
+    await rm(copy.folder, { recursive: true, force: true });
   }
 }
 
-function report(out: Output, outcomes: readonly Outcome[]): void {
-  const escaped = outcomes.filter(({ outcome }) => outcome !== 'caught').length;
-  out.show({ outcomes, caught: outcomes.length - escaped, escaped }, () => {
-    const shown = out.table(
-      ['sabotage', 'outcome', 'rule', 'by'],
-      outcomes.map(({ id, outcome, rule, by }) => [id, outcome, rule, by]),
-      'nothing to sabotage',
-    );
-    return `${shown}\n\n${outcomes.length - escaped} caught, ${escaped} not`;
-  });
-  if (escaped > 0) process.exitCode = 1;
+function reportText(out: Output, { outcomes, caught, escaped }: Report): string {
+  const rows = outcomes.map(({ id, outcome, rule, by }) => [id, outcome, rule, by]);
+  const table = out.table(['sabotage', 'outcome', 'rule', 'by'], rows, 'nothing to sabotage');
+  return `${table}\n\n${caught} caught, ${escaped} not`;
 }
 
 export async function readSabotages(folder: string): Promise<Sabotage[]> {
@@ -99,8 +122,11 @@ function choose(all: readonly Sabotage[], only: readonly string[] | undefined): 
 }
 
 /** Copies all files that Git tracks or would add. Dependencies are shared. */
-async function copyTree(home: string, copy: string): Promise<void> {
-  const list = await run('git', ['ls-files', '-z', '-c', '-o', '--exclude-standard'], home);
+async function copyTree(home: string, { folder: copy, signal }: Tree): Promise<void> {
+  const list = await run('git', ['ls-files', '-z', '-c', '-o', '--exclude-standard'], {
+    folder: home,
+    signal,
+  });
   const files = list.output.split('\0').filter((name) => name !== '');
   if (list.code !== 0 || files.length === 0) {
     throw new SkeinError('unavailable', `Git can't list the working tree: ${list.output}`);
@@ -114,21 +140,17 @@ async function copyTree(home: string, copy: string): Promise<void> {
 }
 
 /** Checks that the tests pass without sabotage, since a failing test would prove nothing. */
-async function demandHealthy(
-  out: Output,
-  copy: string,
-  chosen: readonly Sabotage[],
-): Promise<void> {
+async function demandHealthy(copy: Tree, chosen: readonly Sabotage[]): Promise<void> {
   const paths = [...new Set(chosen.flatMap(pathsOf))];
   if (paths.length === 0) return;
-  const { code, output } = await out.progress('testing the copy as it is', test(copy, paths));
+  const { code, output } = await test(copy, paths);
   if (code === 0) return;
   throw new SkeinError('internal', `The tests fail without any sabotage: ${failedTest(output)}`);
 }
 
-async function testWith(copy: string, each: Sabotage): Promise<Outcome> {
+async function testWith(copy: Tree, each: Sabotage): Promise<Outcome> {
   const { id, rule } = each;
-  const target = join(copy, each.file);
+  const target = join(copy.folder, each.file);
   const original = existsSync(target) ? readOwnFile(target) : '';
   const broken = breakText(original, each);
   if (broken === undefined) {
@@ -146,7 +168,8 @@ async function testWith(copy: string, each: Sabotage): Promise<Outcome> {
     if (/^No tests found/m.test(output)) {
       return { id, rule, outcome: 'missed', by: 'Jest found none of the tests' };
     }
-    return { id, rule, outcome: 'caught', by: failedTest(output) };
+    const by = code === null ? 'the tests did not end in time' : failedTest(output);
+    return { id, rule, outcome: 'caught', by };
   } finally {
     await writeFile(target, original);
   }
@@ -162,7 +185,7 @@ function pathsOf({ caughtBy }: Sabotage): string[] {
   return typeof caughtBy === 'string' ? [caughtBy] : caughtBy;
 }
 
-async function test(copy: string, paths: readonly string[]) {
+async function test(copy: Tree, paths: readonly string[]): Promise<Ended> {
   if (paths.some(isSystemTest)) {
     const built = await run(process.execPath, ['tools/build.mjs'], copy);
     if (built.code !== 0)
@@ -184,18 +207,28 @@ export function failedTest(output: string): string {
   return /^FAIL .*$/m.exec(plain)?.[0] ?? 'the test run failed';
 }
 
-function run(program: string, args: readonly string[], cwd: string, limitMs = testLimitMs) {
-  return new Promise<{ code: number | null; output: string }>((resolve, reject) => {
-    const child = spawn(program, args, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
-    let output = '';
-    const collect = (part: Buffer): void => void (output += part.toString());
-    child.stdout.on('data', collect);
-    child.stderr.on('data', collect);
-    const limit = setTimeout(() => child.kill('SIGKILL'), limitMs);
-    child.once('error', reject);
-    child.once('close', (code) => {
-      clearTimeout(limit);
-      resolve({ code, output });
-    });
+async function run(
+  program: string,
+  args: readonly string[],
+  { folder, signal }: Tree,
+  timeout = testLimitMs,
+): Promise<Ended> {
+  signal.throwIfAborted();
+  const child = spawn(program, args, {
+    cwd: folder,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    timeout,
+    killSignal: 'SIGKILL',
   });
+  let output = '';
+  const collect = (part: Buffer): void => void (output += part.toString());
+  child.stdout.on('data', collect);
+  child.stderr.on('data', collect);
+  const interrupt = (): void => void child.kill('SIGINT');
+  signal.addEventListener('abort', interrupt);
+  const [code] = await once(child, 'close').finally(() =>
+    signal.removeEventListener('abort', interrupt),
+  );
+  signal.throwIfAborted();
+  return { code, output };
 }
