@@ -1,5 +1,6 @@
 // The client that sends requests to the application all the time, and the outcomes of its requests.
 
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
@@ -10,8 +11,11 @@ import { addressOf, internetAddress, type HostId, type Hosts } from './hosts';
 export const outsideName = 'www.example.test';
 /** The client's requests go to this host, which has no endpoint in nginx's network. */
 export const entryHost: HostId = 'h3';
-/** Requests a second. */
-export const rates = { usual: 20, busy: 200 } as const;
+/**
+ * Requests a second. The client, the application and all hosts share this machine. On two processors, 200 requests a second leave no idle
+ * time, and requests then time out in the application's queue whatever Skein does.
+ */
+export const rates = { usual: 20, busy: Math.min(200, 50 * availableParallelism()) } as const;
 
 export interface Requests {
   readonly sent: number;
