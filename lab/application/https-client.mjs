@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 
 const [certificate, name, rate, ...addresses] = process.argv.slice(2);
-const tickMs = 5;
+const tickMs = 10;
 const timeoutMs = 10_000;
 // Without a limit, a late tick opens a connection for each of its requests, and their handshakes make the next tick later still.
 const agent = new Agent({

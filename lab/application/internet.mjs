@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import dns from 'dns-packet';
 
 const [address, name, url] = process.argv.slice(2);
-const tickMs = 5;
+const tickMs = 10;
 const timeoutMs = 10_000;
 const nameError = 3;
 

@@ -21,7 +21,7 @@ export interface Requests {
   readonly sent: number;
   /** The number of failed requests by reason. */
   readonly failed: Readonly<Record<string, number>>;
-  /** The time between sending the first and the last request that failed or was late. */
+  /** The time in which requests were sent that failed or were late. A longer pause between two of them counts as one second. */
   readonly outageMs: number;
   readonly slowestMs: number;
 }
@@ -80,10 +80,11 @@ export class Client {
       if (outcome !== 'ok') failed[outcome] = (failed[outcome] ?? 0) + 1;
     }
     const hit = ended.filter(({ outcome, tookMs }) => outcome !== 'ok' || tookMs >= lateMs);
+    const pausesMs = hit.map(({ sentAt }, at) => sentAt - (hit[at - 1]?.sentAt ?? sentAt));
     return {
       sent: requests.length,
       failed,
-      outageMs: (hit.at(-1)?.sentAt ?? 0) - (hit[0]?.sentAt ?? 0),
+      outageMs: pausesMs.reduce((sum, pauseMs) => sum + Math.min(pauseMs, lateMs), 0),
       slowestMs: ended.reduce((most, { tookMs }) => Math.max(most, tookMs), 0),
     };
   }

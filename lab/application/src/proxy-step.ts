@@ -177,20 +177,25 @@ async function redeploy(operator: Operator, client: HttpsClient): Promise<[strin
       'h2',
       stop.replaceAll('apps-hello-1', await hosts.on('h2', `${list} | tail -n 1`)),
     );
+    const { firstAt: known } = await client.report();
     await guide.type(
       operator,
       'h2',
       'docker compose -f apps/compose.yml up -d --no-recreate --scale hello=2 --wait hello',
     );
+    // Before Docker is asked: its command line would take processor time from Traefik, which is loading its new configuration.
+    const [answer, answeredAt] = await soon(async () => {
+      const found = Object.entries((await client.report()).firstAt).find(
+        ([text]) => !(text in known),
+      );
+      demand(found !== undefined, 'the new replica gets no requests');
+      return found;
+    });
     const id = await hosts.on('h2', 'docker ps -q --filter name=apps-hello | head -n 1');
+    demandEqual('the new answer', answer, `${id} greets ${internetAddress}`);
     const log = await hosts.on('h2', `docker inspect -f '{{json .State.Health.Log}}' ${id}`);
     const checks = JSON.parse(log) as { ExitCode: number; End: string }[];
     const healthyAt = Date.parse(checks.find(({ ExitCode }) => ExitCode === 0)?.End ?? '');
-    const answeredAt = await soon(async () => {
-      const at = (await client.report()).firstAt[`${id} greets ${internetAddress}`];
-      demand(at !== undefined, `the new replica ${id} gets no requests`);
-      return at;
-    });
     delaysMs.push(answeredAt - healthyAt);
   }
   const range = `${Math.min(...delaysMs)} to ${Math.max(...delaysMs)} ms`;
