@@ -39,7 +39,6 @@ export class PermissionClient {
         if (fault === null) this.received.push(message);
       },
     });
-    await this.connection.flush();
     const isDenied = await this.#settled(`subscription ${subject}`);
     if (!isDenied) return true;
     subscription.unsubscribe();
@@ -49,7 +48,6 @@ export class PermissionClient {
   /** Whether the server allowed the message. */
   async canPublish(subject: string, body: unknown = {}): Promise<boolean> {
     this.connection.publish(subject, JSON.stringify(body));
-    await this.connection.flush();
     return !(await this.#settled(`publish ${subject}`));
   }
 
@@ -67,6 +65,9 @@ export class PermissionClient {
 
   /** The server's denial arrives before its answer to the flush, but the client reports it a few event loop turns later. */
   async #settled(what: string): Promise<boolean> {
+    // The flush would never end if the server closes the connection.
+    await Promise.race([this.connection.flush(), this.connection.closed()]);
+    if (this.connection.isClosed()) throw new Error(`The server closed the connection: ${what}`);
     for (let turn = 0; turn < 20 && !this.denied.has(what); turn += 1) {
       await new Promise((resolve) => setImmediate(resolve));
     }

@@ -160,7 +160,7 @@ describe('the credential of a host', () => {
 
   it('is valid only for its lifetime', async () => {
     const ended = await openHost('h3', 2_000).then(
-      (host) => host.connection.closed(),
+      ({ connection }) => eventually(() => connection.isClosed() && connection.closed()),
       (refused: unknown) => refused,
     );
     expect(String(ended)).toMatch(/expired/i);

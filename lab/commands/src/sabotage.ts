@@ -168,7 +168,7 @@ async function testWith(copy: Tree, each: Sabotage): Promise<Outcome> {
     if (/^No tests found/m.test(output)) {
       return { id, rule, outcome: 'missed', by: 'Jest found none of the tests' };
     }
-    const by = code === null ? 'the tests did not end in time' : failedTest(output);
+    const by = failedTest(output) + (code === null ? '; it did not end in time' : '');
     return { id, rule, outcome: 'caught', by };
   } finally {
     await writeFile(target, original);

@@ -83,6 +83,11 @@ it('a port of a rule with its protocol allows only that, however they are joined
   );
 });
 
+it.each([[['tcp', 5_432]], [['53/udp', 'UDP']], [['any', 80]], [['all udp']]])(
+  'refuses %j, in which a word allows more than the ports beside it',
+  (texts) => expect(() => parseRulePorts(texts, 'ports')).toThrow('it allows more than the ports'),
+);
+
 it('any words for the ports of a rule allow only the protocols and numbers among them', () => {
   const word = one(
     'tcp',
