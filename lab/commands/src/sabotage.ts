@@ -121,7 +121,7 @@ function choose(all: readonly Sabotage[], only: readonly string[] | undefined): 
   return all.filter(({ id, list }) => only?.some((name) => id === name || list === name) ?? true);
 }
 
-/** Copies all files that Git tracks or would add. Dependencies are shared. */
+/** Copies all files that Git tracks or would add. Dependencies and downloaded programs are shared. */
 async function copyTree(home: string, { folder: copy, signal }: Tree): Promise<void> {
   const list = await run('git', ['ls-files', '-z', '-c', '-o', '--exclude-standard'], {
     folder: home,
@@ -136,7 +136,10 @@ async function copyTree(home: string, { folder: copy, signal }: Tree): Promise<v
     // Git also lists files that are deleted but not committed.
     await cp(join(home, file), join(copy, file), { verbatimSymlinks: true }).catch(() => undefined);
   }
-  await symlink(join(home, 'node_modules'), join(copy, 'node_modules'));
+  await mkdir(join(copy, '.skein'));
+  for (const shared of ['node_modules', '.skein/tools']) {
+    if (existsSync(join(home, shared))) await symlink(join(home, shared), join(copy, shared));
+  }
 }
 
 /** Checks that the tests pass without sabotage, since a failing test would prove nothing. */
@@ -164,7 +167,10 @@ async function testWith(copy: Tree, each: Sabotage): Promise<Outcome> {
   await writeFile(target, broken);
   try {
     const { code, output } = await test(copy, pathsOf(each));
-    if (code === 0) return { id, rule, outcome: 'missed', by: 'all tests pass' };
+    if (code === 0) {
+      const skipped = /^Tests: .*?(\d+ skipped)/m.exec(output)?.[1] ?? 'none skipped';
+      return { id, rule, outcome: 'missed', by: `no test failed (${skipped})` };
+    }
     if (/^No tests found/m.test(output)) {
       return { id, rule, outcome: 'missed', by: 'Jest found none of the tests' };
     }
