@@ -217,24 +217,29 @@ async function run(
   program: string,
   args: readonly string[],
   { folder, signal }: Tree,
-  timeout = testLimitMs,
+  limitMs = testLimitMs,
 ): Promise<Ended> {
   signal.throwIfAborted();
+  // A group of its own, so that the servers of a test end with it.
   const child = spawn(program, args, {
     cwd: folder,
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout,
-    killSignal: 'SIGKILL',
+    detached: true,
   });
   let output = '';
   const collect = (part: Buffer): void => void (output += part.toString());
   child.stdout.on('data', collect);
   child.stderr.on('data', collect);
-  const interrupt = (): void => void child.kill('SIGINT');
+  const end = (by: NodeJS.Signals): void => {
+    if (child.exitCode === null && child.signalCode === null) process.kill(-Number(child.pid), by);
+  };
+  const interrupt = (): void => end('SIGINT');
+  const limit = setTimeout(end, limitMs, 'SIGKILL');
   signal.addEventListener('abort', interrupt);
-  const [code] = await once(child, 'close').finally(() =>
-    signal.removeEventListener('abort', interrupt),
-  );
+  const [code] = await once(child, 'close').finally(() => {
+    clearTimeout(limit);
+    signal.removeEventListener('abort', interrupt);
+  });
   signal.throwIfAborted();
   return { code, output };
 }
