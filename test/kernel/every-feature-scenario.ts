@@ -95,7 +95,11 @@ async function takeover() {
   ping.kill();
   await host.kernel.close();
   const answered = [...replies.matchAll(/icmp_seq=(\d+) ttl/g)].map(([, number]) => Number(number));
-  const lost = Math.max(...answered) - new Set(answered).size;
+  const sent = Array.from({ length: Math.max(...answered) }, (_, at) => at + 1);
+  // The numbers tell a loss during the takeover from one at the start or the end of the ping.
+  const lost = sent
+    .filter((number) => !answered.includes(number))
+    .map((number) => `${number} of ${sent.length}`);
   return { faults, again, answered: answered.length, lost, before, after: chains() };
 }
 

@@ -48,7 +48,7 @@ for (const { title, environment, lacking } of [oldest, own, ...(await newerNftab
 
       it('takes over the rules of release 0.1.0 without losing a packet', () => {
         const { before, after, answered, ...rest } = observed.takeover;
-        expect(rest).toMatchObject({ faults: [], again: { changes: [], faults: [] }, lost: 0 });
+        expect(rest).toMatchObject({ faults: [], again: { changes: [], faults: [] }, lost: [] });
         expect(answered).toBeGreaterThan(3);
         expect(before).toContain('vxlan');
         expect(after).not.toContain('vxlan');
