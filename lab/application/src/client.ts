@@ -1,6 +1,5 @@
 // The client that sends requests to the application all the time, and the outcomes of its requests.
 
-import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
@@ -11,17 +10,14 @@ import { addressOf, internetAddress, type HostId, type Hosts } from './hosts';
 export const outsideName = 'www.example.test';
 /** The client's requests go to this host, which has no endpoint in nginx's network. */
 export const entryHost: HostId = 'h3';
-/**
- * Requests a second. The client, the application and all hosts share this machine. On two processors, 200 requests a second leave no idle
- * time, and requests then time out in the application's queue whatever Skein does.
- */
-export const rates = { usual: 20, busy: Math.min(200, 50 * availableParallelism()) } as const;
+/** Requests a second. */
+export const rates = { usual: 20, busy: 200 } as const;
 
 export interface Requests {
   readonly sent: number;
   /** The number of failed requests by reason. */
   readonly failed: Readonly<Record<string, number>>;
-  /** The time in which requests were sent that failed or were late. A longer pause between two of them counts as one second. */
+  /** The time between sending the first and the last request that failed or was late. */
   readonly outageMs: number;
   readonly slowestMs: number;
 }
@@ -80,11 +76,10 @@ export class Client {
       if (outcome !== 'ok') failed[outcome] = (failed[outcome] ?? 0) + 1;
     }
     const hit = ended.filter(({ outcome, tookMs }) => outcome !== 'ok' || tookMs >= lateMs);
-    const pausesMs = hit.map(({ sentAt }, at) => sentAt - (hit[at - 1]?.sentAt ?? sentAt));
     return {
       sent: requests.length,
       failed,
-      outageMs: pausesMs.reduce((sum, pauseMs) => sum + Math.min(pauseMs, lateMs), 0),
+      outageMs: (hit.at(-1)?.sentAt ?? 0) - (hit[0]?.sentAt ?? 0),
       slowestMs: ended.reduce((most, { tookMs }) => Math.max(most, tookMs), 0),
     };
   }

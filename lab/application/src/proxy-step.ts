@@ -6,7 +6,7 @@ import { demand, demandEqual, soon, within } from './checks';
 import { rates } from './client';
 import { Guide, makeImage } from './guide';
 import { hostIds, internetAddress } from './hosts';
-import { HttpsClient, type HttpsClientOptions } from './https-client';
+import { HttpsClient } from './https-client';
 import type { Operator, Step } from './step';
 import { distributions } from './systems';
 
@@ -19,10 +19,6 @@ const lostSeconds = 6;
 /** Long enough for Traefik to try its socket again several times. */
 const stoppedSeconds = 15;
 const appImage = 'docker.io/library/python:3-slim';
-
-const hello = { name: 'hello.example.com', rate: rates.busy };
-/** When Skein starts again, the eighteen programs of three hosts leave Traefik too little processor time for more requests. */
-const blog = { name: 'blog.example.com', rate: rates.usual };
 
 const guide = new Guide('https-for-many-applications.md', '/root/https');
 const certificateOf = (operator: Operator): Promise<string> =>
@@ -41,9 +37,9 @@ export const proxy: Step = {
       await start(operator);
       return [
         await routes(operator),
-        ...(await withClient(operator, hello, (client) => redeploy(operator, client))),
-        ...(await withClient(operator, hello, (client) => restartAgents(operator, client))),
-        ...(await withClient(operator, blog, (client) => stopSkein(operator, client))),
+        ...(await withClient(operator, 'hello', (client) => redeploy(operator, client))),
+        ...(await withClient(operator, 'hello', (client) => restartAgents(operator, client))),
+        ...(await withClient(operator, 'blog', (client) => stopSkein(operator, client))),
         await loseHost(operator),
       ];
     } catch (thrown) {
@@ -147,18 +143,19 @@ async function routes(operator: Operator): Promise<string> {
 /** Runs the work while a client asks the application. Throws if a request fails. `work` returns what it has done, and further lines. */
 async function withClient(
   operator: Operator,
-  application: Pick<HttpsClientOptions, 'name' | 'rate'>,
+  application: string,
   work: (client: HttpsClient) => Promise<readonly [string, ...string[]]>,
 ): Promise<string[]> {
   const client = new HttpsClient(operator.hosts, {
     home: operator.sources.home,
     certificate: await certificateOf(operator),
-    ...application,
+    name: `${application}.example.com`,
+    rate: rates.busy,
   });
   try {
-    await client.untilEnded(application.rate);
+    await client.untilEnded(rates.busy);
     const [done, ...more] = await work(client);
-    const { ended, failed } = await client.untilEnded(application.rate);
+    const { ended, failed } = await client.untilEnded(rates.busy);
     const failures = Object.entries(failed).map(([reason, count]) => `${count} ${reason}`);
     demand(
       failures.length === 0,
@@ -222,7 +219,7 @@ async function restartAgents({ hosts }: Operator, client: HttpsClient): Promise<
       const before = await hosts.on(host, `${inode}; ${ways[rounds % ways.length]}`);
       await soon(() => hosts.on(host, `[ "$(${inode})" != ${before} ]`));
       // Until Traefik has read the new socket.
-      await client.untilEnded(3 * hello.rate);
+      await client.untilEnded(3 * rates.busy);
     }
   }
   await soon(() => hosts.onAll("[ $(pgrep -fc 'dist/[d]iscovery.js') = 1 ]"));
@@ -244,9 +241,9 @@ async function stopSkein(operator: Operator, client: HttpsClient): Promise<[stri
   try {
     await hosts.on('h3', 'systemctl stop skein-agent');
     await soon(async () => demand((await operator.hostStates()).includes('h3 down'), 'h3 is up'));
-    await client.untilEnded(3 * blog.rate);
+    await client.untilEnded(3 * rates.busy);
     await hosts.onAll('systemctl stop skein.target');
-    await client.untilEnded(stoppedSeconds * blog.rate);
+    await client.untilEnded(stoppedSeconds * rates.busy);
     demandEqual('the containers without Skein', String(await listed(operator)), before);
   } finally {
     await hosts.onAll('systemctl start skein.target');
