@@ -67,7 +67,8 @@ describe('the files of a host', () => {
 
   it("give ipam and joining hosts the cluster's first pool, and keep the operator's pools", () => {
     writeHost(manager, machine);
-    expect(allText()).not.toContain('POOL');
+    // Keys are random text, which may contain any short word.
+    expect(allText()).not.toMatch(/^SKEIN_\w*POOL/m);
     appendFileSync(join(machine.root, 'etc/skein/ipam.env'), 'SKEIN_IPAM_POOLS=172.20.0.0/16:24\n');
     writeHost({ ...manager, host: { ...manager.host, firstPool: '10.84.0.0/14:24' } }, machine);
     expect(allText()).toContain('SKEIN_IPAM_FIRST_POOL=10.84.0.0/14:24');
