@@ -100,6 +100,15 @@ export class DockerStack {
     return body.endpoints;
   }
 
+  /** Of all networks, each as `NAME@HOST in NETWORK`. */
+  async allEndpoints(): Promise<string[]> {
+    const { body } = await this.stack.call('GET', '/v1/networks?limit=1000');
+    const lists = (body.networks as { name: string }[]).map(async ({ name: network }) =>
+      (await this.endpoints(network)).map(({ name, host }) => `${name}@${host} in ${network}`),
+    );
+    return (await Promise.all(lists)).flat();
+  }
+
   /** Addresses in use, without their prefix lengths. */
   async addresses(network: string): Promise<string[]> {
     const endpoints = await this.endpoints(network);

@@ -345,7 +345,7 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
       }),
     );
     // What could not be released at once is released half a minute later, when the agents check for it.
-    await eventually(async () => expect(await docker.addresses('web')).toEqual([]), 150_000);
+    await eventually(async () => expect(await docker.allEndpoints()).toEqual([]), 150_000);
     const prefixed = async () => {
       const { names } = await docker.stack.cluster.control.call('netnsList', {});
       return names.filter((name) => name.startsWith('sk-'));
