@@ -31,6 +31,7 @@ describeWherePossible(lacking, 'the agent', () => {
     const started: ChildProcess[] = [];
     const nobody = await refusingPort();
     let proxy = 0;
+    let allEnded: Promise<unknown> | undefined;
     try {
       const systemd = spawn('perl', ['-e', listener, notify], {
         stdio: ['ignore', 'pipe', 'inherit'],
@@ -53,9 +54,11 @@ describeWherePossible(lacking, 'the agent', () => {
           SKEIN_STATE_DIR: folder,
           SKEIN_NETNS_DIR: join(folder, 'netns'),
         },
-        stdio: ['ignore', 'pipe', 'ignore'],
+        stdio: ['ignore', 'pipe', 'pipe'],
       });
       started.push(agent);
+      // The proxy and the resolver outlive the agent, and keep its standard error open.
+      allEnded = text(agent.stderr);
       const log = createInterface({ input: agent.stdout })[Symbol.asyncIterator]();
       proxy = await startedProxy(log);
       expect((await heard.next()).value).toBe('READY=1');
@@ -72,6 +75,7 @@ describeWherePossible(lacking, 'the agent', () => {
         await ended;
       }
       if (proxy > 0) process.kill(proxy, 'SIGKILL');
+      await allEnded;
       rmSync(folder, { recursive: true, force: true });
     }
   });
