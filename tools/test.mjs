@@ -22,6 +22,7 @@ const hasTrials = given.some((word) => !word.startsWith('-'));
 /** Jest reports the tests that `-t` leaves out as skipped, although this machine could run them. */
 const isSelectedByName = given.some((word) => /^(-t|--testNamePattern)(=|$)/.test(word));
 const slowestShown = 10;
+const errorLinesShown = 12;
 /**
  * The fast tests and most system tests run on the newest supported Node, if `tools/setup/provide.mjs node-26` has unpacked it. The others
  * run on the Node that runs this script, which in CI is the oldest supported one.
@@ -74,10 +75,17 @@ function runJest(name, flags, { env = {}, node = process.execPath } = {}) {
 
 /** A file that failed to load has no tests, and counts as one failure. */
 function resultOf({ name, startTime, endTime, status, assertionResults: tests }) {
-  const failures = tests.filter((one) => one.status === 'failed').map((one) => one.fullName);
+  const failures = tests.filter((one) => one.status === 'failed').map(failureOf);
   if (status === 'failed' && failures.length === 0)
     failures.push('the file failed outside its tests');
   return { path: relative(root, name), seconds: (endTime - startTime) / 1_000, tests, failures };
+}
+
+/** The test's name and the start of its error, since a CI may show only the end of a long log. */
+function failureOf({ fullName, failureMessages: [message = ''] }) {
+  const lines = message.split('\n').filter((line) => line.trim() !== '' && !/^\s+at /.test(line));
+  const shown = lines.slice(0, errorLinesShown).map((line) => `    ${line.slice(0, 200)}`);
+  return [fullName, ...shown].join('\n');
 }
 
 /** The selected system tests, by the phase in which they run. */

@@ -85,7 +85,9 @@ describe('tools/test.mjs', () => {
       });
       expect([code, lines.at(-1)]).toEqual([1, '5 passed, 2 failed, 1 skipped']);
       expect(lines).toContain('not run here: is left out');
-      expect(lines).toContain('failed: test/stack/never.test.cjs: never holds');
+      expect(lines.join('\n')).toContain(
+        'failed: test/stack/never.test.cjs: never holds\n    Error: no\n',
+      );
     },
     limitMs,
   );
