@@ -231,6 +231,20 @@ async function ending() {
   };
 }
 
+/** An end answers only one stray segment in half a second, so the host that gets a change first must reset both ends. */
+async function endingAtOneHost() {
+  const setup = { ...routed, backend: 'b' } as const;
+  const ways = { ipv4: host(3).tcp4, ipv6: host(3).tcp6 };
+  const endAt = async (only: string) => {
+    await program(setup, 'outside service=app');
+    await forEach(ways, (to, id) => lan.run('open', id, to).then(() => lan.run('say', id)));
+    await program({ ...setup, only });
+    const clients = await forEach(ways, (_, id) => lan.run('next', id));
+    return { clients, servers: await b.run('takeResets', 2) };
+  };
+  return { entry: await endAt('h3'), backend: await endAt('h2') };
+}
+
 async function staleHost() {
   await program(deny, 'any any');
   await program({ ...deny, only: 'h2' });
@@ -332,6 +346,7 @@ const steps = {
   pairs,
   translated,
   ending,
+  endingAtOneHost,
   staleHost,
   groups,
   furtherAddresses,

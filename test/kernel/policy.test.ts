@@ -81,6 +81,11 @@ for (const { title, environment, lacking } of await toolReleases()) {
       expect(others).toEqual({ flow: refused, kept: 'c 10.1.0.2 80', servers: [1, 5] });
     });
 
+    it('end a connection to a published port at both ends, whichever of its hosts has the change first', () => {
+      const ended = { clients: { ipv4: reset, ipv6: reset }, servers: 2 };
+      expect(observed.endingAtOneHost).toEqual({ entry: ended, backend: ended });
+    });
+
     it('hold while only one host of a connection has the change', () => {
       expect(observed.staleHost.answers).toEqual([refused, refused]);
     });

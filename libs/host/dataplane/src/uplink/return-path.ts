@@ -86,7 +86,8 @@ function frameRules(part: NetworkPart, vtep: string): KernelObject[] {
   const { netns, network, hasTunnel } = part;
   const routers = hasTunnel ? [anyRouter, farRouter] : [anyRouter];
   const place = { netns, purpose, table: frames, protects: 'nothing' } as const;
-  const toGateway = `ether daddr set ${gatewayMac(network.id)} meta pkttype set host`;
+  const gateway = gatewayMac(network.id);
+  const toGateway = `ether daddr set ${gateway} meta pkttype set host`;
   return [
     { kind: 'set', ...place, name: 'sk-marks', type: 'ether_addr : mark' },
     { kind: 'set', ...place, name: 'sk-routers', type: 'mark : ether_addr' },
@@ -95,7 +96,11 @@ function frameRules(part: NetworkPart, vtep: string): KernelObject[] {
         'filter',
         'prerouting',
         priorities.bridge,
-        [`iifname ${vxlanMatch(part)} meta mark set ether saddr map @sk-marks ${toGateway}`],
+        [
+          `iifname ${vxlanMatch(part)} meta mark set ether saddr map @sk-marks ${toGateway}`,
+          // The kernel sends a policy's reset straight out of the port, so it keeps the gateway's MAC as its source.
+          `iifname ${vxlanMatch(part)} ether daddr ${routerMac(vtep)} ether saddr ${gateway} ${toGateway}`,
+        ],
       ],
       // Not the output hook: `br_netfilter` forwards a translated reply as if it had been bridged.
       postrouting: [
