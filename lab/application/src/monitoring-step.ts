@@ -140,11 +140,12 @@ async function alertsWork(operator: Operator): Promise<string> {
   const labels = ['alertname', 'instance'];
   await untilSeries(operator, 'ALERTS', labels, []);
   try {
-    await operator.hosts.on('h3', 'systemctl stop skein-agent');
+    // Not that of h3: its host may be down before the next scrape, and the application would lose the name of its cache.
+    await operator.hosts.on('h1', 'systemctl stop skein-agent');
     const alert = 'ALERTS{alertname="SkeinProcessDown"}';
-    await untilSeries(operator, alert, labels, ['SkeinProcessDown host-agent/h3']);
+    await untilSeries(operator, alert, labels, ['SkeinProcessDown host-agent/h1']);
   } finally {
-    await operator.hosts.on('h3', 'systemctl start skein-agent');
+    await operator.hosts.on('h1', 'systemctl start skein-agent');
   }
   return 'no alert is raised until an agent stops, and then that agent is named';
 }
