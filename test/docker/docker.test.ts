@@ -345,12 +345,14 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
       }),
     );
     // What could not be released at once is released half a minute later, when the agents check for it.
-    await eventually(async () => expect(await docker.allEndpoints()).toEqual([]), 150_000);
+    await eventually(async () => expect(await docker.addresses('web')).toEqual([]), 150_000);
     const prefixed = async () => {
       const { names } = await docker.stack.cluster.control.call('netnsList', {});
       return names.filter((name) => name.startsWith('sk-'));
     };
-    await eventually(async () => expect(await prefixed()).toEqual([]));
+    // The endpoints tell why a namespace is left.
+    const left = async () => [...(await prefixed()), ...(await docker.allEndpoints())];
+    await eventually(async () => expect(await left()).toEqual([]));
     expect((await docker.stack.call('DELETE', '/v1/networks/web')).status).toBe(200);
     const kept = await lastingProblems(async () => {
       const hosts = Object.entries(docker.engines).map(async ([host, engine]) => {

@@ -13,7 +13,6 @@ import {
   sampleTunnel,
   type OverlayShare,
 } from '@skein/dataplane';
-import { lastingProblems } from '@skein/waiting';
 import { makeKey, privateKeys } from '../support/wireguard';
 import { ReconciledHost } from './reconciled-host';
 
@@ -93,16 +92,15 @@ async function takeover() {
   await host.openGuards();
   const again = await host.check();
   for (let more = 0; more < 3; more += 1) await once(ping.stdout, 'data');
-  const answered = (): number[] => (replies.match(/(?<=icmp_seq=)\d+(?= ttl)/g) ?? []).map(Number);
-  const sent = Array.from({ length: Math.max(...answered()) }, (_, at) => at + 1);
-  // On a busy machine, a ping may still wait on one processor when the next has been answered on another.
-  const lost = await lastingProblems(async () => {
-    const numbers = new Set(answered());
-    return sent.filter((each) => !numbers.has(each)).map((each) => `${each} of ${sent.length}`);
-  }, 2_000);
   ping.kill();
   await host.kernel.close();
-  return { faults, again, answered: sent.length - lost.length, lost, before, after: chains() };
+  const answered = [...replies.matchAll(/icmp_seq=(\d+) ttl/g)].map(([, number]) => Number(number));
+  const sent = Array.from({ length: Math.max(...answered) }, (_, at) => at + 1);
+  // The numbers tell a loss during the takeover from one at the start or the end of the ping.
+  const lost = sent
+    .filter((number) => !answered.includes(number))
+    .map((number) => `${number} of ${sent.length}`);
+  return { faults, again, answered: answered.length, lost, before, after: chains() };
 }
 
 const observed = { ...(await everyFeature()), takeover: await takeover() };
