@@ -1,5 +1,6 @@
 // Runs the benches of a whole cluster as a user does: they print the results and the CPU time of each process, and leave nothing behind.
 // The measured speed is not checked.
+// Runs alone: beside another cluster, a killed ipam may not start again in the 5 s that the registry waits for it.
 
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
