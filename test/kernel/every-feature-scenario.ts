@@ -1,9 +1,9 @@
 // Programs the host that uses every feature, with the libnftables that the test selects. Then lets an agent take over the rules of release
-// 0.1.0 under traffic. Prints the observations; nftables-releases.test.ts checks them.
+// 0.1.0, and write its own again, under traffic. Prints the observations; nftables-releases.test.ts checks them.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { isFirewall, nftScript, type Change } from '@skein/kernel';
+import { isFirewall, nftScript, type Change, type KernelFault } from '@skein/kernel';
 import { NetlinkKernel } from '@skein/netlink';
 import {
   DesiredState,
@@ -13,6 +13,7 @@ import {
   sampleTunnel,
   type OverlayShare,
 } from '@skein/dataplane';
+import { memberFilter } from '../../libs/host/dataplane/src/overlay/member-filter';
 import { makeKey, privateKeys } from '../support/wireguard';
 import { ReconciledHost } from './reconciled-host';
 
@@ -83,26 +84,55 @@ async function takeover() {
     ip -n h2 neigh add 10.1.0.5 lladdr 02:42:0a:01:00:05 dev vx`);
   const chains = (): string[] => sh('nft list chains').match(/(?<=chain )\S+/g) ?? [];
   const before = chains();
-  const ping = spawn('nsenter', '--net=/run/netns/h2 ping -n -i 0.002 10.1.0.5'.split(' '));
+  const host = startAgent();
+  const pinged = await whilePinging('-i 0.002', async () => {
+    const { faults } = await host.program(share);
+    await host.openGuards();
+    return { faults, again: await host.check() };
+  });
+  await host.kernel.close();
+  return { ...pinged, before, after: chains() };
+}
+
+/** The chain that lists the host's networks is written whenever one comes or goes. A frame is in it during about one write of thirty. */
+async function rewriting() {
+  const { kernel } = startAgent();
+  const vnis = share.networks.map(({ vni }) => vni);
+  const changes = memberFilter({ type: 'host', vnis }, sampleSettings)
+    .filter((object) => object.kind === 'chain' && object.name === 'sk-vxlan')
+    .map((object): Change => ({ action: 'put', object, found: object, reason: 'test' }));
+  const pinged = await whilePinging('-i 0 -l 3', async () => {
+    const faults: KernelFault[] = [];
+    for (let writes = 0; writes < 300; writes += 1) faults.push(...(await kernel.apply(changes)));
+    return { faults, chains: changes.length };
+  });
+  await kernel.close();
+  return pinged;
+}
+
+/** Pings the endpoint from the other host. */
+async function whilePinging<T>(pace: string, work: () => Promise<T>) {
+  const ping = spawn('nsenter', `--net=/run/netns/h2 ping -n ${pace} 10.1.0.5`.split(' '));
   let replies = '';
   ping.stdout.on('data', (part: Buffer) => (replies += String(part)));
   await once(ping.stdout, 'data');
-  const host = startAgent();
-  const { faults } = await host.program(share);
-  await host.openGuards();
-  const again = await host.check();
+  const result = await work();
   for (let more = 0; more < 3; more += 1) await once(ping.stdout, 'data');
   ping.kill();
-  await host.kernel.close();
-  const answered = [...replies.matchAll(/icmp_seq=(\d+) ttl/g)].map(([, number]) => Number(number));
+  const numbers = [...replies.matchAll(/icmp_seq=(\d+) ttl/g)].map(([, number]) => Number(number));
+  const answered = new Set(numbers);
   const sent = Array.from({ length: Math.max(...answered) }, (_, at) => at + 1);
-  // The numbers tell a loss during the takeover from one at the start or the end of the ping.
+  // The numbers tell a loss during the work from one at the start or the end of the ping.
   const lost = sent
-    .filter((number) => !answered.includes(number))
+    .filter((number) => !answered.has(number))
     .map((number) => `${number} of ${sent.length}`);
-  return { faults, again, answered: answered.length, lost, before, after: chains() };
+  return { ...result, answered: answered.size, lost };
 }
 
-const observed = { ...(await everyFeature()), takeover: await takeover() };
+const observed = {
+  ...(await everyFeature()),
+  takeover: await takeover(),
+  rewriting: await rewriting(),
+};
 export type Observations = typeof observed;
 process.stdout.write(JSON.stringify(observed));

@@ -54,6 +54,11 @@ for (const { title, environment, lacking } of [oldest, own, ...(await newerNftab
         expect(after).not.toContain('vxlan');
         expect(after).toHaveLength(before.length);
       });
+
+      it('writes the list of networks again without losing a packet', () => {
+        expect(observed.rewriting).toMatchObject({ chains: 1, faults: [], lost: [] });
+        expect(observed.rewriting.answered).toBeGreaterThan(3);
+      });
     },
   );
 

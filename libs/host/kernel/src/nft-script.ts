@@ -12,14 +12,21 @@ const writing = [
   'declarations',
   'content',
 ] as const;
-const deleting = ['deleted chains', 'deleted sets', 'deleted counters', 'deleted tables'] as const;
+const deleting = [
+  'emptied sets',
+  'keyword chain',
+  'deleted chains',
+  'deleted sets',
+  'deleted counters',
+  'deleted tables',
+] as const;
 const stages = [...writing, ...deleting];
 
 type Commands = Partial<Record<(typeof stages)[number], readonly string[]>>;
 
 /** Throws if a name could be read as more than a name. */
 export function nftScript(changes: readonly Change[]): string[] {
-  return linesOf(changes.map(commandsOf), stages);
+  return linesOf(commandsOfAll(changes), stages);
 }
 
 /**
@@ -27,7 +34,7 @@ export function nftScript(changes: readonly Change[]): string[] {
  * drops what it should pass. So where sets go, chains are first only emptied.
  */
 export function nftTransactions(changes: readonly Change[]): string[] {
-  const all = changes.map(commandsOf);
+  const all = commandsOfAll(changes);
   const losesSets = all.some((each) => 'deleted sets' in each || 'deleted tables' in each);
   const scripts = (losesSets ? [writing, deleting] : [stages]).map((some) => linesOf(all, some));
   return scripts.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n')));
@@ -60,6 +67,22 @@ function joined(commands: readonly string[]): string[] {
   );
 }
 
+/** A set that goes keeps its elements until no rule reads it: a packet that is still in the former rules would not find them. */
+function commandsOfAll(changes: readonly Change[]): Commands[] {
+  const goneSets = new Set(
+    changes.flatMap(({ action, object }) =>
+      action === 'remove' && object.kind === 'set' ? `${object.table} ${object.name}` : [],
+    ),
+  );
+  return changes.map((change) => {
+    const { object } = change;
+    const commands = commandsOf(change);
+    return object.kind === 'element' && goneSets.has(`${object.table} ${object.set}`)
+      ? { 'emptied sets': commands['deleted elements'] ?? [] }
+      : commands;
+  });
+}
+
 function commandsOf(change: Change): Commands {
   const object = change.object as FirewallObject;
   const table = checked(object.table, /^[a-z0-9]+ [\w./-]+$/);
@@ -87,12 +110,15 @@ function commandsOf(change: Change): Commands {
   }
 }
 
-/** Release 0.1.0 gave a chain this name, which is a keyword from nftables 1.0.7 on. It is deleted before the chains that it leads to. */
+/**
+ * Release 0.1.0 gave a chain this name, which is a keyword from nftables 1.0.7 on, so it can't be emptied by name. It is deleted when no packet
+ * reaches it any more, and before the chains that it leads to.
+ */
 const keywordChain = 'vxlan';
 
 function chainCommands({ table, name, handle, hook, rules }: Chain, change: Change): Commands {
   if (name === keywordChain && change.action === 'remove')
-    return { 'replaced chains': [`delete chain ${table} handle ${handle}`] };
+    return { 'keyword chain': [`delete chain ${table} handle ${handle}`] };
   const chain = `chain ${table} ${checked(name)}`;
   // The kernel may have deleted the chain with its device.
   const emptied = [`add ${chain}`, `flush ${chain}`];

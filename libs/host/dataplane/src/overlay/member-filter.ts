@@ -106,13 +106,19 @@ export function inHost(purpose: string, { netnsPrefix }: OverlaySettings): Table
 /** Position of the VNI: after eight bytes of UDP header and VXLAN's flags and reserved bits (RFC 7348 §5). */
 const vniBits = '@th,96,24';
 
-const byNetwork = (vnis: readonly number[]): string =>
-  `${vniBits} vmap { ${vnis.map((vni) => `${vni} : goto sk-vni${vni}`).join(', ')} }`;
+/**
+ * The map finds a frame's network in one step. When the chain is written again, the kernel empties the former map while frames are still in
+ * the former rules. The rules after the map catch those frames. A named map would not be emptied, but nftables 0.9.8 has no type for its keys.
+ */
+const byNetwork = (vnis: readonly number[]): string[] => [
+  `${vniBits} vmap { ${vnis.map((vni) => `${vni} : goto sk-vni${vni}`).join(', ')} }`,
+  ...vnis.map((vni) => `${vniBits} ${vni} goto sk-vni${vni}`),
+];
 
 /** WireGuard has checked the source address, and no other program uses the port here. */
 export function tunnelFilter(vnis: readonly number[], settings: OverlaySettings): KernelObject[] {
   const own = inTunnel(settings);
-  const rules = [...(vnis.length > 0 ? [byNetwork(vnis)] : []), dropStranger];
+  const rules = [...(vnis.length > 0 ? byNetwork(vnis) : []), dropStranger];
   return [
     ...tableWith(own, {
       input: ['filter', 'input', 0, [`udp dport ${settings.vxlanPort} goto sk-vxlan`]],
@@ -127,7 +133,7 @@ function ofHost(vnis: readonly number[], settings: OverlaySettings): KernelObjec
   const own = inHost('underlay', settings);
   const chains = {
     ...underlayRules(vtep, vxlanPort),
-    'sk-vxlan': [byNetwork(vnis)],
+    'sk-vxlan': byNetwork(vnis),
     'sk-vnis': [`${vniBits} { ${vnis.join(', ')} } ${dropStranger}`],
   };
   return [
