@@ -4,6 +4,7 @@
 import type { NatsConnection } from '@nats-io/transport-node';
 import { eventually } from '@skein/waiting';
 import { wordsOf } from './code-blocks';
+import { untilSilence } from '../support/until-silence';
 
 const waitMs = 10_000;
 /** How long the CLI waits for the answers of services. */
@@ -28,10 +29,7 @@ async function request(nats: NatsConnection, subject: string, body: string): Pro
 
 async function collect(nats: NatsConnection, subject: string): Promise<string> {
   const answers: string[] = [];
-  for await (const answer of await nats.requestMany(subject, '', {
-    strategy: 'timer',
-    maxWait: collectMs,
-  })) {
+  for await (const answer of await nats.requestMany(subject, '', untilSilence(collectMs))) {
     answers.push(answer.string());
   }
   if (answers.length === 0) throw new Error(`no answer on ${subject}`);
