@@ -4,7 +4,6 @@
 import type { NatsConnection } from '@nats-io/transport-node';
 import { eventually } from '@skein/waiting';
 import { wordsOf } from './code-blocks';
-import { untilSilence } from '../support/until-silence';
 
 const waitMs = 10_000;
 /** How long the CLI waits for the answers of services. */
@@ -29,7 +28,10 @@ async function request(nats: NatsConnection, subject: string, body: string): Pro
 
 async function collect(nats: NatsConnection, subject: string): Promise<string> {
   const answers: string[] = [];
-  for await (const answer of await nats.requestMany(subject, '', untilSilence(collectMs))) {
+  for await (const answer of await nats.requestMany(subject, '', {
+    strategy: 'timer',
+    maxWait: collectMs,
+  })) {
     answers.push(answer.string());
   }
   if (answers.length === 0) throw new Error(`no answer on ${subject}`);

@@ -5,7 +5,6 @@ import { defineContract, SkeinError } from '@skein/contracts';
 import { Messenger, type ServiceListing } from '@skein/messaging';
 import * as z from 'zod';
 import { startNatsServer, type NatsServer } from '../support/nats-server';
-import { untilSilence } from '../support/until-silence';
 
 const shape = { service: 'ledger', reply: z.object({}), idempotent: true } as const;
 const enter = defineContract({
@@ -56,7 +55,7 @@ async function all<T>(answers: Promise<QueuedIterator<T>>): Promise<T[]> {
 
 describe('the services protocol of NATS, with its official client', () => {
   // The two packages contain different copies of the client's types.
-  const client = () => new Svcm(connection as never).client(untilSilence(300) as never);
+  const client = () => new Svcm(connection as never).client({ maxWait: 300 } as never);
 
   it('lists the service', async () => {
     await messenger.flush();

@@ -18,7 +18,6 @@ import {
 import type { Messenger } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
 import { RegistryStack, type SimulatedAgent, type Service } from './registry-stack';
-import { untilSilence } from '../support/until-silence';
 
 let stack: RegistryStack;
 let registry: Service;
@@ -55,7 +54,10 @@ async function stateOf(host: string): Promise<string> {
 /** Ids of the registry replicas that answer the PING of NATS services. */
 async function listed(): Promise<string[]> {
   const people = await connect({ servers: stack.nats.url });
-  const answers = await people.requestMany('$SRV.PING.registry', '', untilSilence(500));
+  const answers = await people.requestMany('$SRV.PING.registry', '', {
+    strategy: 'timer',
+    maxWait: 500,
+  });
   const ids: string[] = [];
   for await (const answer of answers) ids.push(answer.json<{ id: string }>().id);
   await people.close();

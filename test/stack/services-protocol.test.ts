@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { Svcm, type ServiceIdentity } from '@nats-io/services';
 import { Stack } from '../support/stack';
-import { untilSilence } from '../support/until-silence';
 
 let stack: Stack;
 
@@ -20,7 +19,8 @@ async function collect<T>(answers: Promise<AsyncIterable<T>>): Promise<T[]> {
 const expected = { consensus: 3, ipam: 1, registry: 1, gateway: 1, 'host-agent': 3 };
 
 // The client library has its own copy of the core types.
-const client = () => new Svcm(stack.nats as never).client(untilSilence(1_000) as never);
+const client = () =>
+  new Svcm(stack.nats as never).client({ strategy: 'timer', maxWait: 1_000 } as never);
 
 describe('the NATS services protocol', () => {
   it('every service answers PING', async () => {
