@@ -195,6 +195,47 @@ async function filled(directory: string): Promise<void> {
   await log.close();
 }
 
+describe('a changed bit in what SQLite stores about the rows', () => {
+  const pageBytes = 4_096;
+  const entries = Array.from({ length: 10 }, (_, at) =>
+    entry(at + 1, 2, `#${at + 1} `.repeat(500)),
+  );
+  const snapshot = Buffer.from('a snapshot that is valid text');
+  const before = (at: number, count: number) => Array.from({ length: count }, (_, n) => at - 1 - n);
+  /** The page that lists the pages of the entries has their numbers at its end. */
+  const endOfList = (directory: string) => {
+    const database = openDatabase(join(directory, logFileName));
+    const root = database.prepare("SELECT rootpage FROM sqlite_schema WHERE name = 'entry'");
+    const page = root.pluck().get() as number;
+    database.close();
+    return page * pageBytes;
+  };
+
+  // The lowest bit of a column's type tells text from bytes, and both have the same checksum.
+  it.each<[string, number, (file: Buffer, directory: string) => number[]]>([
+    ['the types of an entry', 1, (file) => before(file.indexOf('#8 '), 12)],
+    ['the types of a chunk', 1, (file) => before(file.indexOf(snapshot), 12)],
+    ['the way to an entry', 2, (_, directory) => before(endOfList(directory), 20)],
+  ])('is repaired: %s', async (_, bit, placesIn) => {
+    const whole = join(root, 'log');
+    const log = await open(whole);
+    await log.write(logWrite(entries, { hardState: { term: 3, vote: 'r2', commit: 6 } }));
+    await log.open.saveSnapshot(headerAt(1, 2), sourceOf(snapshot));
+    await log.close();
+    const file = readFileSync(join(whole, logFileName));
+    for (const at of placesIn(file, whole)) {
+      const directory = copyOf(whole, join(root, `changed-${at}`));
+      const changed = Buffer.from(file);
+      changed[at] = file.readUInt8(at) ^ bit;
+      writeFileSync(join(directory, logFileName), changed);
+      const opened = await open(directory);
+      expect(opened.open.repair).not.toBe(null);
+      expect(isPartOf(opened.restored, { ...log.restored, entries, snapshot: null })).toBe(true);
+      await opened.close();
+    }
+  });
+});
+
 describe('a damaged log', () => {
   const damages: [
     string,

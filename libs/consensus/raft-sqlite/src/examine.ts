@@ -7,7 +7,7 @@ import type { Mark } from './commit-mark';
 import { entryCrc, entryPlace, origin, type EntryRow, type LogEnd } from './entry-table';
 import type { PackedEntry } from './packed-write';
 import { RaftLogError } from './raft-log-error';
-import type { Connection } from './schema';
+import { isBytes, type Connection } from './schema';
 import { snapshotCrc, SnapshotTable, stages, type SnapshotRow } from './snapshot-table';
 import { readState, type StateRow } from './state-row';
 
@@ -157,9 +157,10 @@ function readEntries({ connection, keyring, anchor, faults }: Chain) {
     for (const row of rows) {
       const { log_index: index, term, kind, written, crc, key } = row;
       const follows = index === end.index + 1 && entryCrc(row, end.crc) === crc;
-      const data = follows
-        ? keyring.open(key, () => entryPlace(index, term, kind), row.data)
-        : null;
+      const data =
+        follows && isBytes(row.data)
+          ? keyring.open(key, () => entryPlace(index, term, kind), row.data)
+          : null;
       if (data === null) {
         faults.push(`entry ${end.index + 1} is missing or damaged`);
         break;

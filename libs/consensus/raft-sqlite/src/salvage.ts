@@ -4,14 +4,23 @@
 import type { Mark } from './commit-mark';
 import type { Found } from './examine';
 import type { Connection } from './schema';
-import { chunkPlace, maxSnapshotBytes, snapshotCrc, type ChunkRow } from './snapshot-table';
+import {
+  chunkPlace,
+  plainLength,
+  snapshotCrc,
+  type ChunkRow,
+  type SnapshotRow,
+} from './snapshot-table';
 import { initialState, recovery, type StateRow } from './state-row';
 import type { FreshContent } from './replacement';
 
 const entriesPerTransaction = 1_000;
 const chunksPerTransaction = 16;
 
-/** Copies rows as they are stored, encrypted or not, so that their checksums stay valid. */
+/**
+ * Copies rows as they are stored, encrypted or not, so that their checksums stay valid. Reads them as `examine` did: in a
+ * damaged table, a search by key and a scan can find different rows.
+ */
 export function copyFound(
   damaged: Connection | null,
   found: Omit<Found, 'faults'>,
@@ -50,13 +59,11 @@ function terms(entries: Found['entries']): number[] {
 function copySnapshot(damaged: Connection, fresh: Connection, { snapshot }: Omit<Found, 'faults'>) {
   if (snapshot === null) return;
   const { number } = snapshot;
-  const read = damaged.prepare('SELECT * FROM chunk WHERE place BETWEEN ? AND ? ORDER BY place');
-  const rows = read.iterate(chunkPlace(number, 0), chunkPlace(number, maxSnapshotBytes));
   const insert = fresh.prepare('INSERT INTO chunk (place, key, crc, data) VALUES (?, ?, ?, ?)');
   inTransactions(
     fresh,
     chunksPerTransaction,
-    rows as IterableIterator<ChunkRow>,
+    chunksOf(damaged, snapshot),
     ({ place, key, crc, data }) => insert.run(place, key, crc, data),
   );
   const { log_index, term, configuration, size, stage, chain, entry_crc, written } = snapshot;
@@ -66,16 +73,26 @@ function copySnapshot(damaged: Connection, fresh: Connection, { snapshot }: Omit
     .run(number, ...values, snapshotCrc(snapshot));
 }
 
+function* chunksOf(damaged: Connection, { number, size }: SnapshotRow): Generator<ChunkRow> {
+  const read = damaged.prepare('SELECT * FROM chunk WHERE place = ?');
+  for (let at = 0; at < size;) {
+    const row = read.get(chunkPlace(number, at)) as ChunkRow;
+    yield row;
+    at += plainLength(row.key, row.data.length);
+  }
+}
+
 function copyEntries(damaged: Connection, fresh: Connection, found: Omit<Found, 'faults'>) {
   // The table may be missing too.
   if (found.entries.length === 0) return;
-  const read = damaged.prepare('SELECT * FROM entry WHERE log_index = ?');
+  const read = damaged.prepare(
+    'SELECT * FROM entry WHERE log_index > ? ORDER BY log_index LIMIT ?',
+  );
+  const rows = read.iterate(found.anchor.index, found.entries.length);
   const insert = fresh.prepare(
     'INSERT INTO entry VALUES (@log_index, @term, @kind, @written, @key, @crc, @data)',
   );
-  inTransactions(fresh, entriesPerTransaction, found.entries, ({ index }) =>
-    insert.run(read.get(index)),
-  );
+  inTransactions(fresh, entriesPerTransaction, rows, (row) => insert.run(row));
 }
 
 function inTransactions<T>(

@@ -126,6 +126,11 @@ export function hasAllTables(connection: Connection): boolean {
   return found.length === tables.length && tables.every((table, at) => found[at] === table);
 }
 
+/** One changed bit makes SQLite return the bytes of a column as text, which has the same checksum. */
+export function isBytes(value: unknown): boolean {
+  return ArrayBuffer.isView(value);
+}
+
 /** The tables of the first release, without snapshots and checksums of the hard state. */
 export function isFirstSchema(connection: Connection): boolean {
   const names = connection.prepare('SELECT name FROM sqlite_schema ORDER BY name').pluck().all();

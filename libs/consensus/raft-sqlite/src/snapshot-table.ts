@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib';
 import type { Configuration, SnapshotHeader } from '@skein/raft';
 import { sealedOverheadBytes, type Keyring } from './keyring';
 import { RaftLogError } from './raft-log-error';
-import type { Connection } from './schema';
+import { isBytes, type Connection } from './schema';
 
 /** The number on disk: only append to this list. */
 export const stages = { receiving: 0, saving: 1, complete: 2, dropping: 3 } as const;
@@ -52,6 +52,11 @@ export function chunkPlace(number: number, at: number): number {
   return number * 2 ** 32 + at;
 }
 
+/** How many bytes of the snapshot a stored chunk holds. */
+export function plainLength(key: number, storedLength: number): number {
+  return storedLength - (key === 0 ? 0 : sealedOverheadBytes);
+}
+
 export function headerOf(row: SnapshotRow): SnapshotHeader {
   const { log_index: index, term } = row;
   return { index, term, ...(JSON.parse(row.configuration) as { configuration: Configuration }) };
@@ -87,7 +92,8 @@ export function openChunk(
   previous: number,
 ): Uint8Array | null {
   const at = chunk.place % 2 ** 32;
-  if (chunkCrc(at, chunk.key, chunk.data, previous) !== chunk.crc) return null;
+  if (!isBytes(chunk.data) || chunkCrc(at, chunk.key, chunk.data, previous) !== chunk.crc)
+    return null;
   return keyring.open(chunk.key, () => `chunk ${log_index} ${term} ${at}`, chunk.data);
 }
 
@@ -135,7 +141,7 @@ export class SnapshotTable {
     ) as { place: number; key: number; crc: number; length: number } | undefined;
     if (row === undefined) return { at: 0, crc: 0 };
     const { place, key, crc, length } = row;
-    return { at: (place % 2 ** 32) + length - (key === 0 ? 0 : sealedOverheadBytes), crc };
+    return { at: (place % 2 ** 32) + plainLength(key, length), crc };
   }
 
   rows(): SnapshotRow[] {
