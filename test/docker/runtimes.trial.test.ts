@@ -135,6 +135,9 @@ describeWherePossible(lacking ?? lackingForCni(path), 'containers of every runti
       (await docker.endpoints(network)).find(({ name }) => name.startsWith(`full-${runtime}`));
 
     beforeAll(async () => {
+      // Podman and containerd both call CNI's `portmap`, which fails if two calls create its shared chains at once.
+      await runtimes.podman.start({ name: 'first-port', network: 'web', port: 8079 });
+      await runtimes.podman.remove('first-port');
       const options = (runtime: RuntimeName): Partial<ContainerSpec> => ({
         ...fixed(runtime),
         alias: `alias-${runtime}`,
