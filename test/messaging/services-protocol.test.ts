@@ -1,6 +1,6 @@
-import { afterAll, beforeAll, expect, it, describe } from '@jest/globals';
-import { Svcm } from '@nats-io/services';
-import { connect, type NatsConnection, type QueuedIterator } from '@nats-io/transport-node';
+import { afterAll, beforeAll, expect, it, describe, jest } from '@jest/globals';
+import { Svcm, type ServiceClient } from '@nats-io/services';
+import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { defineContract, SkeinError } from '@skein/contracts';
 import { Messenger, type ServiceListing } from '@skein/messaging';
 import * as z from 'zod';
@@ -47,19 +47,33 @@ async function connectAs(name: string, listing: ServiceListing): Promise<Messeng
   return connected;
 }
 
-async function all<T>(answers: Promise<QueuedIterator<T>>): Promise<T[]> {
-  const found: T[] = [];
-  for await (const each of await answers) found.push(each);
-  return found;
+/**
+ * Asks with the official client, and returns the answers that the service gives at once. The client collects answers
+ * until its timer ends. A pause of this process would end it too early, so round trips to the server decide instead.
+ */
+async function answersTo<T>(
+  ask: (client: ServiceClient) => Promise<unknown>,
+  service = messenger,
+): Promise<T[]> {
+  jest.useFakeTimers({ doNotFake: ['nextTick', 'queueMicrotask', 'setImmediate'] });
+  try {
+    // The two packages contain different copies of the client's types.
+    const answers = await ask(new Svcm(connection as never).client());
+    // The question reaches the server and the service. Then the answer reaches the server and the client.
+    for (const side of [connection, service, service, connection]) await side.flush();
+    jest.runOnlyPendingTimers();
+    const found: T[] = [];
+    for await (const each of answers as AsyncIterable<T>) found.push(each);
+    return found;
+  } finally {
+    jest.useRealTimers();
+  }
 }
 
 describe('the services protocol of NATS, with its official client', () => {
-  // The two packages contain different copies of the client's types.
-  const client = () => new Svcm(connection as never).client({ maxWait: 300 } as never);
-
   it('lists the service', async () => {
     await messenger.flush();
-    expect(await all(client().ping() as never)).toEqual([
+    expect(await answersTo((client) => client.ping())).toEqual([
       {
         type: 'io.nats.micro.v1.ping_response',
         name: 'ledger',
@@ -68,7 +82,7 @@ describe('the services protocol of NATS, with its official client', () => {
         metadata: {},
       },
     ]);
-    expect(await all(client().ping('ledger', 'ledger-1') as never)).toHaveLength(1);
+    expect(await answersTo((client) => client.ping('ledger', 'ledger-1'))).toHaveLength(1);
   });
 
   it('lists endpoints with their schemas, also while they are not served', async () => {
@@ -86,7 +100,7 @@ describe('the services protocol of NATS, with its official client', () => {
       }[];
     }
     const info = async () =>
-      (await all<Info>(client().info('ledger') as never))[0]?.endpoints ?? [];
+      (await answersTo<Info>((client) => client.info('ledger')))[0]?.endpoints ?? [];
     const [first, second] = await info();
     expect(first).toMatchObject({
       name: 'enter',
@@ -126,7 +140,7 @@ describe('the services protocol of NATS, with its official client', () => {
     serving = serve();
     await messenger.flush();
     await ask('{"amount":2}');
-    const [stats] = await all<Record<string, unknown>>(client().stats('ledger') as never);
+    const [stats] = await answersTo<Record<string, unknown>>((client) => client.stats('ledger'));
     expect(stats).toMatchObject({ id: 'ledger-1', type: 'io.nats.micro.v1.stats_response' });
     const [counts] = stats?.['endpoints'] as Record<string, number | string>[];
     expect(counts).toMatchObject({ name: 'enter', num_requests: 4, num_errors: 2 });
@@ -141,8 +155,8 @@ describe('the services protocol of NATS, with its official client', () => {
   it('is no longer listed after it has stopped', async () => {
     const other = await connectAs('brief', { version: '1.0.0', description: 'Short.' });
     await other.flush();
-    expect(await all(client().ping('brief') as never)).toHaveLength(1);
+    expect(await answersTo((client) => client.ping('brief'), other)).toHaveLength(1);
     await other.drain();
-    await expect(all(client().ping('brief') as never)).rejects.toThrow('no responders');
+    await expect(answersTo((client) => client.ping('brief'))).rejects.toThrow('no responders');
   });
 });
