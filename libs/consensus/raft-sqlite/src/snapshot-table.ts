@@ -92,8 +92,8 @@ export function openChunk(
   previous: number,
 ): Uint8Array | null {
   const at = chunk.place % 2 ** 32;
-  if (!isBytes(chunk.data) || chunkCrc(at, chunk.key, chunk.data, previous) !== chunk.crc)
-    return null;
+  if (!isBytes(chunk.data)) return null;
+  if (chunkCrc(at, chunk.key, chunk.data, previous) !== chunk.crc) return null;
   return keyring.open(chunk.key, () => `chunk ${log_index} ${term} ${at}`, chunk.data);
 }
 
