@@ -1,5 +1,6 @@
 // One connection to NATS. The base class sends and receives over it.
 
+import { setImmediate } from 'node:timers/promises';
 import { errors, type NatsConnection } from '@nats-io/transport-node';
 import type { Contract, ReplyOf, RequestOf } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
@@ -16,6 +17,7 @@ import { silentLogger, type Logger } from './logger';
 import { natsTransport } from './nats-transport';
 import { OwnServer } from './own-server';
 import type { RequestOptions } from './requester';
+import { schemasOf } from './service-protocol';
 import type { NatsSettings } from './settings';
 import { drainOrEnd } from './subscription';
 
@@ -137,6 +139,17 @@ export class Messenger extends Conversations {
       } catch (thrown) {
         if (!(thrown instanceof errors.RequestError)) throw thrown;
       }
+    }
+  }
+
+  /**
+   * Makes the schemas that `nats micro` shows. Without this, the first answer takes so long that the client may not wait for it.
+   * Requests are answered between two contracts.
+   */
+  async prepareSchemas(): Promise<void> {
+    for (const { contract } of this.services.flatMap((service) => service.endpoints())) {
+      schemasOf(contract);
+      await setImmediate();
     }
   }
 

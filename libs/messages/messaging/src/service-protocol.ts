@@ -102,7 +102,8 @@ function stats(service: ReportedService): object {
 
 const schemas = new WeakMap<Contract, Record<string, string>>();
 
-function schemasOf(contract: Contract): Record<string, string> {
+/** The JSON schemas of a contract, which are made once. */
+export function schemasOf(contract: Contract): Record<string, string> {
   const known = schemas.get(contract);
   if (known !== undefined) return known;
   const text = (schema: z.ZodType, io: 'input' | 'output'): string =>

@@ -184,6 +184,7 @@ async function startAll<S extends z.ZodObject, Prepared>(
   const application = await (options.start?.(module, logger, config) ??
     startModule(module, { ...parts, config, instanceId }));
   closers.push(() => application.close());
+  await messenger.prepareSchemas();
   // Wait for NATS to register all subscriptions: clients may send requests as soon as the service is ready.
   await messenger.flush();
   const { healthFile } = common;
