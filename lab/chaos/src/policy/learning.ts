@@ -107,9 +107,11 @@ export class Learning {
     const endpoint = { name, addresses, sandbox, ...fields };
     await this.scene.ask('POST', `${path}/endpoints?${wait}`, endpoint);
     for (const address of holds) {
+      // The kernel makes the link-local address itself. Nobody can use that one until its check for duplicates has ended.
+      await this.#demand(name, ['ip', 'address', 'flush', 'dev', 'eth0', 'to', address]);
       // A deprecated address is not chosen as a source.
       const flags = address.includes(':') ? ['nodad', 'preferred_lft', '0'] : [];
-      await this.#demand(name, ['ip', 'address', 'replace', address, 'dev', 'eth0', ...flags]);
+      await this.#demand(name, ['ip', 'address', 'add', address, 'dev', 'eth0', ...flags]);
     }
   }
 
