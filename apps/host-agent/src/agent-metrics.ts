@@ -5,24 +5,24 @@ import type { HostAgent } from './host-agent';
 
 export function measureAgent(
   meter: Meter,
-  agent: Pick<HostAgent, 'report' | 'flows' | 'tunnel' | 'programmer'>,
+  { report, flows, agent }: Pick<HostAgent, 'report' | 'flows' | 'agent'>,
 ): void {
-  const status = () => agent.report.status({ rows: false });
+  const status = () => report.status({ rows: false });
   meter.gauge('programmedRevision', async () => (await status()).programmed);
   meter.gauge('repairs', async () =>
     Object.entries((await status()).repairs).map(([kind, count]) => [{ kind }, count] as const),
   );
   meter.gauge('spoofed', () =>
-    [...agent.report.dropped.spoofed].map(([network, count]) => [{ network }, count] as const),
+    [...report.dropped.spoofed].map(([network, count]) => [{ network }, count] as const),
   );
-  meter.gauge('strangers', () => agent.report.dropped.strangers);
+  meter.gauge('strangers', () => report.dropped.strangers);
   meter.gauge('policyRefusals', () =>
-    agent.flows.tables.flatMap(([network, { refused }]) =>
+    flows.tables.flatMap(([network, { refused }]) =>
       Object.entries(refused).map(([verdict, count]) => [{ network, verdict }, count] as const),
     ),
   );
   meter.gauge('flowsMissed', () =>
-    agent.flows.tables.map(([network, { missed }]) => [{ network }, missed] as const),
+    flows.tables.map(([network, { missed }]) => [{ network }, missed] as const),
   );
   meter.gauge('tunnelPeers', () => {
     const { plan, reached } = agent.tunnel;

@@ -60,6 +60,8 @@ export const hostAgentConfigSchema = z.object({
   /** Serves the resolver's address in the host's own namespace too, for Docker engines and containers without a Skein network. */
   hostResolver: z.stringbool().default(false),
   reconcileMs: wholeNumber({ min: 100, max: 60_000 }).default(1_000),
+  /** After a boot, the host starts no container until a manager answers. Otherwise it runs from its saved state. */
+  waitForManager: z.stringbool().default(false),
   /** Folder for the host's key and credential. If set, SKEIN_NATS_CREDS is the user `join`, and the agent obtains its own credential. */
   identityDir: z.string().optional(),
   /** Join token. It can also be in the file `join-token` in `identityDir`. */

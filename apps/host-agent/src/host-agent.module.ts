@@ -1,18 +1,34 @@
-// The module of the agent. `Runtimes`, `NameFeed`, `TunnelStart` and `UnsavedFiles` come from service.ts: they start before NATS is reachable.
+// The module of the agent: what it answers over NATS. `HostAgent` comes from service.ts, since it runs before NATS is reachable.
 
-import { Inject, Module } from '@nestjs/common';
-import { HeartbeatLoop, Programmer, Tunnel } from '@skein/agent';
+import {
+  Inject,
+  Module,
+  type FactoryProvider,
+  type OnApplicationBootstrap,
+  type OnModuleDestroy,
+} from '@nestjs/common';
+import { HeartbeatLoop, HostEndpoints, Programmer, Tunnel } from '@skein/agent';
+import { Messenger } from '@skein/messaging';
+import { Runtimes } from '@skein/runtimes';
 import { METER } from '@skein/service-boot';
 import type { Meter } from '@skein/telemetry';
 import { measureAgent } from './agent-metrics';
 import { AgentTestController } from './cluster-test/cluster-test.controller';
 import { TestSandboxes } from './cluster-test/test-sandboxes';
 import { HostAgent } from './host-agent';
+import { KeptEndpointsController } from './kept-endpoints.controller';
 import { HeartbeatController } from './membership/heartbeat.controller';
 import { AgentRuntimesController } from './runtimes.controller';
 import { ShareController } from './share.controller';
 import { AgentStatusController } from './status.controller';
 import { TunnelController } from './tunnel/tunnel.controller';
+
+function partOfAgent(
+  provide: FactoryProvider['provide'],
+  useFactory: (host: HostAgent) => unknown,
+) {
+  return { provide, inject: [HostAgent], useFactory };
+}
 
 @Module({
   controllers: [
@@ -20,27 +36,35 @@ import { TunnelController } from './tunnel/tunnel.controller';
     HeartbeatController,
     AgentStatusController,
     TunnelController,
+    KeptEndpointsController,
     AgentRuntimesController,
     AgentTestController,
   ],
   providers: [
-    HostAgent,
     TestSandboxes,
-    {
-      provide: Programmer,
-      inject: [HostAgent],
-      useFactory: (agent: HostAgent) => agent.programmer,
-    },
-    {
-      provide: HeartbeatLoop,
-      inject: [HostAgent],
-      useFactory: (agent: HostAgent) => agent.heartbeats,
-    },
-    { provide: Tunnel, inject: [HostAgent], useFactory: (agent: HostAgent) => agent.tunnel },
+    partOfAgent(Programmer, ({ agent }) => agent.programmer),
+    partOfAgent(HeartbeatLoop, ({ agent }) => agent.heartbeats),
+    partOfAgent(Tunnel, ({ agent }) => agent.tunnel),
+    partOfAgent(HostEndpoints, ({ agent }) => agent.endpoints),
+    partOfAgent(Runtimes, ({ runtimes }) => runtimes),
   ],
 })
-export class HostAgentModule {
-  constructor(@Inject(METER) meter: Meter, @Inject(HostAgent) agent: HostAgent) {
-    measureAgent(meter, agent);
+export class HostAgentModule implements OnApplicationBootstrap, OnModuleDestroy {
+  constructor(
+    @Inject(METER) meter: Meter,
+    @Inject(HostAgent) private readonly host: HostAgent,
+    @Inject(Messenger) private readonly messenger: Messenger,
+  ) {
+    measureAgent(meter, host);
+  }
+
+  /** The transport subscribes right after this hook, before the registry can answer the registration with a push. */
+  onApplicationBootstrap(): Promise<void> {
+    return this.host.joinCluster(this.messenger);
+  }
+
+  /** While NATS is still connected, so that the registry is told. */
+  onModuleDestroy(): Promise<void> {
+    return this.host.stop();
   }
 }

@@ -12,6 +12,7 @@ export interface StatusSources {
   readonly hostId: string;
   readonly programmer: Pick<Programmer, 'share' | 'programmed' | 'faults'>;
   readonly heartbeats: { readonly trouble: string | undefined; readonly awaitsRestore: boolean };
+  readonly link: { readonly aloneSince: number | undefined };
   readonly prober: { report(): Reachability[] };
 }
 
@@ -35,7 +36,7 @@ export async function serveStatus(
   return () => void server.close();
 }
 
-function statusOf({ hostId, programmer, heartbeats, prober }: StatusSources): LocalStatus {
+function statusOf({ hostId, programmer, heartbeats, link, prober }: StatusSources): LocalStatus {
   const { share, programmed, faults } = programmer;
   const nameOf = (id: string): string => share.networks.find((each) => each.id === id)?.name ?? id;
   const { awaitsRestore } = heartbeats;
@@ -47,6 +48,7 @@ function statusOf({ hostId, programmer, heartbeats, prober }: StatusSources): Lo
     host: hostId,
     trouble: heartbeats.trouble ?? withoutShare,
     ...(awaitsRestore && { awaitsRestore }),
+    withoutManagerSince: link.aloneSince,
     faults: faults.map(({ endpointId, vni, code, message }) => {
       const endpoint = share.endpoints.find(({ id }) => id === endpointId);
       const network = share.networks.find(

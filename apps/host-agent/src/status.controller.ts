@@ -14,30 +14,30 @@ import { HostAgent } from './host-agent';
 
 @Controller()
 export class AgentStatusController {
-  constructor(@Inject(HostAgent) private readonly agent: HostAgent) {}
+  constructor(@Inject(HostAgent) private readonly host: HostAgent) {}
 
   @Serve(agentStatusContract)
   status(request: ParsedRequestOf<typeof agentStatusContract>) {
-    return this.agent.report.status(request);
+    return this.host.report.status(request);
   }
 
   @Serve(agentTrafficContract)
   traffic() {
-    return this.agent.report.traffic();
+    return this.host.report.traffic();
   }
 
   @Serve(agentFlowsContract)
   flows({ networkId }: ParsedRequestOf<typeof agentFlowsContract>) {
-    return this.agent.flows.report(networkId);
+    return this.host.flows.report(networkId);
   }
 
   @Serve(reportEndpointsContract)
   reportEndpoints(page: ParsedRequestOf<typeof reportEndpointsContract>) {
-    return this.agent.ledger.report(page);
+    return this.host.agent.reportEndpoints(page);
   }
 
   @Serve(reportServicesContract)
   reportServices(page: ParsedRequestOf<typeof reportServicesContract>) {
-    return this.agent.serviceLedger.report(page);
+    return this.host.agent.services.report(page);
   }
 }

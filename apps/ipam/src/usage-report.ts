@@ -38,10 +38,9 @@ export class UsageReport {
     const { all, revision } = read;
     const now = Date.now();
     const { cursor = '', limit } = request;
-    const rest = all.filter(
-      ({ sortable, record }) =>
-        sortable > cursor && (record.state === 'held' || (record.until ?? 0) > now),
-    );
+    const isListed = ({ state, isKept, until = 0 }: AddressRecord): boolean =>
+      state === 'held' ? isKept !== true : until > now;
+    const rest = all.filter(({ sortable, record }) => sortable > cursor && isListed(record));
     const last = rest.length > limit ? rest[limit - 1] : undefined;
     this.latest = last === undefined ? undefined : read;
     return {

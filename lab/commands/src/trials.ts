@@ -23,7 +23,16 @@ const toBoot =
   (...programs: string[]) =>
   (signal: AbortSignal) =>
     lackingForHosts(programs, signal);
-const seeds = { raft: 200, cluster: 50, swim: 20, system: 10, ipam: 5, etcd: 5, encryption: 5 };
+const seeds = {
+  raft: 200,
+  cluster: 50,
+  swim: 20,
+  system: 10,
+  ipam: 5,
+  etcd: 5,
+  encryption: 5,
+  outages: 10,
+};
 const variants = ['swarm', 'adopt', 'sites', 'distribution debian-11', 'distribution debian-12'];
 
 export const trials: readonly Trial[] = [

@@ -11,6 +11,7 @@ import { Allowances } from './endpoints/allowances';
 import { Attachments } from './endpoints/attachments';
 import { Detachments } from './endpoints/detachments';
 import { OwnEndpoints } from './endpoints/own-endpoints';
+import { releasingKept } from './endpoints/kept-endpoints';
 import { LastHolder } from './endpoints/last-holder';
 import { NameHandover } from './endpoints/name-handover';
 import { Explainer } from './explain/explainer';
@@ -88,7 +89,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     time,
     logger,
   });
-  const { send } = commands;
+  const send = releasingKept(commands.send, { view, messenger });
   const roster = new Roster(time.monotonicMs());
   const feeds = new Feeds({ view, program, time, logger });
   const { hostLeaseMs: leaseMs = defaultHostLeaseMs } = config;
@@ -135,7 +136,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     store,
     view,
     messenger,
-    send,
+    send: commands.send,
     fence,
     time,
     logger,

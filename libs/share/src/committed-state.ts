@@ -28,6 +28,7 @@ export class CommittedState<
   readonly #networks = new Map<string, NetworkState<Network, Endpoint, Service, Ports>>();
   readonly #hosts = new Map<string, HostState<Host>>();
   readonly #endpoints = new Map<string, Endpoint>();
+  readonly #kept = new Map<string, Endpoint>();
   readonly peers = new PeerShares((id) => this.host(id));
   readonly #sites = new SitePeers(this.peers);
   readonly #services = new ServiceShares({
@@ -40,6 +41,7 @@ export class CommittedState<
     hosts: this.#hosts,
     networks: this.#networks,
     endpoints: this.#endpoints,
+    kept: this.#kept,
     peers: this.peers,
     published: this.#services.published,
     network: (id) => this.#networkState(id),
@@ -80,9 +82,27 @@ export class CommittedState<
     return this.#networks.get(networkId)?.endpoints ?? new Map();
   }
 
-  /** Hosts with endpoints on the network, and their number. */
+  /** The endpoint of a stopped container, whose addresses its host keeps. */
+  kept(id: string): Endpoint | undefined {
+    return this.#kept.get(id);
+  }
+
+  allKept(): IterableIterator<Endpoint> {
+    return this.#kept.values();
+  }
+
+  keptOf(networkId: string): ReadonlyMap<string, Endpoint> {
+    return this.#networks.get(networkId)?.kept ?? new Map();
+  }
+
+  /** Hosts with attached or kept endpoints on the network, and their number. They all get its state. */
   participantsOf(networkId: string): ReadonlyMap<string, number> {
     return this.#networks.get(networkId)?.participants ?? new Map();
+  }
+
+  /** Hosts with attached endpoints on the network, and their number. */
+  attachedIn(networkId: string): ReadonlyMap<string, number> {
+    return this.#networks.get(networkId)?.attached ?? new Map();
   }
 
   /** Number of the network's endpoints with an interface on this host. */
@@ -176,7 +196,7 @@ export class CommittedState<
     changes: Iterable<StateChange<Network, Host, Endpoint, Service, Ports>>,
     touched?: TouchedByHost,
   ): void {
-    for (const change of changes) {
+    for (const change of keptFirstAndLast(changes)) {
       switch (change.kind) {
         case 'network':
           this.#putNetwork(change.id, change.record ?? undefined, touched);
@@ -186,6 +206,9 @@ export class CommittedState<
           break;
         case 'endpoint':
           this.#putEndpoint(change.id, change.record ?? undefined, touched);
+          break;
+        case 'kept':
+          this.#putKept(change.id, change.record ?? undefined, touched);
           break;
         case 'policy':
           this.#networkState(change.id).policy.record = change.record ?? undefined;
@@ -238,7 +261,7 @@ export class CommittedState<
   #putHost(id: string, record: Host | undefined, touched?: TouchedByHost): void {
     const host = this.#hostState(id);
     const before = host.record && sharedHost(host.record);
-    const { hash, isEarly } = host;
+    const { hash, isEarly, getsKept } = host;
     host.record = record;
     if (canonicalJson(before) !== canonicalJson(record && sharedHost(record))) {
       touched?.touch(id, 'hosts', id);
@@ -252,7 +275,7 @@ export class CommittedState<
     for (const networkId of [...host.networks, ...host.entries.keys()]) {
       this.#refreshNetwork(networkId, touched);
     }
-    if (host.isEarly !== isEarly)
+    if (host.isEarly !== isEarly || host.getsKept !== getsKept)
       for (const each of host.networks) this.#networkState(each).touchAll(id, each, touched);
     this.#services.hostChanged(id);
     this.peers.hostChanged(id, touched);
@@ -275,6 +298,26 @@ export class CommittedState<
       if (each && this.#networks.get(each.networkId)?.dependsOn(each))
         this.#refreshNetwork(each.networkId, touched);
     }
+  }
+
+  #putKept(id: string, record: Endpoint | undefined, touched?: TouchedByHost): void {
+    const before = this.#kept.get(id);
+    if (before !== undefined) {
+      const { networkId, host } = before;
+      const network = this.#networkState(networkId);
+      touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
+      this.#kept.delete(id);
+      if (network.removeKept(before)) this.#participate('part', host, networkId, touched);
+      this.#services.endpointChanged(before);
+      this.#left.networks.add(networkId);
+      this.#left.hosts.add(host);
+    }
+    if (record === undefined) return;
+    const network = this.#networkState(record.networkId);
+    this.#kept.set(id, record);
+    if (network.addKept(record)) this.#participate('meet', record.host, record.networkId, touched);
+    touched?.touchOnAll(network.participants.keys(), 'endpoints', id);
+    this.#services.endpointChanged(record);
   }
 
   /** Enters it under its names, in its services and in its host's hashes. */
@@ -372,6 +415,23 @@ export class CommittedState<
     if (host === undefined) this.#hosts.set(id, (host = new HostState(id)));
     return host;
   }
+}
+
+/**
+ * A container that stops or starts moves between the attached and the kept endpoints. In this order its host stays on the network
+ * meanwhile, and is not sent the whole network again.
+ */
+function keptFirstAndLast<Change extends StateChange>(changes: Iterable<Change>): Change[] {
+  const others: Change[] = [];
+  const kept = new Map<string, Change>();
+  for (const change of changes) {
+    if (change.kind === 'kept') kept.set(change.id, change);
+    else others.push(change);
+  }
+  if (kept.size === 0) return others;
+  const added = [...kept.values()].filter(({ record }) => record !== null);
+  const deleted = [...kept.values()].filter(({ record }) => record === null);
+  return [...added, ...others, ...deleted];
 }
 
 function recordsOf<Fact>(states: Iterable<{ readonly record: Fact | undefined }>): Fact[] {

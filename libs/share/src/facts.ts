@@ -180,6 +180,8 @@ export interface SharedEndpoint {
   listings?: Listings | undefined;
   /** Only with `listings`: the health check of one of its services fails. */
   failsCheck?: true | undefined;
+  /** Its container has stopped. The item says only that these addresses belong to this host. */
+  isKept?: true | undefined;
 }
 
 /** `draining`: it gets no new connections, and open ones stay. `gone`: its connections are reset. */
@@ -209,6 +211,8 @@ export interface SharedService {
   ports?: SharedPort[] | undefined;
   /** Sorted by `endpointId`. */
   backends: SharedBackend[];
+  /** Only with published ports: the hosts of its backends, stopped ones included, sorted. */
+  backendHosts?: string[] | undefined;
 }
 
 /** Only of a network with the policy `audit` or `deny`. */
@@ -260,6 +264,8 @@ export type StateChange<
   | { readonly kind: 'network'; readonly id: string; readonly record: Network | null }
   | { readonly kind: 'host'; readonly id: string; readonly record: Host | null }
   | { readonly kind: 'endpoint'; readonly id: string; readonly record: Endpoint | null }
+  /** The endpoint of a stopped container, whose addresses its host keeps. */
+  | { readonly kind: 'kept'; readonly id: string; readonly record: Endpoint | null }
   | { readonly kind: 'service'; readonly id: string; readonly record: Service | null }
   | { readonly kind: 'ports'; readonly id: string; readonly record: Ports | null }
   | { readonly kind: 'policy'; readonly id: string; readonly record: PolicyFact | null };

@@ -5,7 +5,7 @@ import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from
 import type { Share, ShareDelta, SharedNetwork, SharedService } from './facts';
 import { emptyDelta, emptyShare, splitServiceId } from './facts';
 import { HostState } from './host-state';
-import { entryNetwork, sharedEndpoint, sharedHost } from './items';
+import { entryNetwork, keptEndpoint, sharedEndpoint, sharedHost } from './items';
 import type { NetworkState } from './network-state';
 import type { PeerShares } from './tunnel/peer-shares';
 import type { ServiceShares } from './services/service-shares';
@@ -17,6 +17,7 @@ interface States {
   readonly hosts: ReadonlyMap<string, HostState<HostFact>>;
   readonly networks: ReadonlyMap<string, AnyNetwork>;
   readonly endpoints: ReadonlyMap<string, EndpointFact>;
+  readonly kept: ReadonlyMap<string, EndpointFact>;
   readonly peers: PeerShares;
   readonly published: ServiceShares['published'];
   /** Adds the network's state if it is new. */
@@ -72,7 +73,9 @@ export class HostShares {
       const item = record && own.networks.has(record.networkId) && sharedEndpoint(record, hostId);
       const selectors =
         record && this.#states.networks.get(record.networkId)?.policy.selectorsOf(id);
-      if (!item) removed.endpoints.push(id);
+      const kept = own.getsKept ? this.#states.kept.get(id) : undefined;
+      if (kept && own.networks.has(kept.networkId)) put.endpoints.push(keptEndpoint(kept));
+      else if (!item) removed.endpoints.push(id);
       else if (own.isEarly) put.endpoints.push(early('endpoint', item));
       else put.endpoints.push(selectors ? { ...item, selectors } : item);
     }
@@ -97,7 +100,8 @@ export class HostShares {
     const hashes = [own.hash, own.metHash, own.sandboxesHash, this.#states.peers.hashOf(hostId)];
     if (!own.isEarly) hashes.push(own.laterHash);
     for (const networkId of own.networks) {
-      const { hash, laterHash, policy } = this.#states.network(networkId);
+      const { hash, laterHash, keptHash, policy } = this.#states.network(networkId);
+      if (own.getsKept) hashes.push(keptHash);
       hashes.push(...(own.isEarly ? [hash] : [hash, laterHash, policy.hash]));
     }
     for (const [networkId, { hash }] of own.entries) {

@@ -7,7 +7,7 @@ import type { TouchedByHost } from './touched';
 
 export class HostState<Host extends HostFact> {
   #record: Host | undefined;
-  /** Networks with at least one endpoint on this host. */
+  /** Networks with at least one attached or kept endpoint on this host. */
   readonly networks = new Set<string>();
   /** By network: the number of services for which it accepts ports, and the sum of their hashes. */
   readonly entries = new Map<string, { services: number; hash: Hash }>();
@@ -37,6 +37,11 @@ export class HostState<Host extends HostFact> {
   /** Its agent may be of a release that reports no features. It gets only the fields and items that those releases know. */
   get isEarly(): boolean {
     return this.#record?.features === undefined;
+  }
+
+  /** Its agent knows kept endpoints. Older ones would take them for running containers. */
+  get getsKept(): boolean {
+    return this.#record?.features?.includes('resume') === true;
   }
 
   /** Adds a reason to have the other host in its share. */

@@ -22,12 +22,20 @@ export {
   mtuIn,
   networkMtu,
   overheadBytes,
+  sharedEndpoint,
   sharedNamesOf,
   tunnelMtuOf,
   usedAddressesOf,
 } from './items';
 export * from './policy/policy';
-export { append, matches, unmatchedSelectors, type SelectedFacts } from './policy/policy-match';
+export {
+  append,
+  groupsOf,
+  matches,
+  SelectorIndex,
+  unmatchedSelectors,
+  type SelectedFacts,
+} from './policy/policy-match';
 export * from './policy/policy-text';
 export * from './policy/policy-verdict';
 export * from './services/port-text';

@@ -149,6 +149,12 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   return item;
 }
 
+/** The same for all hosts. It has no names, since its host tells them when the container runs again. */
+export function keptEndpoint(endpoint: EndpointFact): SharedEndpoint {
+  const { id, networkId, host, addresses, mac } = endpoint;
+  return { id, networkId, host, name: 'kept', aliases: [], addresses, mac, isKept: true };
+}
+
 /** The addresses at which the endpoint can be reached. */
 export function usedAddressesOf({
   addresses,

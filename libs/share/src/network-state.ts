@@ -7,6 +7,7 @@ import {
   canonicalJson,
   early,
   hashEarlyFields,
+  hashEndpoint,
   hashLaterFields,
   hashNetwork,
   subtractHash,
@@ -17,6 +18,7 @@ import type { EndpointFact, HostFact, NetworkFact, SharedNetwork } from './facts
 import type { PortsFact, ServiceFact, SharedRoute } from './facts';
 import {
   discoveryFields,
+  keptEndpoint,
   networkMtu,
   sharedEndpoint,
   sharedNetwork,
@@ -37,6 +39,8 @@ export class NetworkState<
 > {
   record: Network | undefined;
   readonly endpoints = new Map<string, Endpoint>();
+  /** The endpoints of stopped containers. They hold no names. */
+  readonly kept = new Map<string, Endpoint>();
   /** The id of the endpoint that holds each name and alias. */
   readonly holders = new Map<string, string>();
   /** By name. */
@@ -44,8 +48,10 @@ export class NetworkState<
   readonly policy = new PolicyState();
   /** The hosts that accept a published port. */
   readonly entryHosts = new Set<string>();
-  /** Number of endpoints by host. Invariant: no count is zero. */
+  /** Number of attached and kept endpoints by host. Invariant: no count is zero. */
   readonly participants = new Map<string, number>();
+  /** The same without the kept ones. */
+  readonly attached = new Map<string, number>();
   /** Number of endpoints with an interface, by host. Invariant: no count is zero. */
   readonly interfaces = new Map<string, number>();
   /** Number of endpoints by floating address. Invariant: no count is zero. */
@@ -56,6 +62,8 @@ export class NetworkState<
   hash: Hash = zeroHash;
   /** Sum of the hashes of their other fields, and of the services without ports. */
   laterHash: Hash = zeroHash;
+  /** Sum of the hashes of the kept endpoints. */
+  keptHash: Hash = zeroHash;
 
   /** Returns true if this is the host's first endpoint on the network. */
   add(endpoint: Endpoint): boolean {
@@ -63,6 +71,7 @@ export class NetworkState<
     this.#count(addHash, endpoint);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, 1);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, 1);
+    add(this.attached, endpoint.host, 1);
     return add(this.participants, endpoint.host, 1) === 1;
   }
 
@@ -72,6 +81,21 @@ export class NetworkState<
     this.#count(subtractHash, endpoint);
     for (const address of floatingAddressesOf(endpoint)) add(this.#floating, address, -1);
     if (hasInterface(endpoint)) add(this.interfaces, endpoint.host, -1);
+    add(this.attached, endpoint.host, -1);
+    return add(this.participants, endpoint.host, -1) === 0;
+  }
+
+  /** Like `add`, for a kept endpoint. */
+  addKept(endpoint: Endpoint): boolean {
+    this.kept.set(endpoint.id, endpoint);
+    this.keptHash = addHash(this.keptHash, hashEndpoint(keptEndpoint(endpoint)));
+    return add(this.participants, endpoint.host, 1) === 1;
+  }
+
+  /** Like `remove`, for a kept endpoint. */
+  removeKept(endpoint: Endpoint): boolean {
+    this.kept.delete(endpoint.id);
+    this.keptHash = subtractHash(this.keptHash, hashEndpoint(keptEndpoint(endpoint)));
     return add(this.participants, endpoint.host, -1) === 0;
   }
 
@@ -118,6 +142,7 @@ export class NetworkState<
     if (touched === undefined) return;
     touched.touch(hostId, 'networks', networkId);
     touched.touchAll(hostId, 'endpoints', this.endpoints.keys());
+    touched.touchAll(hostId, 'endpoints', this.kept.keys());
     touched.touchAll(hostId, 'rules', this.policy.ruleIds(false));
     for (const { id, shared } of this.services.values())
       if (shared) touched.touch(hostId, 'services', id);
@@ -145,7 +170,7 @@ export class NetworkState<
   get isEmpty(): boolean {
     return (
       (this.record ?? this.policy.record) === undefined &&
-      this.endpoints.size === 0 &&
+      this.participants.size === 0 &&
       this.services.size === 0
     );
   }

@@ -49,11 +49,11 @@ export class HostIdentity {
   /** The newest credential. */
   readonly jwt = (): string => this.#jwt;
 
-  /** Resolves when there is a new credential, or a saved one if the cluster does not answer. */
-  async obtain(): Promise<void> {
+  /** Resolves when there is a new credential, or a saved one if the cluster does not answer. `onUnknown`: it does not know this host's key. */
+  async obtain(onUnknown?: (refusal: SkeinError) => void): Promise<void> {
     const { saved, time } = this.#options;
     for (let attempt = 1; ; attempt += 1) {
-      const outcome = await this.#ask();
+      const outcome = await this.#ask(onUnknown);
       if (outcome === 'given') return;
       if (outcome === 'unanswered' && saved.credential !== undefined && attempt >= fallBackAfter) {
         this.#jwt = saved.credential;
@@ -84,7 +84,9 @@ export class HostIdentity {
     };
   }
 
-  async #ask(): Promise<'given' | 'refused' | 'unanswered'> {
+  async #ask(
+    onUnknown?: (refusal: SkeinError) => void,
+  ): Promise<'given' | 'refused' | 'unanswered'> {
     const { saved } = this.#options;
     try {
       const { jwt, ttlMs } = await this.#renewOrJoin();
@@ -95,6 +97,8 @@ export class HostIdentity {
       return 'given';
     } catch (thrown) {
       const error = SkeinError.from(thrown);
+      const isUnknown = error.code === 'host_not_joined' || error.code.startsWith('join_token_');
+      if (isUnknown && this.#logged !== error.code) onUnknown?.(error);
       this.#logOnce(error);
       return error.retryable ? 'unanswered' : 'refused';
     }

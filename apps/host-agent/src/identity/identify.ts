@@ -5,9 +5,9 @@ import { hostInboxPrefix } from '@skein/authority';
 import type { Logger, Messenger } from '@skein/messaging';
 import { credentialsOf, type CommonConfiguration, type Identity } from '@skein/service-boot';
 import { systemTime } from '@skein/machine';
+import type { HostAgent } from '../host-agent';
 import type { HostAgentConfig } from '../host-agent.config';
 import { knownServers, ManagerFolder } from '../managers/manager-folder';
-import type { UnsavedFiles } from '../unsaved-files';
 import { HostIdentity } from './host-identity';
 import { IdentityFolder } from './identity-folder';
 import { joinClient } from './join-client';
@@ -17,7 +17,7 @@ export async function identify(
   config: HostAgentConfig,
   common: CommonConfiguration,
   logger: Logger,
-  { unsaved }: { readonly unsaved: UnsavedFiles },
+  { unsaved, agent }: Pick<HostAgent, 'unsaved' | 'agent'>,
 ): Promise<Identity | undefined> {
   const { hostId, identityDir, joinToken } = config;
   const credentials = credentialsOf(common);
@@ -38,7 +38,7 @@ export async function identify(
   const identity = new HostIdentity({ client, saved, joinToken, time: systemTime, logger });
   // Between two attempts, nothing else keeps the process running.
   const awake = setInterval(() => undefined, 60_000);
-  await identity.obtain().finally(() => clearInterval(awake));
+  await identity.obtain(agent.disown).finally(() => clearInterval(awake));
   return {
     credentials: { jwt: identity.jwt, seed },
     inboxPrefix: hostInboxPrefix(hostId),

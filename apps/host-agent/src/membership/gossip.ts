@@ -1,11 +1,11 @@
-// This host's SWIM member: joins the hosts that the registry names, and reports the state of the others to the
+// This host's SWIM member: joins the hosts that the registry or the saved share names, and reports the state of the others to the
 // registry, and lost hosts to the balancer.
 
 import { LostHosts, type LostHostsOptions } from '@skein/agent';
 import type { agentStatusContract, Opinion, ReplyOf, Share } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { isLive, swimConfig, type SwimPreset } from '@skein/swim';
-import type { Time } from '@skein/basics';
+import { every, type Time } from '@skein/basics';
 import { GossipKeyFile } from './gossip-keys';
 import { kernelAnswers } from './kernel-answers';
 import { formatAddress, parseAddress } from './swim-udp/socket-address';
@@ -25,6 +25,9 @@ export interface GossipOptions {
   readonly detour?: Detour;
   readonly share: () => Pick<Share, 'hosts' | 'services' | 'peers'>;
   readonly isListed?: LostHostsOptions['isListed'];
+  readonly networkAnswers: (host: string, timeoutMs: number) => Promise<boolean>;
+  /** Whether the host runs from its saved state. */
+  readonly isAlone: () => boolean;
   readonly onLostHosts: LostHostsOptions['onChange'];
   readonly time: Time;
   readonly logger: Logger;
@@ -34,12 +37,18 @@ type MemberStatus = ReplyOf<typeof agentStatusContract>['members'][number];
 
 /** A lost host costs connections, so even a preset for one machine waits this long for its kernel. */
 const minAnswerMs = 500;
+/** Without a manager, nobody names the hosts that have booted. So a few of those that gossip lacks are tried now and then. */
+const search = { everyMs: 5_000, hosts: 8 };
 
 export class Gossip {
   readonly #options: GossipOptions;
   readonly #lostHosts: LostHosts;
   #swim: SwimUdp | null = null;
   #keyFile: GossipKeyFile | undefined;
+  #keys: Uint8Array[] = [];
+  #starting: Promise<void> | undefined;
+  #cancelSearch: (() => void) | undefined;
+  #searched = 0;
 
   constructor(options: GossipOptions) {
     const { preset, share, onLostHosts: onChange, time, logger } = options;
@@ -52,6 +61,8 @@ export class Gossip {
       services: () => share().services ?? [],
       isListed: options.isListed,
       suspects: () => this.#suspects(),
+      isAlone: options.isAlone,
+      networkAnswers: (host) => options.networkAnswers(host, answerMs),
       answers: (address) => kernelAnswers(address, answerMs, options.detour),
     });
   }
@@ -62,10 +73,42 @@ export class Gossip {
     return formatAddress({ host, port });
   }
 
-  async start(): Promise<void> {
+  /** The first encrypts. */
+  get keys(): readonly Uint8Array[] {
+    return this.#keys;
+  }
+
+  /** Reads the keys, and throws if there are none in their file. */
+  prepare(): void {
+    this.#keys = bytesOf(this.#startKeyFile() ?? this.#options.keys);
+    this.#cancelSearch = every(this.#options.time, search.everyMs, () => void this.search());
+  }
+
+  /** Opens the sockets, unless they are open. Other hosts take that as a sign that this one has its networks. */
+  start(): Promise<void> {
+    this.#starting ??= this.#start().catch((thrown: unknown) => {
+      this.#starting = undefined;
+      throw thrown;
+    });
+    return this.#starting;
+  }
+
+  /** Joins the hosts of the share while this one has no manager. Never rejects: its own address may come up late after a boot. */
+  async search(): Promise<void> {
+    const { isAlone, logger } = this.#options;
+    if (!isAlone() || this.#options.share().hosts.length === 0) return;
+    await this.start().catch((thrown: unknown) => {
+      logger.warn({ fault: String(thrown) }, 'failed to start gossip');
+    });
+    const absent = [...this.#suspects().values()];
+    const from = (this.#searched += search.hosts) % Math.max(1, absent.length);
+    this.rejoin([...absent.slice(from), ...absent.slice(0, from)].slice(0, search.hosts));
+  }
+
+  async #start(): Promise<void> {
     const { hostId: name, bootId, vtep: host, port, preset, detour, logger } = this.#options;
     const config = swimConfig(preset);
-    const keys = bytesOf(this.#startKeyFile() ?? this.#options.keys);
+    const keys = this.#keys;
     this.#swim = await SwimUdp.start({ name, bootId, config, bind: { host, port }, keys, detour });
     this.#swim.onEvent((event) => {
       if (!('member' in event)) return;
@@ -78,7 +121,10 @@ export class Gossip {
   #startKeyFile(): readonly string[] | undefined {
     const { keysFile: path, time, logger } = this.#options;
     if (path === undefined) return undefined;
-    const onKeys = (keys: readonly string[]): void => this.#swim?.setKeys(bytesOf(keys));
+    const onKeys = (keys: readonly string[]): void => {
+      this.#keys = bytesOf(keys);
+      this.#swim?.setKeys(this.#keys);
+    };
     this.#keyFile = new GossipKeyFile({ path, time, logger, onKeys });
     return this.#keyFile.start();
   }
@@ -113,12 +159,14 @@ export class Gossip {
   }
 
   #suspects(): Map<string, string> {
-    const { hostId, port, share } = this.#options;
+    const { hostId, port, share, isAlone } = this.#options;
     const suspects = new Map<string, string>();
     // Gossip forgets dead members, and a restarted agent has never known them.
     const { hosts, peers = [] } = share();
+    const met = new Set(this.members().map(({ name }) => name));
     for (const { id, vtep: host, live } of hosts) {
-      if (!live && id !== hostId) suspects.set(id, formatAddress({ host, port }));
+      if ((!live || (isAlone() && !met.has(id))) && id !== hostId)
+        suspects.set(id, formatAddress({ host, port }));
     }
     for (const { id, gossip } of peers) if (gossip && suspects.has(id)) suspects.set(id, gossip);
     const vteps = new Map(hosts.map(({ id, vtep }) => [id, vtep]));
@@ -160,6 +208,7 @@ export class Gossip {
   /** Doesn't announce it: other hosts must notice when an agent stops. */
   async stop(): Promise<void> {
     this.#lostHosts.stop();
+    this.#cancelSearch?.();
     this.#keyFile?.stop();
     await this.#swim?.stop();
     this.#swim = null;

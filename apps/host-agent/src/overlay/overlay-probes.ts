@@ -6,7 +6,7 @@ import { inNamespace, loadLibc } from '@skein/netlink';
 import { bindSockets, closeSockets } from '@skein/resolver';
 
 /** Open only on the addresses of the probes. */
-const probeUdpPort = 7_947;
+export const probePort = 7_947;
 const buffer = Buffer.alloc(16_384);
 const ipv6File = '/proc/net/if_inet6';
 
@@ -18,7 +18,7 @@ export const hasIpv6 = (): boolean => existsSync(ipv6File);
 
 export function probeSockets(pathOf: (netns: string) => string): OpenProbeSocket {
   return async ({ netns, address }, on) => {
-    const place = { netns: pathOf(netns), addresses: [address], port: probeUdpPort };
+    const place = { netns: pathOf(netns), addresses: [address], port: probePort };
     const bound = await bindSockets({ ...place, hasStreams: false });
     const [socket] = bound.datagrams;
     if (socket === undefined) throw new Error('no socket was opened');
@@ -42,7 +42,7 @@ export function probeSockets(pathOf: (netns: string) => string): OpenProbeSocket
     return {
       send: (frame, to) => {
         expected += 1;
-        if (!isClosed) socket.send(frame, probeUdpPort, to, () => undefined);
+        if (!isClosed) socket.send(frame, probePort, to, () => undefined);
       },
       wasUsed: () => {
         const before = expected;

@@ -11,7 +11,7 @@ import {
 
 type HeldRecord = Pick<
   AddressRecord,
-  'address' | 'state' | 'kind' | 'endpointId' | 'reservedAs' | 'host' | 'cause'
+  'address' | 'state' | 'kind' | 'endpointId' | 'reservedAs' | 'host' | 'cause' | 'isKept'
 >;
 
 export interface HoldingKey {
@@ -86,7 +86,7 @@ export class AddressLedger {
     if (key.kind !== 'address') return;
     const place = keyOf(key);
     const record = event.type === 'delete' ? undefined : recordOf(event.kv.value);
-    if (record === undefined || record.state !== 'held') {
+    if (record === undefined || record.state !== 'held' || record.isKept) {
       this.#close(place, moment, entries);
       return;
     }

@@ -1,12 +1,11 @@
-// One simulated host: a kernel, and an agent that consists of the production classes on simulated time and messages. The agent can crash
+// One simulated host: a kernel, and the production agent on simulated time and messages. The agent can crash
 // and restart, and the machine can reboot.
 
 import {
-  HeartbeatLoop,
-  LeaseGuard,
-  Programmer,
-  Reconciler,
-  Tunnel,
+  assembleAgent,
+  type Agent,
+  type AgentPorts,
+  type LedgerEntry,
   type Names,
   type ProgramReply,
   type ProgramRequest,
@@ -16,9 +15,11 @@ import { silentLogger } from '@skein/messaging';
 import { ServiceTransport } from '@skein/service-boot';
 import { createSwim, seededRandom, swimConfig } from '@skein/swim';
 import type { Change } from '@skein/kernel';
-import type { OverlaySettings } from '@skein/dataplane';
+import { probeOf, type OverlaySettings } from '@skein/dataplane';
+import { KeptEndpointsController } from '../../../../apps/host-agent/src/kept-endpoints.controller';
 import { HeartbeatController } from '../../../../apps/host-agent/src/membership/heartbeat.controller';
 import { ShareController } from '../../../../apps/host-agent/src/share.controller';
+import { AgentStatusController } from '../../../../apps/host-agent/src/status.controller';
 import { TunnelController } from '../../../../apps/host-agent/src/tunnel/tunnel.controller';
 import type { EventQueue } from '../event-queue';
 import { GossipMember, type GossipPacket } from '../gossip-member';
@@ -27,16 +28,25 @@ import { Random } from '../random';
 import { serveControllers } from '../serve-controllers';
 import type { SimulatedNats } from './simulated-nats';
 import { simulatedConversations } from './simulated-transport';
+import { StateDisk } from './host-disk';
 import { statusOf, TunnelDisk } from './host-tunnel';
 import { SimulatedKernel, type KernelConditions } from './kernel';
 import { Place } from '../place';
 import type { KernelPlace } from './reach';
+
+/** A datagram between the agents of two hosts, inside a network. */
+export interface PeerFrame {
+  readonly from: string;
+  readonly networkId: string;
+  readonly bytes: Uint8Array;
+}
 
 export interface HostWorld {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly nats: SimulatedNats;
   readonly gossip: SimulatedNetwork<GossipPacket>;
+  readonly overlay: SimulatedNetwork<PeerFrame>;
   readonly kernelConditions: KernelConditions;
   readonly hosts: ReadonlyMap<string, Host>;
   readonly onRun: () => void;
@@ -51,13 +61,18 @@ export interface HostObserver {
   pushed(host: Host, push: ProgramRequest): void;
   programmed(host: Host, push: ProgramRequest, reply: ProgramReply): void;
   repaired(host: Host, kind: string, count: number): void;
+  /** The registry asks for the addresses of a stopped container. */
+  askedToRelease?(host: Host, endpointId: string): void;
 }
 
 const reconcileMs = 2_000;
 const vxlanPort = 4_789;
 export const netnsPrefix = 'skein-';
 /** A host whose heartbeats lack the features of its registration is told to register again, and gets no lease. */
-const features = [...featureNeeds.map(({ feature }) => feature), 'rest'];
+const features = [...featureNeeds.map(({ feature }) => feature), 'rest', 'resume'];
+
+/** The start of the ids that container runtimes choose. */
+export const runtimePrefix = 'run-';
 
 const noNames: Names = {
   withdraw: () => undefined,
@@ -78,13 +93,16 @@ export class Host implements KernelPlace {
   readonly place: Place;
   readonly kernel: SimulatedKernel;
   readonly disk: TunnelDisk;
+  readonly stateDisk: StateDisk;
   /** Counts starts of the machine. */
   boots = 1;
   /** Counts how often all its containers ended at once. */
   shifts = 0;
   /** False while the machine is off. */
   isOn = true;
-  programmer: Programmer | null = null;
+  agent: Agent | null = null;
+  /** The agent's list of its endpoints, which lasts until the next boot. */
+  private ledger: Map<string, LedgerEntry> | undefined;
   private gossip: GossipMember | null = null;
 
   constructor(
@@ -107,6 +125,7 @@ export class Host implements KernelPlace {
     );
     this.kernel.statusOf = (peer) => statusOf(this, peer, world.hosts.values());
     this.disk = new TunnelDisk(new Random(index));
+    this.stateDisk = new StateDisk(world.random.fork());
   }
 
   get bootId(): string {
@@ -128,86 +147,81 @@ export class Host implements KernelPlace {
     const { time } = this.place;
     const { nats, observer } = this.world;
     const messenger = simulatedConversations(nats, { receiver: this.place, time });
-    const { id: hostId, bootId } = this;
-    const kernel = this.kernel.portFor(time);
-    const common = { kernel, time, logger: silentLogger };
-    const { settings } = this;
-    const reconciler = new Reconciler({
-      ...common,
-      settings,
-      watch: this.kernel.watch(),
-      names: noNames,
-    });
-    const guard = new LeaseGuard({ ...common, guarded: () => reconciler.guarded });
-    const tunnel = new Tunnel({
-      ...common,
-      hostId,
-      netnsPrefix,
-      messenger,
-      storage: this.disk,
-      port: 51_830,
-      mtu: () => 1_440,
-      onPlan: () => programmer.replan(),
-      hasOutdatedRows: () => reconciler.hasOutdatedRows,
-    });
-    const programmer: Programmer = new Programmer({
-      hostId,
-      bootId,
-      reconcileMs,
-      time,
-      reconciler,
-      tunnel,
-      onRepair: ({ kind, count }) => observer.repaired(this, kind, count),
-      onProgrammed: () => heartbeats.programmed().then(() => guard.refresh()),
-      onGuardMended: () => guard.reopen(),
-      logger: silentLogger,
-    });
-    this.programmer = programmer;
-    const shares = new ShareController({ program: (push) => this.program(programmer, push) });
-    serveControllers(new ServiceTransport(messenger, hostId), [
-      shares,
-      new HeartbeatController({ endRest: () => heartbeats.endRest() }),
-      new TunnelController(tunnel),
+    const isConnected = (): boolean => nats.isConnected(this.id);
+    const agent = assembleAgent(
+      this.ports({
+        request: (contract, body, options) => messenger.request(contract, body, options),
+        get connected() {
+          return isConnected();
+        },
+      }),
+    );
+    this.agent = agent;
+    const releaseKept = (id: string): Promise<boolean> => {
+      observer.askedToRelease?.(this, id);
+      return agent.endpoints.releaseKept(id);
+    };
+    // A restored registry reads only the boot from it.
+    const boot = { host: this.id, bootId: this.bootId, programmed: 0, digest: '' };
+    const status = async () => ({ ...boot, networks: [], repairs: {}, members: [] });
+    serveControllers(new ServiceTransport(messenger, this.id), [
+      new ShareController({ program: (push) => this.program(agent, push) }),
+      new HeartbeatController(agent.heartbeats),
+      new TunnelController(agent.tunnel),
+      new KeptEndpointsController({ releaseKept }),
+      new AgentStatusController({ agent, report: { status } } as never),
     ]);
     this.startGossip();
-    const heartbeats: HeartbeatLoop = new HeartbeatLoop({
+    agent.start();
+    agent.heartbeats.start();
+  }
+
+  private ports(messenger: AgentPorts['messenger']): AgentPorts {
+    const { time } = this.place;
+    const { hosts, overlay, observer } = this.world;
+    const send = (networkId: string, address: string, bytes: Uint8Array): void => {
+      const to = [...hosts.keys()].find((id) => probeOf(id).address === address);
+      if (to !== undefined) overlay.send(this.id, to, { from: this.id, networkId, bytes });
+    };
+    const endpoints = {
+      read: () => this.ledger && new Map(this.ledger),
+      write: (entries: ReadonlyMap<string, LedgerEntry>) => void (this.ledger = new Map(entries)),
+    };
+    return {
       messenger,
       time,
+      reconcileMs,
       logger: silentLogger,
+      bootId: this.bootId,
+      settings: this.settings,
+      tunnelPort: 51_830,
+      waitsForManager: false,
+      kernel: this.kernel.portFor(time),
+      watch: this.kernel.watch(),
+      names: noNames,
+      peers: { send },
+      sealing: { seal: (text) => text, open: (text) => text },
+      files: { tunnel: this.disk, state: this.stateDisk.open(time), endpoints },
+      gsoMaxBytes: () => undefined,
+      tunnelMtu: () => 1_440,
+      isOfRuntime: ({ id }) => id.startsWith(runtimePrefix),
+      hasSandbox: (path) => this.kernel.sandboxes.has(path),
       registration: () => ({
-        id: hostId,
-        name: `host-${hostId}`,
-        vtep: this.vtep,
+        name: `host-${this.id}`,
         gossip: this.gossipAddress,
         underlayMtu: 1_500,
         labels: this.labels,
         features,
-        bootId,
       }),
-      heartbeat: () => ({
-        host: hostId,
-        bootId,
-        features,
-        programmed: programmer.programmed.revision,
-        digest: programmer.programmed.digest,
-        repairs: programmer.repairs,
-        ...programmer.listedFaults,
-        opinions: this.opinions(),
-      }),
-      needsLease: () => reconciler.guarded.length > 0,
-      onLease: (sentAt, leaseMs) => void guard.granted(sentAt, leaseMs),
-      onDismissed: (refusal) => void programmer.withdraw(refusal).catch(() => undefined),
-      onRegistered: ({ peers, minRevision }) => {
-        programmer.registered(minRevision);
-        this.join(peers.map(({ gossip }) => gossip));
-      },
-    });
-    heartbeats.start();
+      heartbeat: () => ({ features, opinions: this.opinions() }),
+      followers: [{ connect: (addresses = []) => this.join(addresses) }],
+      onRepair: ({ kind, count }) => observer.repaired(this, kind, count),
+    };
   }
 
   killAgent(): void {
     this.place.crash();
-    this.programmer = null;
+    this.agent = null;
     this.gossip = null;
   }
 
@@ -215,6 +229,8 @@ export class Host implements KernelPlace {
   powerOff(): void {
     this.killAgent();
     this.isOn = false;
+    this.ledger = undefined;
+    this.stateDisk.losePower();
     this.kernel.reboot();
   }
 
@@ -225,7 +241,7 @@ export class Host implements KernelPlace {
     this.startAgent();
   }
 
-  private async program(programmer: Programmer, push: ProgramRequest): Promise<ProgramReply> {
+  private async program({ programmer }: Agent, push: ProgramRequest): Promise<ProgramReply> {
     const { observer, answersEarly } = this.world;
     observer.pushed(this, push);
     const replying = programmer.program(push);
@@ -238,6 +254,14 @@ export class Host implements KernelPlace {
     // A part of a split push is answered before anything is programmed.
     if (reply.partsHeld === undefined) observer.programmed(this, push, reply);
     return reply;
+  }
+
+  /** Only a host that has the network gets its frames. */
+  receiveFrame({ from, networkId, bytes }: PeerFrame): void {
+    const { agent } = this;
+    const vni = agent?.current.share.networks.find(({ id }) => id === networkId)?.vni;
+    if (agent === null || !this.kernel.networks.includes(`${netnsPrefix}${vni}`)) return;
+    this.place.whenAwake(() => agent.exchange.receive(networkId, probeOf(from).address, bytes));
   }
 
   receiveGossip(packet: GossipPacket): void {

@@ -12,6 +12,7 @@ export type SystemRule =
   | 'P7'
   | 'P9'
   | 'P10'
+  | 'P12'
   | 'audit'
   | 'liveness';
 

@@ -13,7 +13,7 @@ import { SystemCheckers } from './checkers/system-checkers';
 import { CommittedHistory } from './committed';
 import { Convergence } from './convergence';
 import { SystemFaults } from './faults';
-import { Host } from './host';
+import { Host, type PeerFrame } from './host';
 import { SimulatedNats } from './simulated-nats';
 import { simulatedConversations } from './simulated-transport';
 import { ExternalEtcd } from './external-etcd';
@@ -70,6 +70,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
   readonly committed: CommittedHistory;
   readonly nats: SimulatedNats;
   readonly gossip: SimulatedNetwork<GossipPacket>;
+  private readonly overlay: SimulatedNetwork<PeerFrame>;
   readonly store: StoreCluster;
   readonly hosts = new Map<string, Host>();
   private readonly programs: Programs;
@@ -100,6 +101,9 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
     this.nats = new SimulatedNats(queue, fork(), conditions.network, onFailure);
     this.gossip = new SimulatedNetwork(queue, fork(), conditions.gossip, (to, packet) =>
       this.hosts.get(to)?.receiveGossip(packet),
+    );
+    this.overlay = new SimulatedNetwork(queue, fork(), conditions.gossip, (to, frame) =>
+      this.hosts.get(to)?.receiveFrame(frame),
     );
     const storeWorld = {
       queue,
@@ -239,6 +243,7 @@ class SystemWorld implements World<SystemFaultKind, SystemDetails> {
       random: this.simulation.random.fork(),
       nats: this.nats,
       gossip: this.gossip,
+      overlay: this.overlay,
       kernelConditions: this.kernelConditions,
       hosts: this.hosts,
       onRun: this.simulation.ran,

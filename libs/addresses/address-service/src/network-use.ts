@@ -69,8 +69,8 @@ async function endpointsOf(networkId: string, { store, options }: Reading) {
   const endpoints = await readAll(store, { prefix: keys.endpoints(networkId), revision }, options);
   const holders = new Map<string, Holder>();
   for (const kv of addresses.kvs) {
-    const { state, kind, endpointId: id, host, cause } = parseValue<AddressRecord>(kv);
-    if (state !== 'held' || kind !== 'endpoint' || id === undefined) continue;
+    const { state, kind, endpointId: id, host, cause, isKept } = parseValue<AddressRecord>(kv);
+    if (state !== 'held' || kind !== 'endpoint' || id === undefined || isKept) continue;
     holders.set(id, { id, name: id, host: host ?? '', since: cause.at, isRegistered: false });
   }
   for (const kv of endpoints.kvs) {

@@ -119,6 +119,7 @@ function holderFindings({
   const has = endpoint && addressesOf(endpoint.record).map(sortableAddress);
   if (!has?.includes(sortableOf(record.address))) {
     const detachment = state.detachments.get(endpointId);
+    if (detachment?.record.kept !== undefined && state.hosts.has(record.host ?? '')) return [];
     const { at: looseSince } = (detachment ?? row).record.cause;
     // Another endpoint uses the address, so it must not be released. The finding about that endpoint reports it.
     if (isUsed || limits.now - looseSince < limits.graceMs) return [];

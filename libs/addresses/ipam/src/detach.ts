@@ -1,9 +1,18 @@
 // Detaching endpoints. Invariant (P1): an address stays held until its host has unplugged the endpoint, has rebooted or was removed, or,
-// on a network with `fence`, has been down for longer than its lease. Then it is released, and rests.
+// on a network with `fence`, has been down for longer than its lease. Then it is released, and rests. The addresses of a kept endpoint stay
+// held, since its host may use them again without asking (P12).
 
 import { type AllocationContext } from './allocate';
+import { leaveFloating } from './floating';
 import { type NetworkView } from './network-view';
-import { accept, refuse, type Command, type Outcome } from './records';
+import {
+  accept,
+  refuse,
+  type AddressRecord,
+  type Command,
+  type EndpointDraft,
+  type Outcome,
+} from './records';
 import { releaseAll } from './release';
 
 /** Deletes endpoints and their names. Ignores unknown ids. */
@@ -18,6 +27,8 @@ export interface DetachCommand extends Command {
   readonly isFinal?: boolean | undefined;
   /** Changes nothing and fails if one of the ids has an endpoint. */
   readonly ifAbsent?: boolean | undefined;
+  /** These of the endpoints keep their addresses. */
+  readonly keep?: readonly EndpointDraft[] | undefined;
 }
 
 export interface DetachReply {
@@ -50,19 +61,40 @@ export function detach(
     context.dependencies.key('endpoint', attached);
     return refuse('precondition_failed', `Endpoint ${attached} is attached`, { field: 'ifAbsent' });
   }
+  const keep = new Map(command.keep?.map((record) => [record.id, record]));
+  // Otherwise the caller means an attached endpoint, and a kept one stays.
+  const endsKeeping = isSilent || (isFinal && command.ifAbsent !== true);
+  const ended: string[] = [];
   for (const id of endpointIds) {
     context.dependencies.key('endpoint', id);
     const known = view.endpoints.get(id);
-    if (known === undefined && (!isFinal || view.endpoints.isGone(id))) continue;
+    const kept = keep.get(id);
     for (const name of known?.names ?? []) view.endpoints.writeName(name, null);
     if (known !== undefined) view.endpoints.write(id, null);
-    // Also recorded for an id without an endpoint, so that a late attach is refused.
-    if (!isSilent || known === undefined)
+    if (known !== undefined && kept !== undefined) keepAddresses(view, kept, command);
+    else if (known !== undefined || (view.endpoints.isKept(id) && endsKeeping && !kept))
+      ended.push(id);
+    // An id without an endpoint is recorded too, so that a late attach is refused.
+    else if (isFinal && !view.endpoints.isGone(id))
       view.endpoints.writeDetachment(id, detachmentOf(view, id, command));
   }
-  if (!isSilent) return accept({ kind: 'detach', detached });
-  const released = releaseAll(view, detached, context);
-  return released.ok ? accept({ kind: 'detach', detached }) : released;
+  // The containers of kept endpoints have stopped, so they send nothing from floating addresses.
+  const stopped = detached.filter((id) => keep.has(id));
+  if (isSilent) {
+    const released = releaseAll(view, ended, context, stopped);
+    if (!released.ok) return released;
+  } else {
+    for (const id of ended) view.endpoints.writeDetachment(id, detachmentOf(view, id, command));
+    leaveFloating(view, stopped, context);
+  }
+  return accept({ kind: 'detach', detached });
+}
+
+function keepAddresses(view: NetworkView, kept: EndpointDraft, command: DetachCommand): void {
+  view.endpoints.writeDetachment(kept.id, { ...detachmentOf(view, kept.id, command), kept });
+  for (const sortable of view.heldByEndpoint(kept.id)) {
+    view.write(sortable, { ...(view.entry(sortable)?.record as AddressRecord), isKept: true });
+  }
 }
 
 /** With the host and boot for which the addresses are held. */

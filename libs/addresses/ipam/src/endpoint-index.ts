@@ -22,6 +22,7 @@ interface KnownDetachment {
   readonly state: DetachmentRecord['state'];
   /** Id of the command that detached the endpoint. */
   readonly command: string | undefined;
+  readonly isKept: boolean;
 }
 
 /** Kinds of keys whose value is given by the command. */
@@ -104,6 +105,11 @@ export class EndpointIndex {
 
   detachment(id: string): KnownDetachment | undefined {
     return this.#tables.detachment.get(id);
+  }
+
+  /** Whether the id is that of a stopped container whose host keeps the addresses. */
+  isKept(id: string): boolean {
+    return this.detachment(id)?.isKept === true;
   }
 
   /** Whether an endpoint with this id was detached. */
@@ -225,8 +231,8 @@ function knownEndpoint(record: EndpointDraft): KnownEndpoint {
   return { host: record.host, names: namesOf(record), services };
 }
 
-function knownDetachment({ state, cause }: DetachmentRecord): KnownDetachment {
-  return { state, command: cause.command };
+function knownDetachment({ state, cause, kept }: DetachmentRecord): KnownDetachment {
+  return { state, command: cause.command, isKept: kept !== undefined };
 }
 
 /** Values by id, with the revision of the key's last write. The revision is 0 for a value that is not committed. */

@@ -169,6 +169,8 @@ export interface AddressRecord {
   readonly service?: string;
   readonly host?: string;
   readonly bootId?: string;
+  /** Its container has stopped, and its host may use it again. */
+  readonly isKept?: true;
   readonly fencing?: number;
   readonly until?: number;
   /** The previous endpoint, if its address was reused before the rest was over. Needed to recognize repeated commands for that endpoint. */
@@ -211,6 +213,8 @@ export interface DetachmentRecord {
   readonly bootId?: string | undefined;
   /** `reserved`: the endpoint has addresses, and may still be attached. */
   readonly state: 'detached' | 'reserved';
+  /** The record of a stopped container's endpoint. Its host may use the addresses again. */
+  readonly kept?: EndpointDraft | undefined;
   readonly cause: Cause;
 }
 

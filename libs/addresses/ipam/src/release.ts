@@ -30,12 +30,13 @@ export interface ReleaseContext {
 
 /**
  * Releases all addresses of the endpoints and returns how many endpoints had any. Invariant (P1): the address of an attached endpoint is
- * never released. The commit compares that none of the endpoints exists.
+ * never released. The commit compares that none of the endpoints exists. The endpoints in `stopped` only leave their floating addresses.
  */
 export function releaseAll(
   view: NetworkView,
   endpointIds: readonly string[],
   context: ReleaseContext,
+  stopped: readonly string[] = [],
 ): Outcome<number> {
   const { cause, until, restedAt, fencing, dependencies } = context;
   let released = 0;
@@ -55,7 +56,7 @@ export function releaseAll(
     const command = detachment?.command ?? cause.command;
     const freed = command === undefined ? cause : { ...cause, command };
     for (const sortable of held) {
-      const { record } = view.entry(sortable) as { record: AddressRecord };
+      const { isKept: _, ...record } = view.entry(sortable)?.record as AddressRecord;
       view.write(
         sortable,
         { ...record, state: 'resting', until, fencing, cause: freed },
@@ -65,7 +66,7 @@ export function releaseAll(
     const mac = view.macKeptFor(endpointId);
     if (mac !== undefined) view.writeMac(mac, null);
   }
-  leaveFloating(view, endpointIds, context);
+  leaveFloating(view, [...endpointIds, ...stopped], context);
   return accept(released);
 }
 

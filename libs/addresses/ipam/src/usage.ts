@@ -29,7 +29,7 @@ export function countUsage(
   }));
   for (const record of records) {
     const count = counts.find(({ pool }) => pool.contains(address(record.address)));
-    if (count === undefined) continue;
+    if (count === undefined || record.isKept) continue;
     if (record.state === 'resting') count.resting += Number((record.until ?? 0) > now);
     else if (record.kind === 'endpoint' || record.service !== undefined) count.used += 1;
     else count.reserved += 1;

@@ -29,6 +29,8 @@ export interface HeartbeatLoopOptions {
   readonly onLease?: ((sentAt: Moment, leaseMs: number) => void) | undefined;
   /** The registry has accepted a request, refused this boot, or expects no heartbeat now. */
   readonly onAnswer?: (() => void) | undefined;
+  /** After each heartbeat or registration, whether or not it was answered. */
+  readonly onTurn?: (() => void) | undefined;
   /** The networks that this host may use have changed. */
   readonly onEnrolment?: (() => void) | undefined;
   /** After each heartbeat, also one that is left out. `areNew`: this host has not confirmed the current list of managers. */
@@ -60,6 +62,7 @@ export class HeartbeatLoop {
   /** Number of failed attempts in a row. */
   #failures = 0;
   #lastFailure = 'not registered yet';
+  #isHeldBack = false;
   /** The boot id that the registry has for this host instead of the current one. */
   #replaces: string | undefined;
   /** `news` is that of the last heartbeat. */
@@ -75,6 +78,16 @@ export class HeartbeatLoop {
   /** Why the registry does not count this host. One lost heartbeat is no trouble. */
   get trouble(): string | undefined {
     return this.#isRegistered && this.#failures < 2 ? undefined : this.#lastFailure;
+  }
+
+  /** Whether the last heartbeat was answered by a registry that takes reports and sends shares. */
+  get isAnswered(): boolean {
+    return this.#isRegistered && this.#failures === 0 && !this.#isRestored;
+  }
+
+  /** The registry keeps this host down because it is flapping. */
+  get isHeldBack(): boolean {
+    return this.#isHeldBack;
   }
 
   /** The registry answers, but waits for other hosts after a restore. */
@@ -148,17 +161,24 @@ export class HeartbeatLoop {
   }
 
   async #beat(): Promise<void> {
+    await this.#tryBeat();
+    if (!this.#isStopped) this.#options.onTurn?.();
+  }
+
+  async #tryBeat(): Promise<void> {
     this.#cancel = undefined;
     try {
       if (this.#isRegistered) await this.#heartbeat();
       else await this.#register();
       this.#failures = 0;
+      this.#isHeldBack = false;
       this.#lastFailure = 'registering again';
       if (!this.#isStopped) this.#options.onAnswer?.();
       this.#after(this.#isRegistered ? heartbeatMs : 0);
     } catch (thrown) {
       const refusal = SkeinError.from(thrown);
       this.#rest = undefined;
+      this.#isHeldBack = refusal.code === 'host_held_back';
       this.#lastFailure = `${refusal.message} (${refusal.code})`;
       if (dismissals.has(refusal.code)) {
         this.#dismissed(refusal);

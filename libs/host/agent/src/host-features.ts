@@ -52,6 +52,7 @@ export function hostFeatures(facts: HostFacts): Feature[] {
     fencing: facts.canFence,
     ipv6: facts.hasIpv6,
     rest: true,
+    resume: true,
     outbound: facts.canMasquerade,
     'host-access': facts.canReturn,
     flows: facts.canFilter,

@@ -1,5 +1,20 @@
 // The decisions of a host's agent. Kernel, DNS resolvers and clock are ports.
 
+export { assembleAgent, type Agent, type AgentPorts, type Follower } from './agent';
+export { addressKey, type CurrentShare, type HostShare } from './current-share';
+export { isCommitted, mayPass, type Description } from './own/describe-endpoint';
+export {
+  HostEndpoints,
+  newContainerRefused,
+  noLimit,
+  type AttachRequest,
+  type ClusterSide,
+  type CommittedEndpoint,
+  type TimeLimit,
+} from './own/host-endpoints';
+export type { Container as KnownContainer, OwnEndpoint } from './own/own-endpoint';
+export type { PeerLink, Sealing } from './peers/statement-exchange';
+export type { StateFile } from './saved-state';
 export {
   EndpointLedger,
   ledgerEntrySchema,
@@ -36,6 +51,5 @@ export { statusRows } from './overlay/status-rows';
 export type { KeyPair, StoredKey } from './tunnel/own-keys';
 export { Tunnel, type TunnelStorage } from './tunnel/tunnel';
 export { planTunnel } from './tunnel/tunnel-plan';
-export { reviveTunnel } from './tunnel/tunnel-revival';
 export { LostHosts, type LostHostsOptions } from './services/lost-hosts';
 export { pingEveryMs } from './tunnel/path-finder';

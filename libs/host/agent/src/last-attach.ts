@@ -2,9 +2,10 @@
 // would look healthy although no container can start on it.
 
 import { noNetwork, type AgentFault, type ShareEndpoint } from '@skein/contracts';
-import type { EndpointChange, ShareIntake } from './share-intake';
+import type { CurrentShare } from './current-share';
+import type { EndpointChange } from './share-intake';
 
-type Intake = Pick<ShareIntake, 'share' | 'endpoint'>;
+type Intake = Pick<CurrentShare, 'share' | 'endpoint'>;
 
 export class LastAttach {
   /** The ids of this host's endpoints. */

@@ -1,6 +1,7 @@
 // The agent's ports to its host besides the kernel itself: announcements of the kernel's changes, and the DNS resolvers.
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
+import type { HostShare } from './current-share';
 import type { ServiceChange } from './share-intake';
 
 /** The kernel's announcements of changes, which cost far less than reading its state. */
@@ -13,7 +14,7 @@ export interface ChangeWatch {
 
 export interface Names {
   /** Call before forwarding entries are removed: deletes the names that `share` no longer has. */
-  withdraw(share: Share): void;
+  withdraw(share: HostShare): void;
   /** Adds the networks without names, so that their resolvers can be opened while the kernel is programmed. */
   prepare(share: Share): void;
   /** Call after forwarding entries were added: adds all names of `share`. */

@@ -13,10 +13,12 @@ import {
 import type { Logger } from '@skein/messaging';
 import { digestOf } from '@skein/share';
 import { atMost, type Time } from '@skein/basics';
+import { CurrentShare, type HostShare } from './current-share';
 import { LastAttach } from './last-attach';
 import { LookBudget } from './drift/look-budget';
 import type { Dropped, Reconciler } from './reconciler';
 import type { Repair } from './drift/repairs';
+import type { SavedState } from './saved-state';
 import {
   PushParts,
   ShareIntake,
@@ -34,7 +36,10 @@ export interface ProgrammerOptions {
   readonly bootId: string;
   readonly reconcileMs: number;
   readonly reconciler: Reconciler;
-  readonly tunnel?: Pick<Tunnel, 'guard' | 'follow' | 'plan' | 'programmed'> | undefined;
+  /** Default: the committed share without corrections. */
+  readonly current?: CurrentShare | undefined;
+  readonly saved?: Pick<SavedState, 'pushed' | 'synced'> | undefined;
+  readonly tunnel?: Pick<Tunnel, 'follow' | 'plan' | 'programmed'> | undefined;
   readonly time: Time;
   readonly onRepair: (repair: Repair) => void;
   /**
@@ -42,10 +47,15 @@ export interface ProgrammerOptions {
    * is sent first.
    */
   readonly onTaken?: ((changes: ShareChanges | null) => boolean) | undefined;
-  /** Called before a share is programmed. `changes` is null if not only endpoints and services have changed. */
-  readonly onShare?: ((changes: ShareChanges | null) => void) | undefined;
+  /**
+   * Called before a share is programmed. `changes` is null if not only endpoints and services have changed. `isPushed`: not only
+   * corrections have.
+   */
+  readonly onShare?: ((changes: ShareChanges | null, isPushed: boolean) => void) | undefined;
   /** Awaited before a push is answered, so that guards are open for the share's new endpoints. */
   readonly onProgrammed?: (() => Promise<void>) | undefined;
+  /** Called last, after any change of the share has been programmed. */
+  readonly onDone?: (() => void) | undefined;
   /** Faults that concern the whole host, in addition to those of its kernel. */
   readonly hostFaults?: (() => readonly AgentFault[]) | undefined;
   /** Guards were created again. */
@@ -74,11 +84,14 @@ const registrationWaitMs = 500;
 export class Programmer {
   readonly #options: ProgrammerOptions;
   readonly #intake: ShareIntake;
+  readonly #current: CurrentShare;
   readonly #parts = new PushParts();
   readonly #budget = new LookBudget();
   readonly #lastAttach: LastAttach;
   readonly #repairs: Record<string, number> = {};
   #waiting: Waiting[] = [];
+  /** Calls of `refresh` that wait for the next round. */
+  #refreshing: (() => void)[] = [];
   /** The lost hosts have changed, and are not programmed yet. */
   #isAvoidDue = false;
   /** The same for the plan of the tunnel. */
@@ -109,11 +122,9 @@ export class Programmer {
 
   constructor(options: ProgrammerOptions) {
     this.#options = options;
-    // Before the first push the share is empty, which does not mean that the host has left its networks.
-    this.#intake = new ShareIntake((share) =>
-      this.#intake.revision === 0 ? share : (options.tunnel?.guard(share) ?? share),
-    );
-    this.#lastAttach = new LastAttach(options.hostId, this.#intake);
+    this.#current = options.current ?? new CurrentShare(new ShareIntake());
+    this.#intake = this.#current.committed;
+    this.#lastAttach = new LastAttach(options.hostId, this.#current);
   }
 
   /** Revision and digest of the share that was last programmed. */
@@ -145,12 +156,12 @@ export class Programmer {
   }
 
   get share(): Share {
-    return this.#intake.share;
+    return this.#current.share;
   }
 
   /** An endpoint of the share, programmed or not. */
   endpoint(id: string): ShareEndpoint | undefined {
-    return this.#intake.endpoint(id);
+    return this.#current.endpoint(id);
   }
 
   /**
@@ -181,10 +192,21 @@ export class Programmer {
     await this.#enqueue({ kind: 'snapshot', revision, digest: digestOf(share), share });
   }
 
+  /** Programs what has changed without a push: the saved share, or its corrections. Resolves when that is done. Never rejects. */
+  refresh(): Promise<void> {
+    if (this.#isStopped || !this.#intake.isKnown) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#refreshing.push(resolve);
+      this.#pushes += 1;
+      // The caller finishes its change first.
+      void Promise.resolve().then(() => this.#work());
+    });
+  }
+
   /** Takes the backends of these hosts out of the balancer, and puts all others back. */
   avoid(lostHosts: ReadonlySet<string>): void {
     this.#options.reconciler.lostHosts = lostHosts;
-    if (this.#isStopped || this.#intake.revision === 0) return;
+    if (this.#isStopped || !this.#intake.isKnown) return;
     this.#isAvoidDue = true;
     this.#pushes += 1;
     void this.#work();
@@ -192,7 +214,7 @@ export class Programmer {
 
   /** Programs the new plan of the tunnel. */
   replan(): void {
-    if (this.#isStopped || this.#intake.revision === 0) return;
+    if (this.#isStopped || !this.#intake.isKnown) return;
     this.#isPlanDue = true;
     this.#pushes += 1;
     void this.#work();
@@ -224,7 +246,9 @@ export class Programmer {
   }
 
   get #hasWork(): boolean {
-    return this.#waiting.length > 0 || this.#isAvoidDue || this.#isPlanDue;
+    return (
+      this.#waiting.length + this.#refreshing.length > 0 || this.#isAvoidDue || this.#isPlanDue
+    );
   }
 
   async #work(): Promise<void> {
@@ -233,9 +257,10 @@ export class Programmer {
     while (this.#hasWork) {
       if (this.#isPlanDue) await this.#programPlan();
       if (this.#isAvoidDue) await this.#programLostHosts();
-      const batch = this.#waiting;
-      this.#waiting = [];
-      await this.#programBatch(batch);
+      const [batch, refreshing] = [this.#waiting, this.#refreshing];
+      [this.#waiting, this.#refreshing] = [[], []];
+      await this.#programBatch(batch, refreshing.length > 0);
+      for (const resolve of refreshing) resolve();
     }
     this.#isBusy = false;
     // Invariant (P2): pushes must not postpone the check, or drift would stay as long as they continue.
@@ -248,7 +273,7 @@ export class Programmer {
     this.#isPlanDue = false;
     reconciler.tunnelPlan = tunnel?.plan;
     try {
-      if (!(await reconciler.programTunnel())) await reconciler.program(this.#intake.share);
+      if (!(await reconciler.programTunnel())) await reconciler.program(this.#wholeShare);
       tunnel?.programmed(reconciler.tunnelPlan);
     } catch (thrown) {
       logger.error({ fault: String(thrown) }, 'failed to program the tunnel');
@@ -258,16 +283,29 @@ export class Programmer {
   async #programLostHosts(): Promise<void> {
     const { reconciler, logger } = this.#options;
     this.#isAvoidDue = false;
-    await reconciler.program(this.#intake.share).catch((thrown: unknown) => {
+    await reconciler.program(this.#wholeShare).catch((thrown: unknown) => {
       logger.error({ fault: String(thrown) }, 'failed to avoid the backends of lost hosts');
     });
   }
 
-  async #programBatch(batch: readonly Waiting[]): Promise<void> {
+  get #wholeShare(): HostShare {
+    return { ...this.#current.share, members: this.#current.members };
+  }
+
+  #take(push: Push): boolean {
+    const isTaken = this.#intake.take(push);
+    if (isTaken) this.#options.saved?.pushed(push);
+    return isTaken;
+  }
+
+  async #programBatch(batch: readonly Waiting[], isRefreshDue: boolean): Promise<void> {
     const startedAt = this.#options.time.monotonicMs();
     try {
-      const taken = batch.map(({ push }) => this.#intake.take(push));
-      if (taken.includes(true)) await this.#programTaken();
+      const taken = batch.map(({ push }) => this.#take(push));
+      if (isRefreshDue || taken.includes(true)) {
+        await this.#programTaken(taken.includes(true));
+        this.#options.onDone?.();
+      }
       const faults = this.faults.map((fault) => ({ ...fault }));
       if (batch.some(({ push }, index) => push.kind === 'snapshot' && taken[index] === true)) {
         const tookMs = Math.round(this.#options.time.monotonicMs() - startedAt);
@@ -279,6 +317,8 @@ export class Programmer {
         resolve(this.#reply({ snapshotWanted: taken[index] === false, faults }));
       });
     } catch (thrown) {
+      if (batch.length === 0)
+        this.#options.logger.error({ fault: String(thrown) }, 'failed to program the share');
       for (const { reject } of batch) reject(thrown);
     }
   }
@@ -290,15 +330,17 @@ export class Programmer {
   }
 
   /** If only endpoints on other hosts have changed, guards need no update. */
-  async #programTaken(): Promise<void> {
-    const { reconciler, onTaken, onShare, onProgrammed, hostId, tunnel, time } = this.#options;
-    const changes = this.#intake.changes();
+  async #programTaken(isPushed: boolean): Promise<void> {
+    const { reconciler, onTaken, onShare, onProgrammed, hostId, tunnel, saved, time } =
+      this.#options;
+    const changes = this.#current.advance();
     // Programming the kernel would compete for CPU time with the client that was just answered.
     if (onTaken?.(changes) === true) await new Promise<void>((goOn) => time.soon(goOn));
-    onShare?.(changes);
+    onShare?.(changes, isPushed);
     if (tunnel !== undefined) await tunnel.follow(this.#intake.peers);
     reconciler.tunnelPlan = tunnel?.plan;
     if (changes !== null && (await reconciler.programChanges(changes))) {
+      await saved?.synced;
       this.#noteProgrammed(changes.endpoints);
       if (
         changes.endpoints.some(
@@ -308,7 +350,8 @@ export class Programmer {
         await onProgrammed?.();
       return;
     }
-    await reconciler.program(this.#intake.share);
+    await reconciler.program(this.#wholeShare);
+    await saved?.synced;
     this.#noteProgrammed(null);
     await onProgrammed?.();
   }
@@ -317,13 +360,14 @@ export class Programmer {
   #noteProgrammed(changed: readonly EndpointChange[] | null): void {
     this.#lastAttach.follow(changed, this.#options.reconciler.faults);
     const { revision, digest } = this.#intake;
-    this.#programmed = { revision, digest };
+    // The registry has not sent a saved share, and must not take it for one of its own.
+    if (revision > 0) this.#programmed = { revision, digest };
     this.#options.tunnel?.programmed(this.#options.reconciler.tunnelPlan);
   }
 
   #schedule(afterMs: number): void {
-    // Before the first snapshot the desired state is unknown, so the kernel stays as it is.
-    if (this.#isStopped || this.#isLooking || this.#intake.revision === 0) return;
+    // Before the first share the desired state is unknown, so the kernel stays as it is.
+    if (this.#isStopped || this.#isLooking || !this.#intake.isKnown) return;
     this.#cancelLook?.();
     this.#cancelLook = this.#options.time.after(afterMs, () => {
       this.#cancelLook = undefined;

@@ -2,7 +2,7 @@
 // A new share is compared with the last one. The kernel itself is read at the start, after a failure, and in the checks for drift.
 
 import { atMost, type Time } from '@skein/basics';
-import type { AgentFault, Share, ShareEndpoint, ShareService } from '@skein/contracts';
+import type { AgentFault, ShareEndpoint, ShareService } from '@skein/contracts';
 import {
   commandOf,
   hostNetns,
@@ -29,6 +29,7 @@ import {
   type OverlaySettings,
   type TunnelPlan,
 } from '@skein/dataplane';
+import type { HostShare } from './current-share';
 import { DriftSchedule } from './drift/drift-schedule';
 import { agentFaults, isReported, type FailedChange } from './faults';
 import { endForbidden } from './policy/forbidden-connections';
@@ -125,7 +126,7 @@ export class Reconciler {
   }
 
   /** Programs a whole share. A failure affects only its own network or endpoint. */
-  async program(share: Share): Promise<void> {
+  async program(share: HostShare): Promise<void> {
     const { names, settings } = this.#options;
     const wasInStep = this.#isInStep;
     this.#isInStep = false;

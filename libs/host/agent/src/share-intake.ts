@@ -14,7 +14,7 @@ import type {
 import { emptyDelta, KeptShare, type TunnelPeer } from '@skein/share';
 
 /** An item before and after a change. Absent where it did not exist. */
-interface ItemChange<Item> {
+export interface ItemChange<Item> {
   readonly before: Item | undefined;
   readonly after: Item | undefined;
 }
@@ -42,6 +42,7 @@ export type Push = Exclude<ProgramRequest, { kind: 'part' }>;
 export class ShareIntake {
   readonly #kept = new KeptShare();
   #revision = 0;
+  #isKnown = false;
   /**
    * The highest fencing token so far. Pushes with a lower one come from a registry that was replaced, and are refused
    * (P2).
@@ -60,12 +61,22 @@ export class ShareIntake {
     return this.#revision;
   }
 
+  /** False before the first push or the saved share. The share is empty then, which does not mean that the host has left its networks. */
+  get isKnown(): boolean {
+    return this.#isKnown;
+  }
+
+  /** The share without amendments. */
+  get received(): Share {
+    return this.#kept.toShare();
+  }
+
   get digest(): string {
     return this.#kept.digest;
   }
 
   get share(): Share {
-    this.#share ??= this.amend(this.#kept.toShare());
+    this.#share ??= this.#isKnown ? this.amend(this.received) : this.received;
     return this.#share;
   }
 
@@ -77,6 +88,17 @@ export class ShareIntake {
   /** The committed endpoint, if it is in this share. */
   endpoint(id: string): ShareEndpoint | undefined {
     return this.#kept.endpoint(id);
+  }
+
+  service(id: string): ShareService | undefined {
+    return this.#kept.service(id);
+  }
+
+  /** Begins with the share that an earlier run has saved. The revision stays 0, so the registry's first snapshot replaces it. */
+  restore(share: Share): void {
+    this.#kept.replace(share);
+    this.#isKnown = true;
+    [this.#share, this.#peers, this.#changed] = [null, null, null];
   }
 
   /**
@@ -106,7 +128,8 @@ export class ShareIntake {
     // A late or repeated push would restore endpoints that were deleted since.
     if (push.revision < this.#revision) return false;
     // The registry repeats a push if the answer was lost.
-    if (push.revision === this.#revision && push.digest === this.#kept.digest) return true;
+    const isRepeated = push.revision === this.#revision && push.digest === this.#kept.digest;
+    if (isRepeated && this.#isKnown) return true;
     if (push.kind === 'snapshot') {
       const before = this.#kept.toShare();
       if (!push.knowsPolicies && this.#losesRules(before, push.share)) return false;
@@ -130,6 +153,7 @@ export class ShareIntake {
       this.#noteChanges(back);
     }
     this.#revision = push.revision;
+    this.#isKnown = true;
     this.#share = null;
     if (this.#changed === null) this.#peers = null;
     return true;

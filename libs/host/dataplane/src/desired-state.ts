@@ -10,8 +10,10 @@ import { Policies } from './policy/policies';
 import { hasPort } from './share';
 import type {
   HostedNetwork,
+  Member,
   NetworkPart,
   OverlayEndpoint,
+  OverlayNetwork,
   OverlayService,
   OverlaySettings,
   OverlayShare,
@@ -58,6 +60,7 @@ export class DesiredState {
   /** The plan, or the list of networks with a device in the tunnel, has changed. */
   #isTunnelDue = false;
   #vnis: readonly number[] = [];
+  #members: readonly Member[] = [];
   /** All by id. */
   readonly #networks = new Map<string, KnownNetwork>();
   readonly #endpoints = new Map<string, OverlayEndpoint>();
@@ -93,10 +96,11 @@ export class DesiredState {
       ({ network }) => !networks.has(network) || network.entryHosts?.some(hasMoved) === true,
     );
     const staleIds = new Set(stale.map(({ network }) => network.id));
+    this.#deriveMembers('drop', this.#members);
     for (const service of this.#services.values()) {
       const isStale = staleIds.has(service.networkId) || !services.has(service);
-      if (isStale || publishedBackends(service).some(({ host }) => hasMoved(host)))
-        this.#removeService(service.id);
+      const others = [...publishedBackends(service), ...publishedMembers(service)];
+      if (isStale || others.some(({ host }) => hasMoved(host))) this.#removeService(service.id);
     }
     for (const endpoint of this.#endpoints.values()) {
       if (hasMoved(endpoint.host) || staleIds.has(endpoint.networkId) || !endpoints.has(endpoint))
@@ -128,6 +132,8 @@ export class DesiredState {
     for (const service of services) {
       if (!this.#services.has(service.id)) this.#addService(service);
     }
+    this.#members = share.members ?? [];
+    this.#deriveMembers('want', this.#members);
     this.#followTunnel();
   }
 
@@ -151,10 +157,11 @@ export class DesiredState {
     const networks = this.networks.map(({ network }) => network);
     const endpoints = [...this.#endpoints.values()];
     const services = [...this.#services.values()];
+    const members = this.#members;
     // Objects must be dropped with the settings from which they were derived.
     this.setShare({ hosts: [], networks: [], endpoints: [] });
     this.#settings = { ...this.#settings, gsoMaxBytes };
-    this.setShare({ hosts, networks, endpoints, services });
+    this.setShare({ hosts, networks, endpoints, services, members });
     return true;
   }
 
@@ -186,15 +193,17 @@ export class DesiredState {
 
   /** Derives the rows and the membership of these hosts again. */
   #changePaths(paths: ReadonlyMap<string, TunnelPath | undefined>): void {
-    const isChanged = ({ host }: OverlayEndpoint): boolean => paths.has(host);
+    const isChanged = ({ host }: Member): boolean => paths.has(host);
     const endpoints = [...this.#endpoints.values()].filter(isChanged);
     for (const service of this.#services.values())
       endpoints.push(...publishedBackends(service).filter(isChanged));
+    const members = [
+      ...this.#members,
+      ...this.networks.flatMap(({ network }) => entryMembers(network)),
+      ...[...this.#services.values()].flatMap(publishedMembers),
+    ].filter(isChanged);
     const derive = (verb: Verb): void => {
-      for (const known of this.#networks.values()) {
-        const ids = known.network.entryHosts?.filter((id) => paths.has(id));
-        this.#deriveEntryHosts(verb, known, ids);
-      }
+      this.#deriveMembers(verb, members);
       for (const endpoint of endpoints) this.#deriveEndpoint(verb, endpoint);
     };
     derive('drop');
@@ -258,19 +267,21 @@ export class DesiredState {
     this.policies.deriveNetwork(verb, known);
     this.#isTunnelDue ||= known.hasTunnel;
     this.#derive(verb, networkPart(known));
-    this.#deriveEntryHosts(verb, known, known.network.entryHosts);
+    this.#deriveMembers(verb, entryMembers(known.network));
   }
 
-  #deriveEntryHosts(verb: Verb, known: KnownNetwork, ids: readonly string[] = []): void {
-    for (const id of ids) {
+  #deriveMembers(verb: Verb, members: readonly Member[]): void {
+    for (const { networkId, host: id } of members) {
+      const known = this.#networks.get(networkId);
       const host = id === this.#settings.self ? undefined : this.#hosts.get(id);
-      if (host !== undefined) this.#deriveMember(verb, known, host);
+      if (known !== undefined && host !== undefined) this.#deriveMember(verb, known, host);
     }
   }
 
   #deriveService(verb: Verb, service: OverlayService): void {
     const { network, netns } = this.#networks.get(service.networkId) as KnownNetwork;
     this.#derive(verb, { type: 'service', network, netns, service });
+    this.#deriveMembers(verb, publishedMembers(service));
     for (const backend of publishedBackends(service)) {
       if (backend.host !== this.#settings.self) this.#deriveEndpoint(verb, backend);
     }
@@ -316,6 +327,14 @@ export class DesiredState {
 
 function networkPart({ network, netns, hasTunnel }: NetworkPart): SharePart {
   return { type: 'network', network, netns, ...(hasTunnel && { hasTunnel }) };
+}
+
+function entryMembers({ id: networkId, entryHosts = [] }: OverlayNetwork): Member[] {
+  return entryHosts.map((host) => ({ networkId, host }));
+}
+
+function publishedMembers({ networkId, ports = [], backendHosts = [] }: OverlayService): Member[] {
+  return ports.length === 0 ? [] : backendHosts.map((host) => ({ networkId, host }));
 }
 
 /** A host that only publishes a service gets no endpoints (P5), so the rows for its backends come from the service. */

@@ -38,7 +38,13 @@ export {
   sampleTunnel,
   type SampleTable,
 } from './sample-host';
-export type { OverlayEndpoint, OverlayService, OverlaySettings, OverlayShare } from './share';
+export type {
+  Member,
+  OverlayEndpoint,
+  OverlayService,
+  OverlaySettings,
+  OverlayShare,
+} from './share';
 export { bigTcpBytes, trialsOf } from './trials';
 export type { OwnKey, PeerKey, PlannedPeer, Slot, TunnelPlan } from './tunnel/tunnel-plan';
 export {

@@ -10,6 +10,13 @@ export interface OverlayShare {
   readonly endpoints: readonly OverlayEndpoint[];
   readonly services?: readonly OverlayService[] | undefined;
   readonly rules?: readonly SharedRule[] | undefined;
+  /** Hosts that belong to a network whether or not a container of theirs runs, so that they can tell when one does. */
+  readonly members?: readonly Member[] | undefined;
+}
+
+export interface Member {
+  readonly networkId: string;
+  readonly host: string;
 }
 
 export interface OverlayHost {
@@ -78,6 +85,8 @@ export interface OverlayService {
   readonly ports?: readonly OverlayPort[] | undefined;
   /** Sorted by the ids of their endpoints. */
   readonly backends: readonly OverlayBackend[];
+  /** Only with published ports: the hosts of its backends, stopped ones included. */
+  readonly backendHosts?: readonly string[] | undefined;
 }
 
 export interface OverlayPort {

@@ -36,8 +36,8 @@ export class DiscoveryFeed {
   /** By id. */
   #networks = new Map<string, ShareNetwork>();
   readonly #endpoints = new Map<string, ShareEndpoint>();
-  /** Those with endpoints in the networks. They change only with a whole share. */
-  #hosts: ReadonlySet<string> = new Set();
+  /** Those that have had endpoints in the networks since the last whole share. */
+  #hosts = new Set<string>();
   #lostHosts: readonly string[] = [];
   #started: Promise<unknown> | undefined;
   #isStopped = false;
@@ -55,6 +55,7 @@ export class DiscoveryFeed {
         ? [before.id]
         : [],
     );
+    for (const { host } of put) this.#hosts.add(host);
     if (put.length + removed.length > 0) this.#send({ put, removed });
   }
 

@@ -85,10 +85,11 @@ export function clientSocket(
   source: string,
   to: { readonly address: string; readonly port: number },
 ): number {
-  const socket = openSocket(libc, AF_INET, via === 'stream' ? SOCK_STREAM : SOCK_DGRAM);
+  const family = source.includes(':') ? AF_INET6 : AF_INET;
+  const socket = openSocket(libc, family, via === 'stream' ? SOCK_STREAM : SOCK_DGRAM);
   try {
-    const from = socketAddress(AF_INET, source, 0);
-    const peer = socketAddress(AF_INET, to.address, to.port);
+    const from = socketAddress(family, source, 0);
+    const peer = socketAddress(family, to.address, to.port);
     check(libc, `bind ${source}`, libc.bind(socket, from, from.length));
     if (via === 'datagram') return socket;
     const result = libc.connect(socket, peer, peer.length);

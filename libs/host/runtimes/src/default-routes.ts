@@ -1,12 +1,12 @@
 // Reports in which families the default route of a sandbox uses its endpoint. Only then can the endpoint answer clients outside its
 // network at their own addresses. Any program may change the route, so it is read again and again, but only in networks with such clients.
 
-import type { ShareChanges } from '@skein/agent';
-import { describeOwnContract, type ShareEndpoint, type ShareNetwork } from '@skein/contracts';
+import type { ClusterSide, ShareChanges } from '@skein/agent';
+import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { defaultRoutesOf } from '@skein/netlink';
 import { every, type Time } from '@skein/basics';
-import type { ClusterSide, RuntimePlugin } from './runtime-plugin';
+import type { RuntimePlugin } from './runtime-plugin';
 
 export interface DefaultRoutesOptions {
   readonly hostId: string;
@@ -124,12 +124,7 @@ export class DefaultRoutes implements RuntimePlugin {
         endpoint.hostPorts !== undefined,
       );
       if (defaultRoutes.join() === known.join()) return;
-      await cluster.messenger.request(describeOwnContract, {
-        host,
-        network,
-        endpointId,
-        defaultRoutes,
-      });
+      await cluster.describe({ host, network, endpointId, defaultRoutes });
     } catch (thrown) {
       logger.debug(
         { endpoint: endpointId, fault: String(thrown) },

@@ -1,10 +1,11 @@
 // Reports endpoints whose container has disabled IPv6, as with `--sysctl net.ipv6.conf.all.disable_ipv6=1`. No runtime tells its plugin,
 // but the kernel refuses the address when the agent tries to restore it. The endpoint then goes on without IPv6, until it is detached.
 
-import { describeOwnContract, type AgentFault } from '@skein/contracts';
+import type { ClusterSide } from '@skein/agent';
+import type { AgentFault } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { every, type Time } from '@skein/basics';
-import type { ClusterSide, RuntimePlugin } from './runtime-plugin';
+import type { RuntimePlugin } from './runtime-plugin';
 
 export interface DisabledIpv6Options {
   readonly hostId: string;
@@ -36,7 +37,7 @@ export class DisabledIpv6 implements RuntimePlugin {
     this.#cancel?.();
   }
 
-  #check({ faults, committed, messenger }: ClusterSide): void {
+  #check({ faults, committed, describe }: ClusterSide): void {
     const { hostId: host, time, logger } = this.#options;
     const now = time.monotonicMs();
     for (const [id, at] of this.#reportedAt) if (now - at >= repeatMs) this.#reportedAt.delete(id);
@@ -46,15 +47,13 @@ export class DisabledIpv6 implements RuntimePlugin {
       const hasIpv4 = addresses.some((address) => !address.includes(':'));
       if (network === undefined || !hasIpv4 || this.#reportedAt.has(endpointId)) continue;
       this.#reportedAt.set(endpointId, now);
-      messenger
-        .request(describeOwnContract, { host, network, endpointId, isIpv6Disabled: true })
-        .then(
-          () => logger.info({ endpoint: endpointId }, 'a container has disabled IPv6'),
-          (thrown: unknown) => {
-            const facts = { endpoint: endpointId, fault: String(thrown) };
-            logger.warn(facts, 'failed to report that a container has disabled IPv6');
-          },
-        );
+      describe({ host, network, endpointId, isIpv6Disabled: true }).then(
+        () => logger.info({ endpoint: endpointId }, 'a container has disabled IPv6'),
+        (thrown: unknown) => {
+          const facts = { endpoint: endpointId, fault: String(thrown) };
+          logger.warn(facts, 'failed to report that a container has disabled IPv6');
+        },
+      );
     }
   }
 }

@@ -7,7 +7,7 @@ import type { KnownNetwork } from './docker/plugin-core';
 
 export interface EnrolmentOptions {
   readonly hostId: string;
-  readonly messenger: Messenger;
+  readonly messenger: Pick<Messenger, 'request'>;
   readonly logger: Logger;
   /** Networks that this host has endpoints on, which may not be in the list. */
   readonly joined: () => readonly KnownNetwork[];

@@ -1,12 +1,11 @@
 // The interface between the agent and the plugin for a container runtime. A plugin translates the runtime's calls, and uses
 // `HostEndpoints` to attach and detach.
 
-import type { ShareChanges } from '@skein/agent';
-import type { AgentFault, Share, ShareEndpoint } from '@skein/contracts';
-import type { Deadline, Messenger } from '@skein/messaging';
+import type { ClusterSide, ShareChanges } from '@skein/agent';
+import type { Deadline } from '@skein/messaging';
 
 export interface RuntimePlugin {
-  /** Called once, when the registry has registered or refused this boot of the host. */
+  /** Called once, when the registry has registered or refused this boot of the host, or the host runs from its saved state. */
   connect(side: ClusterSide): Promise<void> | void;
   stop(): Promise<void> | void;
   /** Called when the share has changed, before the change is programmed. Without `changes`, anything may have changed. */
@@ -34,19 +33,4 @@ export interface RuntimeSettings {
   readonly pluginSocket?: string;
   readonly cniDir?: string;
   readonly podmanSocket?: string;
-}
-
-/** What plugins need from the agent once the cluster is reached. */
-export interface ClusterSide {
-  readonly messenger: Messenger;
-  /** This host's current share. */
-  readonly share: () => Share;
-  /** Whether the registry has sent this host its share. */
-  readonly isShareKnown: () => boolean;
-  /** An endpoint of this host's share. It is committed, but perhaps not programmed yet. */
-  readonly committed: (endpointId: string) => ShareEndpoint | undefined;
-  /** What this host could not program. */
-  readonly faults: () => readonly AgentFault[];
-  /** Called before this host asks to detach the endpoint. */
-  readonly onDetach?: (endpointId: string) => void;
 }

@@ -1,7 +1,7 @@
 // The table of plugins for container runtimes. Starts, connects and stops those that this host is configured for.
 
 import { join } from 'node:path';
-import type { ShareChanges } from '@skein/agent';
+import type { Follower, HostEndpoints, ShareChanges, TimeLimit } from '@skein/agent';
 import type { ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
@@ -14,8 +14,7 @@ import { openPodmanReporter } from './cni/podman-reporter';
 import { openDockerPlugin } from './docker/open-docker-plugin';
 import { DefaultRoutes } from './default-routes';
 import { DisabledIpv6 } from './disabled-ipv6';
-import { HostEndpoints, type TimeLimit } from './host-endpoints';
-import type { ClusterSide, RuntimePlugin, RuntimeSettings } from './runtime-plugin';
+import type { RuntimePlugin, RuntimeSettings } from './runtime-plugin';
 
 /** Starts to accept the runtime's calls. Undefined if the settings do not enable the plugin. */
 type OpenPlugin = (
@@ -42,60 +41,59 @@ export function isOfRuntime({ engine, id }: ShareEndpoint): boolean {
   return engine !== undefined || id.startsWith(idStart);
 }
 
-export class Runtimes {
-  private constructor(
-    private readonly endpoints: HostEndpoints,
-    private readonly plugins: readonly RuntimePlugin[],
-  ) {}
+export class Runtimes implements Follower {
+  readonly #plugins: RuntimePlugin[] = [];
+  /** Undefined before `start`, and once the plugins are connected. */
+  #unconnected: HostEndpoints | undefined;
 
-  /** Calls that need the cluster wait for `connect`. */
-  static async start(config: RuntimeSettings, logger: Logger, names: NameFeed): Promise<Runtimes> {
-    const endpoints = new HostEndpoints({ hostId: config.hostId, time: systemTime, logger });
-    const plugins: RuntimePlugin[] = [];
+  /** Calls that need a share wait for `connect`. */
+  async start(
+    config: RuntimeSettings,
+    endpoints: HostEndpoints,
+    logger: Logger,
+    names: NameFeed,
+  ): Promise<void> {
     for (const open of pluginTable) {
       const plugin = await open(config, endpoints, logger, names);
-      if (plugin !== undefined) plugins.push(plugin);
+      if (plugin !== undefined) this.#plugins.push(plugin);
     }
-    return new Runtimes(endpoints, plugins);
+    this.#unconnected = endpoints;
   }
 
-  /** To be called when the registry has registered or refused this boot of the host. Later calls have no effect. */
-  connect(side: ClusterSide): void {
-    if (this.endpoints.isConnected) return;
-    this.endpoints.connect(side);
-    for (const plugin of this.plugins) void plugin.connect(side);
+  /** Later calls have no effect. */
+  connect(): void {
+    const side = this.#unconnected?.side;
+    this.#unconnected = undefined;
+    if (side !== undefined) for (const plugin of this.#plugins) void plugin.connect(side);
   }
 
   async stop(): Promise<void> {
-    for (const plugin of this.plugins.toReversed()) await plugin.stop();
+    for (const plugin of this.#plugins.toReversed()) await plugin.stop();
   }
 
-  /** To be called with each answer of the registry. */
-  answered(): void {
-    if (this.endpoints.answered()) for (const plugin of this.plugins) plugin.resume?.();
+  resume(): void {
+    for (const plugin of this.#plugins) plugin.resume?.();
   }
 
-  sendAgain(): void {
-    for (const plugin of this.plugins) plugin.sendAgain?.();
+  restored(): void {
+    for (const plugin of this.#plugins) plugin.sendAgain?.();
   }
 
-  /** Returns true if a call of a runtime has waited for this change. */
-  shareChanged(changes: ShareChanges | null): boolean {
-    for (const plugin of this.plugins) plugin.shareChanged?.(changes);
-    return this.endpoints.shareChanged();
+  taken(changes: ShareChanges | null): void {
+    for (const plugin of this.#plugins) plugin.shareChanged?.(changes);
   }
 
   get heartbeatFields(): { enrolment?: string } {
-    const [enrolment] = this.plugins.flatMap(({ enrolmentMark }) => enrolmentMark ?? []);
+    const [enrolment] = this.#plugins.flatMap(({ enrolmentMark }) => enrolmentMark ?? []);
     return enrolment === undefined ? {} : { enrolment };
   }
 
   /** Resolves when all runtimes have the network. Rejects with the reason of one that does not. */
   async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
-    await Promise.all(this.plugins.map(async (plugin) => plugin.awaitNetwork?.(networkId, limit)));
+    await Promise.all(this.#plugins.map(async (plugin) => plugin.awaitNetwork?.(networkId, limit)));
   }
 
   followEnrolment(): void {
-    for (const plugin of this.plugins) plugin.followEnrolment?.();
+    for (const plugin of this.#plugins) plugin.followEnrolment?.();
   }
 }

@@ -94,7 +94,8 @@ export const featureNeeds = [
 
 /**
  * The features that this release knows. No option needs BIG TCP or the module of WireGuard: they only make a host faster. A host without
- * `discovery` can use such a network, but its containers are not listed. One with `rest` can pause its heartbeats.
+ * `discovery` can use such a network, but its containers are not listed. One with `rest` can pause its heartbeats. One with
+ * `resume` starts its containers again without a manager.
  */
 export type Feature =
   | (typeof featureNeeds)[number]['feature']
@@ -102,6 +103,7 @@ export type Feature =
   | 'big-tcp-capable'
   | 'discovery'
   | 'rest'
+  | 'resume'
   | 'wireguard-module';
 
 export function needOf(feature: (typeof featureNeeds)[number]['feature']): FeatureNeed {

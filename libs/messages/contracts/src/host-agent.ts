@@ -87,6 +87,18 @@ export const programContract = defineContract({
   maxBodyBytes: 4 * 1_048_576,
 });
 
+/** Only the host knows whether the container has started again while no manager answered, so only the host ends the keeping. */
+export const releaseKeptContract = defineContract({
+  service,
+  verb: 'release-kept',
+  description:
+    'Releases the addresses that this host keeps for a stopped container, unless it has started again.',
+  request: z.strictObject({ endpointId: idSchema }),
+  reply: z.object({ isReleased: z.boolean() }),
+  idempotent: true,
+  perInstance: true,
+});
+
 export const reportEndpointsContract = defineContract({
   service,
   verb: 'report-endpoints',

@@ -9,6 +9,8 @@ export interface LocalStatus {
   readonly trouble?: string | undefined;
   /** The registry answers it, but sends no share until all hosts have reported their endpoints. */
   readonly awaitsRestore?: true;
+  /** No manager answers, and the host runs from its saved state. Milliseconds since the epoch. */
+  readonly withoutManagerSince?: number | undefined;
   readonly faults: readonly HostFault[];
   /** The worst path to each host, with the name of its network. */
   readonly paths: readonly Reachability[];

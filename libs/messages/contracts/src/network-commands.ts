@@ -66,7 +66,13 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('attach'),
     endpoints: z
-      .array(allocationRequestSchema.extend({ record: endpointDraftSchema }))
+      .array(
+        allocationRequestSchema.extend({
+          record: endpointDraftSchema,
+          /** An attached or kept endpoint of the same host. The new one takes its addresses, and it is deleted. */
+          replaces: idSchema.optional(),
+        }),
+      )
       .min(1)
       .max(maxBatch),
     /** Committed in the transaction that attaches the single endpoint. */
@@ -84,6 +90,8 @@ export const networkCommandSchema = z.discriminatedUnion('kind', [
     isFinal: z.boolean().optional(),
     /** Fails with `precondition_failed` if one of the ids has an endpoint. */
     ifAbsent: z.boolean().optional(),
+    /** These of the endpoints keep their addresses for their hosts. */
+    keep: z.array(endpointRecordSchema).max(maxBatch).optional(),
     ...common,
   }),
   z.strictObject({

@@ -71,6 +71,29 @@ export const enrolmentContract = defineContract({
   idempotent: true,
 });
 
+const readinessSchema = z.enum(['ready', ...unreadySchema.options]);
+export type Readiness = z.output<typeof readinessSchema>;
+
+/** What a runtime knows about the container of an endpoint. */
+export const descriptionSchema = z.strictObject({
+  name: newEndpointNameSchema.optional(),
+  aliases: z.array(newEndpointNameSchema).max(16).optional(),
+  service: newEndpointNameSchema.optional(),
+  labels: labelsSchema.optional(),
+  container: containerSchema.optional(),
+  sandbox: sandboxSchema.optional(),
+  readiness: readinessSchema.optional(),
+  isIpv6Disabled: z.literal(true).optional(),
+  defaultRoutes: defaultRoutesSchema.optional(),
+  hostPorts: hostPortsSchema.optional(),
+  /** Null removes them. */
+  listings: listingsSchema.nullish(),
+  /** Replace all earlier results. */
+  checks: checksSchema.optional(),
+  checkFaults: checkFaultsSchema.optional(),
+});
+export type EndpointDescription = z.output<typeof descriptionSchema>;
+
 export const attachOwnContract = defineContract({
   service,
   verb: 'attach-own',
@@ -98,6 +121,15 @@ export const attachOwnContract = defineContract({
     ranges: z.array(cidrSchema).max(2).optional(),
     mac: newMacSchema.optional(),
     labels: labelsSchema.optional(),
+    /** For a container that starts again: it takes the addresses of an endpoint that the host has or keeps. */
+    resumes: z
+      .strictObject({
+        endpointId: idSchema,
+        description: descriptionSchema,
+        /** It has started while no manager answered, so a drain does not refuse it. */
+        isRunning: z.literal(true).optional(),
+      })
+      .optional(),
     waitMs,
   }),
   speaker,
@@ -113,9 +145,6 @@ export const attachOwnContract = defineContract({
   timeoutMs: 8_000,
 });
 
-const readinessSchema = z.enum(['ready', ...unreadySchema.options]);
-export type Readiness = z.output<typeof readinessSchema>;
-
 export const describeOwnContract = defineContract({
   service,
   verb: 'describe-own',
@@ -125,21 +154,7 @@ export const describeOwnContract = defineContract({
     host: idSchema,
     network: referenceSchema,
     endpointId: idSchema,
-    name: newEndpointNameSchema.optional(),
-    aliases: z.array(newEndpointNameSchema).max(16).optional(),
-    service: newEndpointNameSchema.optional(),
-    labels: labelsSchema.optional(),
-    container: containerSchema.optional(),
-    sandbox: sandboxSchema.optional(),
-    readiness: readinessSchema.optional(),
-    isIpv6Disabled: z.literal(true).optional(),
-    defaultRoutes: defaultRoutesSchema.optional(),
-    hostPorts: hostPortsSchema.optional(),
-    /** Null removes them. */
-    listings: listingsSchema.nullish(),
-    /** Replace all earlier results. */
-    checks: checksSchema.optional(),
-    checkFaults: checkFaultsSchema.optional(),
+    ...descriptionSchema.shape,
     /** How long the answer waits until the hosts of the network have programmed the endpoint. Default: not at all. */
     waitMs: z.int().min(0).max(30_000).optional(),
   }),
@@ -157,11 +172,13 @@ export const detachOwnContract = defineContract({
   service,
   verb: 'detach-own',
   description:
-    'Detaches an endpoint of the requesting host and releases its addresses. Succeeds if there is no such endpoint.',
+    'Detaches an endpoint of the requesting host, and releases its addresses unless the host keeps them. Succeeds if there is no such endpoint.',
   request: z.strictObject({
     host: idSchema,
     network: referenceSchema,
     endpointId: idSchema,
+    /** Its container has stopped and may start again, so the host keeps the addresses. Not in a fenced network. */
+    keeps: z.literal(true).optional(),
     waitMs,
   }),
   speaker,

@@ -149,7 +149,12 @@ export const listEndpointsContract = defineContract({
   service,
   verb: 'list-endpoints',
   description: 'Lists the endpoints of a network.',
-  request: z.strictObject({ network: referenceSchema, ...page }),
+  request: z.strictObject({
+    network: referenceSchema,
+    /** Lists the endpoints that hosts keep for stopped containers, instead of the attached ones. */
+    stopped: z.boolean().optional(),
+    ...page,
+  }),
   reply: z.object({ endpoints: z.array(endpointViewSchema), ...pageReply }),
   idempotent: true,
 });

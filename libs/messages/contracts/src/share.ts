@@ -85,6 +85,8 @@ export const shareEndpointSchema = z.object({
   listings: listingsSchema.optional(),
   /** Only with `listings`: the health check of one of its services fails. */
   failsCheck: z.literal(true).optional(),
+  /** Its container has stopped. The item says only that these addresses belong to this host. Only for agents with the feature `resume`. */
+  isKept: z.literal(true).optional(),
 });
 export type ShareEndpoint = z.output<typeof shareEndpointSchema>;
 
@@ -148,6 +150,8 @@ export const shareServiceSchema = z.object({
       selectors: z.array(z.string()).optional(),
     }),
   ),
+  /** Only with published ports: the hosts of its backends, stopped ones included. */
+  backendHosts: z.array(idSchema).optional(),
 });
 export type ShareService = z.output<typeof shareServiceSchema>;
 

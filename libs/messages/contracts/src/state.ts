@@ -301,6 +301,8 @@ export const addressRecordSchema = z.object({
   service: endpointNameSchema.optional(),
   host: idSchema.optional(),
   bootId: z.string().optional(),
+  /** Its container has stopped, and its host may give it to that container again. Lists and counts treat it as free. */
+  isKept: z.literal(true).optional(),
   /** Fencing token of the actor that wrote it. */
   fencing: revisionSchema.optional(),
   until: timeSchema.optional(),
@@ -320,6 +322,11 @@ export const detachmentRecordSchema = z.object({
   host: idSchema.optional(),
   bootId: z.string().optional(),
   state: z.enum(['detached', 'reserved']),
+  /**
+   * The endpoint of a stopped container, whose host may use the addresses again without asking (P12). Earlier releases drop this field,
+   * and then release the addresses as those of any detached endpoint.
+   */
+  kept: endpointRecordSchema.optional(),
   cause: causeSchema,
 });
 export type DetachmentRecord = z.output<typeof detachmentRecordSchema>;

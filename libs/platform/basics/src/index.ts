@@ -10,3 +10,4 @@ export * from './text';
 export * from './time';
 export { cniConfigurationOf } from './cni-configuration';
 export * from './versions';
+export * from './waiters';

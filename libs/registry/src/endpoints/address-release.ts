@@ -1,7 +1,7 @@
 // Releases the addresses of detached endpoints when their host has unplugged them. Invariant (P1): an address is not given to another
 // endpoint while a container may still use it.
 
-import { maxBatch, type DetachmentRecord } from '@skein/contracts';
+import { featuresOf, maxBatch, type DetachmentRecord } from '@skein/contracts';
 import type { Logger, RequestContext } from '@skein/messaging';
 import { Rounds, type Time } from '@skein/basics';
 import type { SendCommand } from '../network-commands';
@@ -47,7 +47,8 @@ export class AddressRelease {
     const due = new Map<string, string[]>();
     for (const detachment of view.detachments.values()) {
       const { networkId, endpointId, revision } = detachment;
-      if (this.#isRecent(detachment) || !lastHolder.isSilent(detachment, revision)) continue;
+      if (this.#isKept(detachment) || this.#isRecent(detachment)) continue;
+      if (!lastHolder.isSilent(detachment, revision)) continue;
       due.set(networkId, [...(due.get(networkId) ?? []), endpointId]);
     }
     let released = 0;
@@ -67,7 +68,7 @@ export class AddressRelease {
   ): Promise<void> {
     const { networkId, endpointId, host } = detachment;
     // It holds no addresses, but refuses a late attach until `refusalMs` has passed.
-    if (host === undefined) return;
+    if (host === undefined || this.#isKept(detachment)) return;
     if (!(await this.#options.lastHolder.becomesSilent(detachment, revision, timeoutMs))) return;
     await this.#release(networkId, [endpointId], context);
   }
@@ -83,6 +84,12 @@ export class AddressRelease {
       logger.warn(facts, 'failed to release addresses: trying again');
       return 0;
     }
+  }
+
+  /** The keeping ends when the host is removed, or goes back to an agent that does not know it. */
+  #isKept({ kept, host: hostId = '' }: DetachmentRecord): boolean {
+    const host = kept && this.#options.view.state.host(hostId);
+    return host !== undefined && featuresOf(host).includes('resume');
   }
 
   #isRecent({ endpointId, host }: DetachmentEntry): boolean {

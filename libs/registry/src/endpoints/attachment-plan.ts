@@ -9,6 +9,7 @@ import {
   SkeinError,
   unmetNeeds,
   type AllocationRequest,
+  type EndpointDescription,
   type EndpointRecord,
   type EndpointSpec,
   type NetworkCommand,
@@ -19,7 +20,7 @@ import { allowedIn, isProtected } from '@skein/share';
 import { demandEnrolled } from '../hosts/enrolments';
 import type { FreshView } from '../state/fresh-view';
 import type { HostEntry, NetworkEntry } from '../state/entries';
-import { longNameOf } from './described-record';
+import { describedRecord, longNameOf } from './described-record';
 import { demandRouting } from './routing-need';
 
 /** An endpoint to attach: the request's specification, with id, name and host. */
@@ -37,6 +38,14 @@ export interface Planned {
   readonly ranges?: AllocationRequest['ranges'];
   /** Its host asks for it, and must be enrolled in the network. */
   readonly isOwn?: true;
+  /** It takes the addresses of this endpoint of its host, and has its description from the start. */
+  readonly resumes?:
+    | {
+        readonly endpointId: string;
+        readonly description: EndpointDescription;
+        readonly isRunning?: true | undefined;
+      }
+    | undefined;
 }
 
 /** The idempotency key of an attach and the revision of its record. The attach is committed only if the record has not changed. */
@@ -78,12 +87,13 @@ export function demandPossible(
   network: NetworkEntry,
   plans: readonly Planned[],
 ): void {
-  demandRoom(view, network, plans);
+  const isNew = ({ resumes }: Planned): boolean => resumes === undefined;
+  demandRoom(view, network, plans.filter(isNew));
   for (const plan of plans) {
     if (plan.isOwn) demandEnrolled(network, plan.host);
     const host = view.state.host(plan.host.id);
     if (host?.state !== 'up') throw hostNotUp(plan);
-    if (host.isDraining === true) throw hostDraining(plan);
+    if (host.isDraining === true && plan.resumes?.isRunning !== true) throw hostDraining(plan);
     const [need] = unmetNeeds(network, host);
     if (need) throw featureMissing(network, need, [host], `endpoints.${plan.index}.host`);
     const endpoint = { host: host.id, allowedAddresses: plan.spec.allowedAddresses };
@@ -127,7 +137,7 @@ interface Counts {
 function countOn(state: FreshView['state'], networkId: string, hostId: string): Counts {
   let endpoints = 0;
   for (const each of state.networksOf(hostId)) {
-    endpoints += state.participantsOf(each).get(hostId) ?? 0;
+    endpoints += state.attachedIn(each).get(hostId) ?? 0;
   }
   return { endpoints, interfaces: state.interfacesOn(networkId, hostId) };
 }
@@ -211,8 +221,9 @@ export function attachCommand(
   return {
     kind: 'attach',
     endpoints: plans.map((plan) => ({
-      record: draftOf(plan, network.id, cause),
+      record: describedDraft(view, network, plan, cause),
       ...allocationRequest(plan),
+      ...(plan.resumes && { replaces: plan.resumes.endpointId }),
     })),
     ...(once === undefined ? {} : { once: once.key }),
     conditions,
@@ -242,6 +253,24 @@ export function draftOf(plan: Planned, networkId: string, created: Cause): Draft
   if (engine !== undefined) draft.engine = engine;
   if (container !== undefined) draft.container = container;
   return draft;
+}
+
+/** The names of the replaced endpoint count as free. */
+function describedDraft(
+  view: FreshView,
+  network: NetworkEntry,
+  plan: Planned,
+  created: Cause,
+): Draft {
+  const draft = draftOf(plan, network.id, created);
+  if (plan.resumes === undefined) return draft;
+  const { endpointId: replaced, description } = plan.resumes;
+  const holderOf = (name: string): string | undefined => {
+    const holder = view.endpointNamed(network.id, name)?.id;
+    return holder === replaced ? undefined : holder;
+  };
+  const listings = network.discovery === true ? description.listings : null;
+  return describedRecord(draft, { ...description, listings }, holderOf).next;
 }
 
 function hostNotUp({ host, index }: Planned): SkeinError {

@@ -1,13 +1,10 @@
 // Applies a host's description of a container to the record of its endpoint. Pure. One endpoint holds each name of a network, so that a
 // name in a request means one endpoint. Containers that have the same name or alias share it with the holder.
 
-import type { describeOwnContract, EndpointRecord, ParsedRequestOf } from '@skein/contracts';
+import type { EndpointDescription, EndpointRecord } from '@skein/contracts';
 import { hashText, hashToHex } from '@skein/share';
 
-type Description = Omit<
-  ParsedRequestOf<typeof describeOwnContract>,
-  'host' | 'network' | 'endpointId'
->;
+type Draft = Omit<EndpointRecord, 'addresses' | 'mac'>;
 
 export interface TakenName {
   readonly name: string;
@@ -15,7 +12,7 @@ export interface TakenName {
   readonly endpointId: string;
 }
 
-export function describedRecord(
+export function describedRecord<Record extends Draft>(
   {
     service: former,
     shared,
@@ -26,10 +23,10 @@ export function describedRecord(
     checkFaults,
     listings: formerListings,
     ...record
-  }: EndpointRecord,
-  description: Description,
+  }: Record,
+  description: EndpointDescription,
   holderOf: (name: string) => string | undefined,
-): { readonly next: EndpointRecord; readonly taken: TakenName[] } {
+): { readonly next: Record; readonly taken: TakenName[] } {
   // Only then has the runtime told everything. Before, the service was a guess from the labels.
   const isComplete = description.container !== undefined && description.aliases !== undefined;
   const {
@@ -50,7 +47,7 @@ export function describedRecord(
   });
   const isTaken = (each: string): boolean => taken.some((other) => other.name === each);
   const nextShared = { ...(isTaken(name) ? { name } : {}), aliases: aliases.filter(isTaken) };
-  const next: EndpointRecord = {
+  const next: Draft = {
     ...record,
     name: isTaken(name) ? generatedName(record) : name,
     aliases: aliases.filter((alias) => !isTaken(alias)),
@@ -69,11 +66,11 @@ export function describedRecord(
       checkFaults: description.checkFaults ?? checkFaults,
     }),
   };
-  return { next, taken };
+  return { next: next as Record, taken };
 }
 
 /** So that a report of nothing causes no write. */
-function withoutEmpty<T extends Record<string, object | undefined>>(fields: T): Partial<T> {
+function withoutEmpty<T extends { [field: string]: object | undefined }>(fields: T): Partial<T> {
   const kept = Object.entries(fields).filter(([, value]) => Object.keys(value ?? {}).length > 0);
   return Object.fromEntries(kept) as Partial<T>;
 }

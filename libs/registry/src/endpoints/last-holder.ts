@@ -4,6 +4,7 @@ import type { AddressRecord } from '@skein/contracts';
 import type { Feeds } from '../feeds/feeds';
 import type { FreshView } from '../state/fresh-view';
 import type { HostEntry } from '../state/entries';
+import { resumesIn } from './kept-endpoints';
 
 export interface LastHolderOptions {
   readonly view: FreshView;
@@ -23,13 +24,15 @@ export class LastHolder {
 
   /**
    * Whether the holder of an address certainly can't send any more. `revision` is that of the detachment. True if the host has programmed
-   * it, has rebooted or was removed, or has lost its lease on a fenced network.
+   * it or was removed, or has lost its lease on a fenced network. A reboot proves it only where the host cannot start the container again
+   * from its saved state.
    */
   isSilent({ networkId, host: hostId, bootId }: Held, revision: number): boolean {
     const { view, feeds, silentInMs } = this.#options;
     const host = hostId === undefined ? undefined : view.state.host(hostId);
     if (host === undefined) return true;
-    if (bootId !== undefined && bootId !== host.bootId) return true;
+    const hasRebooted = bootId !== undefined && bootId !== host.bootId;
+    if (hasRebooted && !resumesIn(host, view.state.network(networkId))) return true;
     const isFenced = view.state.network(networkId)?.onHostLoss === 'fence';
     if (host.state === 'down') return isFenced && silentInMs(host) === 0;
     const feed = feeds.feed(host.id);

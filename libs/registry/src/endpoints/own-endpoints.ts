@@ -22,7 +22,8 @@ import type { FreshView } from '../state/fresh-view';
 import type { AddressRelease } from './address-release';
 import { planned, type Planned } from './attachment-plan';
 import { isRefusal, Repeats, waitOf, type Attachments } from './attachments';
-import { describedRecord, type TakenName } from './described-record';
+import { describedRecord, longNameOf, type TakenName } from './described-record';
+import { keptRecord, resumesIn } from './kept-endpoints';
 
 export interface OwnEndpointsOptions {
   readonly view: FreshView;
@@ -68,6 +69,7 @@ export class OwnEndpoints {
       network: reference,
       ranges,
       preferredAddresses: __,
+      resumes,
       ...spec
     } = request;
     const { deadline } = context;
@@ -88,11 +90,12 @@ export class OwnEndpoints {
       container,
       ranges,
       isOwn: true,
+      ...(resumes && { resumes, name: longNameOf(endpointId) }),
     };
     const repeats = new Repeats(context);
     try {
       const attach = (wanted: Planned) => attachments.attach(network, [wanted], repeats.context);
-      const addresses = preferredOf(request);
+      const addresses = preferredOf(request, view.state.keptOf(network.id).values());
       const [made] = await (addresses === undefined
         ? attach(plan)
         : attach({ ...plan, spec: { ...plan.spec, addresses } }).catch((thrown: unknown) => {
@@ -159,13 +162,14 @@ export class OwnEndpoints {
     const { view, send, release, time } = this.#options;
     const { endpointId, waitMs, network: reference } = request;
     const networkId = view.network(reference)?.id ?? reference;
-    const known = this.#known(networkId, request);
-    if (known === undefined) {
+    if (this.#known(networkId, request) === undefined && !view.state.kept(endpointId))
       await view.refresh(keys.endpoint(networkId, endpointId), context.deadline);
-      this.#known(networkId, request);
-    }
+    const known = this.#known(networkId, request) ?? view.state.kept(endpointId);
+    if (known !== undefined) this.#demandOwn(known, request, networkId);
+    const mayKeep = resumesIn(view.state.host(request.host), view.state.network(networkId));
+    const keep = request.keeps && mayKeep && known && { keep: [keptRecord(known)] };
     const cause = { request: context.requestId, at: time.wallMs() };
-    const wanted = { endpointIds: [endpointId], isSilent: false, isFinal: true };
+    const wanted = { endpointIds: [endpointId], isSilent: false, isFinal: true, ...keep };
     try {
       const command = { kind: 'detach', ...wanted, cause } as const;
       const { detached = [], revision } = await send(networkId, command, context);
@@ -200,10 +204,16 @@ export class OwnEndpoints {
   }
 }
 
-function preferredOf({ addresses, preferredAddresses, ranges = [] }: Attach): string[] | undefined {
+/** A mere preference takes no address from a stopped container. */
+function preferredOf(
+  { addresses, preferredAddresses, ranges = [] }: Attach,
+  kept: Iterable<EndpointRecord>,
+): string[] | undefined {
+  if (preferredAddresses === undefined) return undefined;
+  const taken = [...kept].flatMap((endpoint) => endpoint.addresses);
   const fits = (text: string): boolean => {
     const read = parseAddress(text);
-    if (!read.ok) return false;
+    if (!read.ok || taken.some((each) => each.startsWith(`${text}/`))) return false;
     return ranges
       .map((range) => parseCidr(range))
       .every(
@@ -212,9 +222,7 @@ function preferredOf({ addresses, preferredAddresses, ranges = [] }: Attach): st
           (range.value.family !== read.value.family || contains(range.value, read.value)),
       );
   };
-  return addresses === undefined && preferredAddresses?.every(fits)
-    ? preferredAddresses
-    : undefined;
+  return addresses === undefined && preferredAddresses.every(fits) ? preferredAddresses : undefined;
 }
 
 /** Agents repeat a request that no replica answered. They do not know that only one replica is active. */

@@ -1,8 +1,12 @@
-// A host that registers with another boot id has lost its containers. The endpoints of the previous boot are released before the new one is
-// up. If this is interrupted, the next registration continues it, also at another registry.
+// A host that registers with another boot id has lost its containers. The endpoints of the previous boot are detached before the new one is
+// up. Those of container runtimes are kept, since the host may have started them again from its saved state (P1, P12). If this is
+// interrupted, the next registration continues it, also at another registry.
 
 import type { RequestContext } from '@skein/messaging';
+import { resumesIn } from '../endpoints/kept-endpoints';
+import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+import type { Registration } from './host-record';
 import type { HostRelease } from './host-release';
 
 export interface HostRebootOptions {
@@ -20,7 +24,7 @@ export class HostReboot {
 
   /** Does nothing for a known boot. Stops if the host's record changes meanwhile, and leaves the rest to the next attempt. */
   async releaseBefore(
-    { id, bootId }: { readonly id: string; readonly bootId: string },
+    { id, bootId, features }: Pick<Registration, 'id' | 'bootId' | 'features'>,
     context: RequestContext,
   ): Promise<void> {
     const { view, release, takeDown } = this.#options;
@@ -29,7 +33,9 @@ export class HostReboot {
     // First down, so that nothing more is attached to the host and the view contains all its endpoints.
     if (known.state === 'up' && !(await takeDown(id, 'rebooted'))) return;
     const host = view.state.host(id);
-    if (host?.state === 'down') await release.release(host, () => true, context);
+    const isKept = ({ engine, container, networkId }: EndpointEntry): boolean =>
+      (engine ?? container) !== undefined && resumesIn({ features }, view.state.network(networkId));
+    if (host?.state === 'down') await release.release(host, () => true, context, isKept);
   }
 
   isReleased(hostId: string): boolean {

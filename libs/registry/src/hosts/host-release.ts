@@ -4,7 +4,8 @@
 import { keys, maxBatch, SkeinError } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import type { Time } from '@skein/basics';
-import type { SendCommand } from '../network-commands';
+import { keptRecord } from '../endpoints/kept-endpoints';
+import { batchesOf, type SendCommand } from '../network-commands';
 import type { EndpointEntry, HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 
@@ -32,12 +33,13 @@ export class HostRelease {
 
   /**
    * Returns the number of detached endpoints when none is left for which `isMeant` is true. Returns null if the host's record has changed,
-   * since its endpoints must then be kept.
+   * since its endpoints must then stay. Those for which `isKept` is true keep their addresses.
    */
   async release(
     host: HostEntry,
     isMeant: (endpoint: EndpointEntry) => boolean,
     context?: RequestContext,
+    isKept: (endpoint: EndpointEntry) => boolean = () => false,
   ): Promise<number | null> {
     const { view } = this.#options;
     let released = 0;
@@ -47,17 +49,10 @@ export class HostRelease {
       const left = this.endpointsOf(host.id).filter(isMeant);
       if (left.length === 0) return released;
       const releasedBefore = released;
-      for (const [networkId, ids] of idsByNetwork(left)) {
-        for (let start = 0; start < ids.length; start += maxBatch) {
-          const detached = await this.#detach(
-            host,
-            networkId,
-            ids.slice(start, start + maxBatch),
-            context,
-          );
-          if (detached === null) return null;
-          released += detached;
-        }
+      for (const [networkId, batch] of batchesOf(left, maxBatch)) {
+        const detached = await this.#detach(host, networkId, batch, batch.filter(isKept), context);
+        if (detached === null) return null;
+        released += detached;
       }
       // The view contains endpoints that the actors do not have. A later attempt continues.
       if (released === releasedBefore) return null;
@@ -68,14 +63,17 @@ export class HostRelease {
   async #detach(
     host: HostEntry,
     networkId: string,
-    endpointIds: string[],
+    endpoints: readonly EndpointEntry[],
+    kept: readonly EndpointEntry[],
     context?: RequestContext,
   ): Promise<number | null> {
     const { send, view, time } = this.#options;
     const conditions = [{ key: keys.host(host.id), revision: host.revision }];
     const cause = { request: context?.requestId ?? 'host-release', at: time.wallMs() };
+    const endpointIds = endpoints.map(({ id }) => id);
+    const wanted = { endpointIds, ...(kept.length > 0 && { keep: kept.map(keptRecord) }) };
     try {
-      const command = { kind: 'detach', endpointIds, isSilent: true, conditions, cause } as const;
+      const command = { kind: 'detach', ...wanted, isSilent: true, conditions, cause } as const;
       const { detached = [], revision } = await send(networkId, command, context);
       return (await view.reached(revision, catchUpMs)) ? detached.length : null;
     } catch (thrown) {
@@ -83,17 +81,10 @@ export class HostRelease {
       // The network was deleted, and its endpoints with it.
       if (code === 'network_not_found') return 0;
       if (code === 'precondition_failed') return null;
+      // An older ipam keeps nothing.
+      if (code === 'invalid_request' && kept.length > 0)
+        return this.#detach(host, networkId, endpoints, [], context);
       throw thrown;
     }
   }
-}
-
-function idsByNetwork(endpoints: readonly EndpointEntry[]): Map<string, string[]> {
-  const groups = new Map<string, string[]>();
-  for (const { networkId, id } of endpoints) {
-    const group = groups.get(networkId);
-    if (group === undefined) groups.set(networkId, [id]);
-    else group.push(id);
-  }
-  return groups;
 }

@@ -142,7 +142,9 @@ export class RestoreMerge {
     await this.#releaseUnplugged(new Set(missing.map(({ id }) => id)));
     for (const [id, allowed] of narrowed) await this.#narrow(id, allowed);
     await this.#restoreServices(trimmed);
-    for (const [networkId, batch] of batchesOf(missing, batchSize))
+    // A host also reports its stopped containers. It tells the store to keep those that are attached here.
+    const unknown = missing.filter(({ id }) => view.state.kept(id) === undefined);
+    for (const [networkId, batch] of batchesOf(unknown, batchSize))
       await this.#keep(networkId, batch);
     await this.#restoreServices(moved);
     if (widened.size > 0) await view.refresh(keys.allEndpoints, Deadline.after(catchUpMs));

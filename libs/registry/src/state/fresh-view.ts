@@ -248,10 +248,7 @@ export class FreshView {
   #parse(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
     if (kv.key === keys.restored) this.#isRestored = type === 'put';
     try {
-      if (kv.key.startsWith(keys.allDetachments)) {
-        this.#noteDetachment(kv, type);
-        return null;
-      }
+      if (kv.key.startsWith(keys.allDetachments)) return this.#noteDetachment(kv, type);
       return changeOf(kv, type);
     } catch (thrown) {
       this.#logger.error({ key: kv.key, error: String(thrown) }, 'ignored a malformed record');
@@ -259,13 +256,16 @@ export class FreshView {
     }
   }
 
-  #noteDetachment({ key, value, modRevision }: KeyValue, type: 'put' | 'delete'): void {
-    const endpointId = key.slice(key.lastIndexOf('/') + 1);
-    if (type === 'delete') this.detachments.delete(endpointId);
-    else {
-      const record = detachmentRecordSchema.parse(JSON.parse(value));
-      this.detachments.set(endpointId, { ...record, revision: modRevision });
-    }
+  #noteDetachment({ key, value, modRevision }: KeyValue, type: 'put' | 'delete'): EntryChange {
+    const id = key.slice(key.lastIndexOf('/') + 1);
+    const record = type === 'put' ? detachmentRecordSchema.parse(JSON.parse(value)) : undefined;
+    if (record === undefined) this.detachments.delete(id);
+    else this.detachments.set(id, { ...record, revision: modRevision });
+    return {
+      kind: 'kept',
+      id,
+      record: record?.kept ? { revision: modRevision, ...record.kept } : null,
+    };
   }
 
   #all(): EntryChange[] {
@@ -273,6 +273,7 @@ export class FreshView {
     const { state } = this;
     return [
       ...[...state.endpoints()].map(({ id }): EntryChange => ({ kind: 'endpoint', id, ...gone })),
+      ...[...state.allKept()].map(({ id }): EntryChange => ({ kind: 'kept', id, ...gone })),
       ...state
         .services()
         .flatMap(({ id, record, published }): EntryChange[] => [

@@ -3,7 +3,7 @@
 import { allowAddressLabel, labelOf, publishLabel } from '@skein/share';
 import type { EndpointEntry, EntryChange, EntryState as State } from './entries';
 
-type Named = Exclude<EntryChange, { kind: 'service' | 'ports' | 'policy' }>;
+type Named = Extract<EntryChange, { kind: 'network' | 'host' | 'endpoint' }>;
 
 export class NameIndex {
   readonly #networks = new Map<string, string>();
@@ -38,7 +38,7 @@ export class NameIndex {
   apply(changes: readonly EntryChange[], before: State): void {
     const latest = new Map<string, Named>();
     for (const change of changes) {
-      if (change.kind === 'service' || change.kind === 'ports' || change.kind === 'policy')
+      if (change.kind !== 'network' && change.kind !== 'host' && change.kind !== 'endpoint')
         continue;
       const key = `${change.kind}/${change.id}`;
       const known = latest.get(key)?.record ?? this.#recordOf(change, before);

@@ -11,6 +11,7 @@ export function holdingsOf(view: FreshView, host: HostEntry): HostHoldings {
   const endpoints: EndpointEntry[] = [];
   for (const networkId of state.networksOf(host.id)) {
     const own = [...state.endpointsOf(networkId).values()].filter((each) => each.host === host.id);
+    if (own.length === 0) continue;
     const { name = networkId, onHostLoss = 'keep' as const } = state.network(networkId) ?? {};
     networks.push({ id: networkId, name, onHostLoss, endpoints: own.length });
     endpoints.push(...own);

@@ -66,10 +66,15 @@ export class Queries {
     return { networks, ...rest, ...this.#at() };
   }
 
-  endpoints(networkId: string, page: PageRequest) {
-    const viewOf = (endpoint: EndpointEntry) => this.endpoint(endpoint);
-    const all = this.#view.state.endpointsOf(networkId).values();
-    const { items: endpoints, ...rest } = pageOf(all, ({ name }) => name, page, viewOf);
+  endpoints(networkId: string, page: PageRequest & { readonly stopped?: boolean | undefined }) {
+    const { state } = this.#view;
+    const isStopped = page.stopped === true;
+    const viewOf = (endpoint: EndpointEntry) =>
+      this.endpoint(isStopped ? { ...endpoint, unready: 'stopped' } : endpoint);
+    const all = isStopped ? state.keptOf(networkId) : state.endpointsOf(networkId);
+    // Kept endpoints hold no names, so several may have the same.
+    const keyOf = ({ name, id }: EndpointEntry): string => (isStopped ? `${name} ${id}` : name);
+    const { items: endpoints, ...rest } = pageOf(all.values(), keyOf, page, viewOf);
     return { endpoints, ...rest, ...this.#at() };
   }
 
@@ -78,9 +83,8 @@ export class Queries {
     opinions = this.#opinions(),
     blocked = this.#roster.udpBlockedFrom(),
   ): HostView {
-    const { state } = this.#view;
     const { repairs = 0, dropped } = this.#roster.heard(host.id) ?? {};
-    const networks = state.networksOf(host.id);
+    const networks = this.#networksOf(host.id);
     let endpoints = 0;
     for (const networkId of networks) endpoints += this.#endpointsOn(networkId, host.id);
     const heldBackMs = this.#options.registry.heldBackMs(host);
@@ -99,7 +103,7 @@ export class Queries {
       features: [...featuresOf(host)],
       ...(host.features === undefined ? { areFeaturesAssumed: true } : {}),
       programmed: this.#programmed(host.id),
-      networks: networks.size,
+      networks: networks.length,
       endpoints,
       repairs,
       ...(dropped === undefined ? {} : { dropped }),
@@ -114,7 +118,7 @@ export class Queries {
 
   hostNetworks(host: HostEntry): ReplyOf<typeof hostNetworksContract> {
     const { state, revision } = this.#view;
-    const networks = [...state.networksOf(host.id)].flatMap((networkId) => {
+    const networks = this.#networksOf(host.id).flatMap((networkId) => {
       const network = state.network(networkId);
       if (network === undefined) return [];
       const { id, name, vni } = network;
@@ -126,7 +130,7 @@ export class Queries {
 
   network(network: NetworkEntry): NetworkView {
     const { state } = this.#view;
-    const ids = [...state.participantsOf(network.id).keys()].sort();
+    const ids = [...state.attachedIn(network.id).keys()].sort();
     const hosts = ids.flatMap((id) => state.host(id) ?? []);
     const { routes } = this.#view.state.sharedNetwork(network.id) ?? {};
     const routeGateways = routes && Object.fromEntries(routes.map((to) => [to.prefix, to.gateway]));
@@ -221,7 +225,13 @@ export class Queries {
   }
 
   #endpointsOn(networkId: string, hostId: string): number {
-    return this.#view.state.participantsOf(networkId).get(hostId) ?? 0;
+    return this.#view.state.attachedIn(networkId).get(hostId) ?? 0;
+  }
+
+  /** Without those on which the host only keeps endpoints. */
+  #networksOf(hostId: string): string[] {
+    const all = [...this.#view.state.networksOf(hostId)];
+    return all.filter((networkId) => this.#endpointsOn(networkId, hostId) > 0);
   }
 
   #at(): { revision: number } {

@@ -4,6 +4,7 @@
 import 'reflect-metadata';
 import { writeSync } from 'node:fs';
 import type { DynamicModule } from '@nestjs/common';
+import { SkeinError } from '@skein/contracts';
 import { buildInfo, stderr } from '@skein/machine';
 import {
   endOnCrash,
@@ -61,7 +62,13 @@ export interface BootOptions<S extends z.ZodObject, Prepared = undefined> {
   /** The app's own settings. Field `dataDir` is read from SKEIN_DATA_DIR. */
   readonly configSchema: S;
   /** Starts what must run before NATS is reachable. The result is passed to `module`. */
-  readonly prepare?: (config: Readonly<z.output<S>>, logger: ServiceLogger) => Promise<Prepared>;
+  readonly prepare?: (
+    config: Readonly<z.output<S>>,
+    logger: ServiceLogger,
+    atStop: ServiceParts['atStop'],
+  ) => Promise<Prepared>;
+  /** The process has work without NATS, so it waits for a server without a limit instead of exiting. */
+  readonly runsWithoutNats?: true;
   /** The app's Nest module, with the providers that only this function can make. */
   readonly module: (
     config: Readonly<z.output<S>>,
@@ -164,12 +171,25 @@ async function startAll<S extends z.ZodObject, Prepared>(
   options: BootOptions<S, Prepared>,
   { common, config, logger, closers }: Starting<Readonly<z.output<S>>>,
 ): Promise<void> {
-  const prepared = (await options.prepare?.(config, logger)) as Prepared;
-  const identity = await options.identify?.(config, common, logger, prepared);
+  const atStop = (closer: Closer): void => void closers.push(closer);
+  const prepared = (await options.prepare?.(config, logger, atStop)) as Prepared;
   const { version } = buildInfo;
   const instanceId = options.instanceId?.(config);
   const listing = { version, description: options.description, instanceId };
-  const messenger = await connect({ name: options.name, common, identity, listing }, logger);
+  let identity: Identity | undefined;
+  let messenger: Messenger | undefined;
+  while (messenger === undefined) {
+    identity = await options.identify?.(config, common, logger, prepared);
+    const connecting = connect({ name: options.name, common, identity, listing }, logger);
+    messenger = await connecting.catch((thrown: unknown) => {
+      const { code } = SkeinError.from(thrown);
+      // A saved credential may have expired meanwhile. The next round asks for a new one.
+      const mayPass =
+        code === 'unavailable' || (code === 'unauthenticated' && identity !== undefined);
+      if (options.runsWithoutNats !== true || !mayPass) throw thrown;
+      return undefined;
+    });
+  }
   messenger.listService(options.name);
   closers.push(() => messenger.drain());
   const leave = identity?.attend(messenger);
@@ -178,7 +198,6 @@ async function startAll<S extends z.ZodObject, Prepared>(
   closers.push(await startTraces(options.name, traced));
   const { meter, close } = await startMetrics(options, { common, messenger, logger, instanceId });
   closers.push(close);
-  const atStop = (closer: Closer): void => void closers.push(closer);
   const parts = { common, messenger, logger, meter, atStop };
   const module = await options.module(config, parts, prepared);
   const application = await (options.start?.(module, logger, config) ??

@@ -25,6 +25,11 @@ export function serviceNamesOf(
     : [endpoint.service, ...shared];
 }
 
+/** Whether the endpoint has the name of the service in any way. */
+export function mayBeBackend(endpoint: EndpointFact, service: string): boolean {
+  return [endpoint.name, ...endpoint.aliases, ...serviceNamesOf(endpoint)].includes(service);
+}
+
 interface Candidates<Endpoint> {
   readonly name: string;
   /** The endpoints that imply the service. */

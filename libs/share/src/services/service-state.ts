@@ -1,6 +1,6 @@
 // One service in the committed state: its records, the endpoints that imply it, and what shares contain of it.
 
-import { backendEndpoints, backendStates, type ServiceBackend } from './backends';
+import { backendEndpoints, backendStates, mayBeBackend, type ServiceBackend } from './backends';
 import { hashService, zeroHash, type Hash } from '../digest';
 import type { EndpointFact, HostFact, PortsFact, ServiceFact, SharedService } from '../facts';
 import { serviceId } from '../facts';
@@ -15,6 +15,7 @@ const maxSharedBackends = 2_000;
 /** What the state around a service knows. */
 export interface Surroundings<Endpoint> {
   holderOf(networkId: string, name: string): Endpoint | undefined;
+  keptOf(networkId: string): ReadonlyMap<string, Endpoint>;
   host(id: string): HostFact | undefined;
   selectorsOf(endpoint: Endpoint): string[] | undefined;
 }
@@ -34,7 +35,7 @@ export class ServiceState<
   hash: Hash = zeroHash;
   /** The hosts whose records the item depends on. */
   sources: ReadonlySet<string> = new Set();
-  /** The hosts of the item's backends. */
+  /** The hosts of the item's backends. With published ports, also those of stopped ones, which may return without a manager (P12). */
   backendHosts: ReadonlySet<string> = new Set();
   /** The ports that each host accepts. Invariant: no list is empty. */
   readonly accepted = new Map<string, SharedPort[]>();
@@ -83,10 +84,13 @@ export class ServiceState<
       sharedBackend(endpoint, state, this.published && this.around.selectorsOf(endpoint)),
     );
     const item = { id, networkId, name, addresses, ...(options && { options }), backends: listed };
-    this.shared = this.isBalanced ? item : undefined;
+    const kept = this.published ? [...this.around.keptOf(networkId).values()] : [];
+    const stopped = kept.filter((endpoint) => mayBeBackend(endpoint, name));
+    this.backendHosts = new Set([...listed, ...stopped].map(({ host }) => host));
+    const hosts = this.published && { backendHosts: [...this.backendHosts].sort() };
+    this.shared = this.isBalanced ? { ...item, ...hosts } : undefined;
     this.hash = this.shared === undefined ? zeroHash : hashService(this.shared);
     this.sources = new Set(backends.map(({ endpoint }) => endpoint.host));
-    this.backendHosts = new Set(listed.map(({ host }) => host));
   }
 
   /** The item as this host gets it. */

@@ -13,6 +13,8 @@ import type { SystemViolations } from '../rules';
 export const ruledPorts = [80, 5_432, 8_001];
 const triedPorts = [...ruledPorts, 9];
 
+type Selected = Pick<EndpointEntry, 'id' | 'networkId' | 'service' | 'labels'>;
+
 interface Version {
   readonly since: number;
   /** Null: nothing is refused. */
@@ -20,7 +22,7 @@ interface Version {
 }
 
 interface Attempt {
-  readonly from: Plugged & { readonly endpoint: EndpointEntry };
+  readonly from: Plugged & { readonly endpoint: Selected };
   readonly to: Attempt['from'];
   readonly port: number;
 }
@@ -38,6 +40,8 @@ export class Policies {
     private readonly hosts: ReadonlyMap<string, KernelPlace>,
     /** Whether the kernel may still have a manual change. */
     private readonly isHarmed: (hostId: string) => boolean,
+    /** What runs behind an interface. Default: what the store says. */
+    private readonly containerAt?: (plugged: Plugged) => Selected | undefined,
   ) {}
 
   took({ revision }: { readonly revision: number }): void {
@@ -116,7 +120,9 @@ export class Policies {
       ]),
     );
     const live = [...this.hosts.values()].flatMap(pluggedOn).flatMap((plugged) => {
-      const endpoint = bySandbox.get(`${plugged.host} ${plugged.sandbox} ${plugged.mac}`);
+      const endpoint = this.containerAt
+        ? this.containerAt(plugged)
+        : bySandbox.get(`${plugged.host} ${plugged.sandbox} ${plugged.mac}`);
       return endpoint === undefined ? [] : { ...plugged, endpoint };
     });
     return live.flatMap((from) =>
@@ -142,7 +148,7 @@ function textOf({ from, to, port }: Attempt): string {
 }
 
 function isAllowed(rules: Version['rules'], { from, to, port }: Attempt): boolean {
-  const selects = (selector: Selector, { service, labels }: EndpointEntry): boolean =>
+  const selects = (selector: Selector, { service, labels }: Selected): boolean =>
     'any' in selector ||
     ('service' in selector && selector.service === service) ||
     ('labels' in selector && selector.labels?.['tier'] === (labels['tier'] ?? null));

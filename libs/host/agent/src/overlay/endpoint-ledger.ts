@@ -37,6 +37,8 @@ export interface EndpointLedgerOptions {
   /** Whether a container runtime has attached the endpoint, and therefore asks for its detach. */
   readonly isOfRuntime: (endpoint: ShareEndpoint) => boolean;
   readonly hasSandbox: (netns: string) => boolean;
+  /** The endpoints that the host keeps for stopped containers. They are reported too. */
+  readonly stopped?: (() => readonly ShareEndpoint[]) | undefined;
   /** The first share after a report has arrived. */
   readonly onRestored: () => void;
 }
@@ -71,8 +73,13 @@ export class EndpointLedger {
     return faults;
   }
 
-  /** To be called with each share. `changes` is null if they are not known. */
-  follow(changes: readonly EndpointChange[] | null): void {
+  /** The ids that the host has programmed during this boot, and still needs. */
+  get programmedIds(): string[] {
+    return [...this.#entries].flatMap(([id, { state }]) => (state === 'attached' ? id : []));
+  }
+
+  /** To be called with each share. `changes` is null if they are not known. `isPushed`: it is not only a correction. */
+  follow(changes: readonly EndpointChange[] | null, isPushed = true): void {
     const { hostId, onRestored } = this.#options;
     const changed: string[] = [];
     for (const { before, after } of changes ?? this.#compareAll()) {
@@ -81,6 +88,7 @@ export class EndpointLedger {
     }
     if (changed.length > 0 || !this.#isKnown) this.#save(changed);
     this.#isKnown = true;
+    if (!isPushed) return;
     if (this.#isReported) onRestored();
     this.#isReported = false;
   }
@@ -97,7 +105,8 @@ export class EndpointLedger {
   report(page: PageRequest): ReplyOf<typeof reportEndpointsContract> {
     if (!this.#isKnown) return {};
     this.#isReported = true;
-    const { items: endpoints, ...rest } = pageOf(this.#programmed(), ({ id }) => id, page);
+    const all = [...this.#programmed(), ...(this.#options.stopped?.() ?? [])];
+    const { items: endpoints, ...rest } = pageOf(all, ({ id }) => id, page);
     return { endpoints, ...rest };
   }
 

@@ -1,18 +1,19 @@
 // Measures the paths in the overlay: regularly sends probes to each live host with which this host shares a network,
 // both as large as the overlay allows and small ones. It only measures and changes nothing.
-// A path that works is probed only now and then while this host sends nothing else in its network.
+// A path that works is probed only now and then while this host sends nothing else in its network. Its sockets also carry the
+// statements of hosts without a manager.
 
 import {
   hasTestName,
   type PathFacts,
   type Reachability,
-  type Share,
   type ShareNetwork,
   type TriedWay,
 } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import type { Time } from '@skein/basics';
 import { probeOf } from '@skein/dataplane';
+import type { HostShare } from '../current-share';
 import { decodeProbe, encodeProbe, headersBytes, smallestFrameBytes } from './probe-frame';
 import { PathMtu } from './path-mtu';
 
@@ -34,6 +35,8 @@ export interface ProberOptions {
   readonly self: string;
   readonly netnsPrefix: string;
   readonly open: OpenProbeSocket;
+  /** Gets the frames that are no probes. */
+  readonly onFrame?: (networkId: string, from: string, frame: Uint8Array) => void;
   /** Default: all paths are clear. */
   readonly pathTo?: (host: string, network: ShareNetwork) => PathFacts | undefined;
   readonly time: Pick<Time, 'after' | 'monotonicMs'>;
@@ -78,7 +81,9 @@ interface Place {
   readonly netns: string;
   network: ShareNetwork;
   socket: ProbeSocket | null;
-  isOpening: boolean;
+  opening: Promise<void> | undefined;
+  /** Other hosts may send statements, also those that are not probed. */
+  hasPeers: boolean;
   /** Number of failed attempts in a row to open the socket. */
   failedTries: number;
   paths: Map<string, Path>;
@@ -108,12 +113,12 @@ export class Prober {
   }
 
   /** Call with each programmed share: determines the networks and hosts to probe. */
-  follow(share: Share): void {
+  follow(share: HostShare): void {
     const { self, netnsPrefix } = this.#options;
     const live = new Set(share.hosts.filter((host) => host.live).map(({ id }) => id));
     const met = new Map<string, Set<string>>();
-    for (const { networkId, host } of share.endpoints) {
-      if (host === self || !live.has(host)) continue;
+    for (const { networkId, host } of share.members ?? share.endpoints) {
+      if (host === self) continue;
       const hosts = met.get(networkId);
       if (hosts === undefined) met.set(networkId, new Set([host]));
       else hosts.add(host);
@@ -126,16 +131,31 @@ export class Prober {
         netns: `${netnsPrefix}${vni}`,
         network,
         socket: null,
-        isOpening: false,
+        opening: undefined,
+        hasPeers: false,
         failedTries: 0,
         paths: new Map<string, Path>(),
       };
       // Another MTU or another kind of encryption may not pass.
       if (place.network !== network) for (const path of place.paths.values()) path.dueAt = 0;
       place.network = network;
-      place.paths = pathsTo(id, met.get(id) ?? new Set(), place.paths);
+      const others = [...(met.get(id) ?? [])];
+      place.paths = pathsTo(
+        id,
+        others.filter((host) => live.has(host)),
+        place.paths,
+      );
+      place.hasPeers = others.length > 0 || network.entryHosts !== undefined;
       this.#places.set(id, place);
     }
+  }
+
+  /** Sends a frame that is no probe. If the socket is not open yet, the frame follows its opening. */
+  send(networkId: string, address: string, frame: Uint8Array): void {
+    const place = this.#places.get(networkId);
+    if (place?.socket === null)
+      void this.#enter(networkId, place).then(() => place.socket?.send(frame, address));
+    else place?.socket.send(frame, address);
   }
 
   /** Closes the socket in a namespace that will be deleted or created again. */
@@ -210,11 +230,11 @@ export class Prober {
   }
 
   #round(): void {
-    const open = [...this.#places].filter(([, { paths }]) => paths.size > 0);
+    const open = [...this.#places].filter(([, { hasPeers }]) => hasPeers);
     for (const [id, place] of open) if (place.socket === null) void this.#enter(id, place);
     const now = this.#options.time.monotonicMs();
     const due = open.flatMap(([, place]) => {
-      if (place.socket === null) return [];
+      if (place.socket === null || place.paths.size === 0) return [];
       const isUsed = place.socket.wasUsed();
       const paths = [...place.paths.values()];
       return paths
@@ -250,9 +270,12 @@ export class Prober {
     return this.#sequence;
   }
 
-  async #enter(networkId: string, place: Place): Promise<void> {
-    if (place.isOpening) return;
-    place.isOpening = true;
+  #enter(networkId: string, place: Place): Promise<void> {
+    place.opening ??= this.#open(networkId, place).finally(() => (place.opening = undefined));
+    return place.opening;
+  }
+
+  async #open(networkId: string, place: Place): Promise<void> {
     const { self, open, logger } = this.#options;
     const { netns } = place;
     const gone = (): void => void (place.socket = null);
@@ -269,7 +292,6 @@ export class Prober {
         logger.warn({ netns, fault: String(thrown) }, 'failed to open the probe');
       }
     }
-    place.isOpening = false;
   }
 
   #leave(networkId: string): void {
@@ -279,7 +301,7 @@ export class Prober {
 
   #heard(place: Place, bytes: Uint8Array, from: string): void {
     const frame = decodeProbe(bytes);
-    if (frame === null) return;
+    if (frame === null) return this.#options.onFrame?.(place.network.id, from, bytes);
     const { kind, sequence, size, isIntact } = frame;
     if (kind === 'ask') {
       // The sender must learn of damage in this direction too, so the answer to a damaged frame is damaged.
@@ -302,7 +324,7 @@ export class Prober {
   }
 }
 
-function pathsTo(networkId: string, hosts: ReadonlySet<string>, known: Map<string, Path>) {
+function pathsTo(networkId: string, hosts: readonly string[], known: Map<string, Path>) {
   const paths = new Map<string, Path>();
   for (const host of hosts) {
     paths.set(

@@ -18,16 +18,21 @@ function service(...backends: string[]): OverlayService {
 describe('a host is lost', () => {
   let suspects: string[];
   let silent: string[];
+  /** Their kernels answer, but they have no networks. */
+  let rebooted: string[];
+  let isAlone: boolean;
   let asked: string[];
   let changes: string[];
   let lostHosts: LostHosts;
 
   beforeEach(() => {
-    [suspects, silent, asked, changes] = [[], [], [], []];
+    [suspects, silent, rebooted, asked, changes, isAlone] = [[], [], [], [], [], false];
     lostHosts = new LostHosts({
       suspects: () => new Map(suspects.map((host) => [host, host])),
       services: () => [service('h2 serving', 'h3 draining', 'h4 gone'), service('h2 serving')],
       answers: async (address) => (asked.push(address), !silent.includes(address)),
+      networkAnswers: async (host) => !rebooted.includes(host),
+      isAlone: () => isAlone,
       onChange: (lost) => void changes.push([...lost].join()),
       time: {} as Time,
       logger: silentLogger,
@@ -41,6 +46,26 @@ describe('a host is lost', () => {
     ];
     await Promise.all([lostHosts.check(), lostHosts.check()]);
     expect({ asked, changes }).toEqual({ asked: ['h2', 'h3'], changes: ['h3'] });
+  });
+
+  it('also after it has booted again, while none of its networks answers', async () => {
+    [suspects, silent] = [['h2'], ['h2']];
+    await lostHosts.check();
+    [silent, rebooted] = [[], ['h2']];
+    await lostHosts.check();
+    expect(changes).toEqual(['h2']);
+    rebooted = [];
+    await lostHosts.check();
+    expect(changes).toEqual(['h2', '']);
+  });
+
+  it('if it has rebooted unnoticed, and no manager would say so', async () => {
+    [suspects, rebooted] = [['h2'], ['h2']];
+    await lostHosts.check();
+    expect(changes).toEqual([]);
+    isAlone = true;
+    await lostHosts.check();
+    expect(changes).toEqual(['h2']);
   });
 
   it('until its kernel or its agent answers', async () => {

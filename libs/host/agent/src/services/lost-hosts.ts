@@ -2,7 +2,8 @@
 // and never notices a broken path between two hosts.
 //
 // Gossip suspects a host, and the registry marks it as down, also if only its agent is away. Its containers then run on (P4). So a host is
-// lost only while its kernel does not answer either.
+// lost only while its kernel does not answer either. But a kernel also answers after a reboot, or on a new machine at the old address, with
+// no container running. So a lost host returns only when its agent or one of its networks answers.
 
 import { every, type Time } from '@skein/basics';
 import type { Logger } from '@skein/messaging';
@@ -16,6 +17,10 @@ export interface LostHostsOptions {
   readonly isListed?: ((host: string) => boolean) | undefined;
   /** Whether the kernel at this address accepts or refuses a connection. Never rejects. */
   readonly answers: (address: string) => Promise<boolean>;
+  /** The same inside a network that it shares with this host. True if that cannot be tried. */
+  readonly networkAnswers: (host: string) => Promise<boolean>;
+  /** No manager would tell this host that the other has rebooted, which it may have done unnoticed. */
+  readonly isAlone: () => boolean;
   readonly onChange: (lost: ReadonlySet<string>) => void;
   readonly time: Time;
   readonly logger: Logger;
@@ -43,7 +48,7 @@ export class LostHosts {
 
   /** Also to be called when gossip begins to suspect a host. */
   async check(): Promise<void> {
-    const { suspects, services, isListed, answers } = this.#options;
+    const { suspects, services, isListed, answers, networkAnswers, isAlone } = this.#options;
     const addresses = suspects();
     const used = new Map([...addresses].filter(([host]) => isListed?.(host)));
     for (const { backends } of addresses.size === 0 ? [] : services()) {
@@ -56,7 +61,9 @@ export class LostHosts {
     const ask = async ([host, address]: [string, string]): Promise<void> => {
       if (this.#asked.has(host)) return;
       this.#asked.add(host);
-      const isSilent = !(await answers(address));
+      const mayHaveRebooted = this.#lost.has(host) || isAlone();
+      const checks = [answers(address), ...(mayHaveRebooted ? [networkAnswers(host)] : [])];
+      const isSilent = (await Promise.all(checks)).includes(false);
       this.#asked.delete(host);
       this.#note(host, isSilent && suspects().has(host));
     };

@@ -11,6 +11,8 @@ import {
 } from '@skein/contracts';
 import type { LedgerStorage } from '../overlay/endpoint-ledger';
 
+export type ServiceStorage = LedgerStorage<ReportedService>;
+
 interface Change {
   readonly before: ReportedService | undefined;
   readonly after: ReportedService | undefined;
@@ -20,7 +22,7 @@ export class ServiceLedger {
   readonly #entries: Map<string, ReportedService>;
 
   constructor(
-    private readonly storage: LedgerStorage<ReportedService> | undefined,
+    private readonly storage: ServiceStorage | undefined,
     private readonly share: () => Share,
   ) {
     this.#entries = storage?.read() ?? new Map();

@@ -1,7 +1,7 @@
 // The tunnel of this host over time: follows its peers in the share, reads their handshakes, and plans again. A host without peers has no
 // key, no timer and no plan.
 
-import { atMost, type Time } from '@skein/basics';
+import { Waiters, type Time } from '@skein/basics';
 import {
   noNetwork,
   type AgentFault,
@@ -36,8 +36,6 @@ export interface TunnelOptions extends OwnKeysOptions {
   readonly mtu: () => number;
   readonly storage: TunnelStorage;
   readonly kernel: Pick<Kernel, 'peers'>;
-  /** Awaited before the kernel is first read or changed. */
-  readonly onFirstShare?: (() => Promise<void>) | undefined;
   /** Then the kernel may send with other keys than the plan says. */
   readonly hasOutdatedRows: () => boolean;
   /** The plan has changed without a new share. */
@@ -66,7 +64,7 @@ export class Tunnel {
   #programmedAt = 0;
   #reached: ReadonlySet<string> = new Set();
   #report: PathReport | undefined;
-  readonly #waiting = new Set<() => void>();
+  readonly #waiters: Waiters;
   #cancelReading: (() => void) | undefined;
   #isStopped = false;
 
@@ -75,6 +73,7 @@ export class Tunnel {
     this.#keys = new OwnKeys(options, () => this.#replan() && options.onPlan());
     this.#first = new FirstHandshakes(options.hostId, options.time);
     this.#turns = new HandshakeTurns(options.hostId, options.time);
+    this.#waiters = new Waiters(options.time);
     this.#plan = options.storage.plan;
     this.paths = new PathFinder(this.#plan);
   }
@@ -122,12 +121,9 @@ export class Tunnel {
 
   /** Plans for the peers of a new share. Costs nothing if they are the same list as before. */
   async follow(peers: readonly TunnelPeer[]): Promise<void> {
-    const { hostId, onFirstShare } = this.#options;
+    const { hostId } = this.#options;
     if (peers === this.#peers) return;
-    if (this.#peers === undefined) {
-      await onFirstShare?.();
-      if (peers.length > 0) await this.#read();
-    }
+    if (this.#peers === undefined && peers.length > 0) await this.#read();
     this.#peers = peers;
     this.#keys.follow(peers.find(({ id }) => id === hostId));
     this.#replan();
@@ -180,12 +176,7 @@ export class Tunnel {
 
   async #awaitHandshakes(peers: readonly string[], waitMs: number): Promise<void> {
     const isDone = () => peers.every((id) => this.#reached.has(id) || this.#first.hasFailed(id));
-    if (waitMs === 0 || isDone()) return;
-    let check = (): void => undefined;
-    const done = new Promise<void>((resolve) => (check = () => void (isDone() && resolve())));
-    this.#waiting.add(check);
-    await atMost(this.#options.time, waitMs, done);
-    this.#waiting.delete(check);
+    if (waitMs > 0) await this.#waiters.until(isDone, waitMs);
   }
 
   /** Returns whether the plan has changed. */
@@ -209,7 +200,7 @@ export class Tunnel {
     this.#reached = reachedPeers(this.#programmed, this.#found);
     this.#first.follow(this.#programmed, this.#reached);
     this.#report = undefined;
-    for (const check of this.#waiting) check();
+    this.#waiters.check();
     this.#options.onHandshakes?.();
   }
 

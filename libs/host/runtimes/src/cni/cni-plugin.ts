@@ -1,6 +1,7 @@
 // Answers the calls of container runtimes that start a program for each container: CNI runtimes, and Podman with netavark. Each has
 // its own format; attaching and detaching is the same for all.
 
+import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { asksForRetry, SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
@@ -8,8 +9,7 @@ import { interfacesOf } from '@skein/netlink';
 import { NameserversFile } from '@skein/resolver';
 import { passingCodes } from '../docker/failed-starts';
 import type { Declaration } from '../docker/plugin-core';
-import type { HostEndpoints, TimeLimit } from '../host-endpoints';
-import type { ClusterSide, RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
+import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { CallFolder, type Answered, type FolderCall } from './call-folder';
 import { addressesIn, CniError, cniCodes, readCall, resultOf, type CniCall } from './cni-call';
 import { demandReady } from './cni-status';
@@ -202,7 +202,12 @@ export class CniPlugin implements RuntimePlugin {
   ): Promise<Answered> {
     const startLater = (): void => void this.#restarts.failed(spec.containerId);
     try {
-      if (declaration !== undefined && isAwaited())
+      const { endpoints } = this.#options;
+      // First, because the host knows its containers only from its share.
+      if (isAwaited()) await endpoints.demandConnected();
+      const networkId = endpoints.network(spec.network)?.id ?? '';
+      const isNew = !endpoints.hasRun(networkId, [this.#interfaces.containerOf(spec)]);
+      if (declaration !== undefined && isNew && isAwaited())
         await this.#networks.declare(declaration, {
           remainingMs: () => (isAwaited() ? lookupMs : 0),
         });

@@ -1,19 +1,16 @@
 import { expect, it } from '@jest/globals';
+import { withGivenRegistry } from '@skein/agent/test';
 import { SkeinError, type ErrorCode } from '@skein/contracts';
-import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
-import { HostEndpoints } from '../host-endpoints';
-import type { ClusterSide } from '../runtime-plugin';
 import { readCall, type CniError } from './cni-call';
 import { demandReady } from './cni-status';
 
 /** The code of STATUS if the registry answers with this error. Without one, the agent has not reached the cluster. */
 function status(error: ErrorCode | undefined, config: object = { type: 'skein' }): Promise<number> {
-  const endpoints = new HostEndpoints({ hostId: 'h1', time: systemTime, logger: silentLogger });
-  if (error !== undefined) {
-    const request = (): Promise<never> => Promise.reject(new SkeinError(error, 'Refused'));
-    endpoints.connect({ messenger: { request } } as unknown as ClusterSide);
-  }
+  const request = (): Promise<never> =>
+    Promise.reject(new SkeinError(error ?? 'internal', 'Refused'));
+  const { endpoints } = withGivenRegistry({ time: systemTime, request });
+  if (error !== undefined) endpoints.connect();
   const text = ['STATUS', '', '', '', '', JSON.stringify({ name: 'web', ...config })].join('\0');
   return demandReady(readCall(text), endpoints, { remainingMs: () => 300 }).then(
     () => 0,

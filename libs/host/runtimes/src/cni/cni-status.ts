@@ -1,8 +1,8 @@
 // CNI's STATUS: whether this host can attach containers to a network. A runtime takes the host out of service while it fails, so a
 // restart of the registry must not fail it.
 
+import type { HostEndpoints, TimeLimit } from '@skein/agent';
 import { SkeinError } from '@skein/contracts';
-import type { HostEndpoints, TimeLimit } from '../host-endpoints';
 import { CniError, cniCodes, type CniCall } from './cni-call';
 
 /** These concern only new containers. After any other error, running ones may miss changes on other hosts. */

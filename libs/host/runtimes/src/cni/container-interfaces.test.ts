@@ -1,9 +1,8 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
-import { attachOwnContract, describeOwnContract, SkeinError, type Share } from '@skein/contracts';
+import { withGivenRegistry } from '@skein/agent/test';
+import { attachOwnContract, describeOwnContract, SkeinError } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
-import { HostEndpoints } from '../host-endpoints';
-import type { ClusterSide } from '../runtime-plugin';
 import { ContainerInterfaces, type InterfaceSpec } from './container-interfaces';
 
 const spec: InterfaceSpec = {
@@ -57,15 +56,10 @@ beforeEach(() => {
     const endpoint = { id, networkId: 'n1', addresses: ['10.0.0.2/24'], mac: '' };
     return { endpoint, faults: [], behind: behind.splice(0, 1) };
   };
-  const side = {
-    messenger: { request },
-    share: () => ({ endpoints, networks: [] }) as unknown as Share,
-    isShareKnown: () => true,
-    committed: () => undefined,
-  };
   const options = { hostId: 'h1', time: systemTime, logger: silentLogger };
-  const hostEndpoints = new HostEndpoints(options);
-  hostEndpoints.connect(side as unknown as ClusterSide);
+  const share = (): object => ({ endpoints, networks: [] });
+  const { endpoints: hostEndpoints } = withGivenRegistry({ ...options, request, share });
+  hostEndpoints.connect();
   interfaces = new ContainerInterfaces({ ...options, endpoints: hostEndpoints });
 });
 

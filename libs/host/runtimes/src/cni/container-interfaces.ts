@@ -2,8 +2,16 @@
 // endpoint's id says which container it belongs to, so the host's share is all the state that is needed.
 
 import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import {
-  describeOwnContract,
+  noLimit,
+  type AttachRequest,
+  type CommittedEndpoint,
+  type HostEndpoints,
+  type KnownContainer,
+  type TimeLimit,
+} from '@skein/agent';
+import {
   newEndpointNameSchema,
   SkeinError,
   type ContainerReference,
@@ -16,13 +24,6 @@ import { hasPolicy } from '@skein/share';
 import type { Time } from '@skein/basics';
 import { endpointNames } from '../docker/plugin-core';
 import { skeinLabels } from '../container-labels';
-import {
-  noLimit,
-  type AttachRequest,
-  type CommittedEndpoint,
-  type HostEndpoints,
-  type TimeLimit,
-} from '../host-endpoints';
 import { portLabels, type PublishedPort } from '../services/published-ports';
 import { podmanLabels } from './podman-events';
 import { hasInterface } from './sandbox-checks';
@@ -101,11 +102,15 @@ export class ContainerInterfaces {
   }
 
   /**
-   * Detaches the interface, or only what the call `callId` has attached. Also succeeds if nothing is attached any more. Waits for a cluster
-   * that does not answer, since the caller may not try again.
+   * Detaches the interface, or only what the call `callId` has attached. Also succeeds if nothing is attached any more, and needs no
+   * manager.
    */
   detach(key: InterfaceKey, callId = ''): Promise<void> {
+    const { endpoints } = this.#options;
     return this.#inOrder(key, async () => {
+      // A host without any share leaves it to the search for leftovers.
+      await endpoints.demandConnected().catch(() => undefined);
+      if (!endpoints.isConnected) return;
       for (const { id, networkId } of await this.endpointsOf(key)) {
         if (id.startsWith(idOf(key, callId))) await this.#detach(id, networkId, noLimit);
       }
@@ -122,6 +127,12 @@ export class ContainerInterfaces {
     this.#lastCalls.set(prefix, result);
     result.then(forget, forget);
     return result;
+  }
+
+  /** How the host knows the container again. Podman names the interface of a pod after the pod. */
+  containerOf({ name, containerId: id, runtime }: InterfaceSpec): KnownContainer {
+    const isListed = runtime === 'podman' && existsSync(this.#options.podmanSocket ?? '');
+    return { name: name ?? id, id, ...(isListed && { isListed }) };
   }
 
   endpointsOf(key: InterfaceKey): Promise<ShareEndpoint[]> {
@@ -160,6 +171,7 @@ export class ContainerInterfaces {
       await detachOwn();
       return undefined;
     }
+    await this.#options.endpoints.demandConnected();
     const known = await this.endpointsOf(spec);
     const others = known.filter(({ id }) => !Object.values(ids).includes(id));
     if (others.some(({ sandbox }) => sandbox?.netns === netns)) {
@@ -174,18 +186,14 @@ export class ContainerInterfaces {
       const message = `${netns} already has an interface ${ifname}: choose another name`;
       throw new SkeinError('invalid_request', message, { field: 'interface' });
     }
-    const { ofInterface } = idPrefixes(spec);
-    const former = this.#options.endpoints.former
-      .list()
-      .find(({ id }) => id.startsWith(ofInterface));
-    const preferred = former === undefined ? {} : { preferredAddresses: [...former.addresses] };
     const request = {
       network,
       waitMs: programWaitMs,
       container: { runtime, id: containerId },
       sandbox: { netns, interface: ifname },
       labels: { ...skeinLabels(spec.labels ?? {}), ...portLabels(spec.ports) },
-      ...(addresses.length === 0 ? preferred : { addresses: [...addresses] }),
+      containers: [this.containerOf(spec)],
+      ...(addresses.length > 0 && { addresses: [...addresses] }),
       ...(mac === undefined ? {} : { mac: mac.toLowerCase() }),
     };
     const ask = (more: { endpointId: string; name?: string; aliases?: string[] }) =>
@@ -198,9 +206,9 @@ export class ContainerInterfaces {
             if (SkeinError.from(thrown).code !== 'endpoint_name_taken') throw thrown;
             return ask({ endpointId: ids.unnamed });
           }));
-      if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed, isWanted);
+      if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed);
       await this.#introduce(endpoint, containerId, request.labels, isWanted);
-      await reportWayOut(this.#options, endpoint, spec, this.#withinLimit(isWanted));
+      await reportWayOut(this.#options, endpoint, spec);
       return this.#describe(endpoint, runtime);
     } catch (thrown) {
       await detachOwn().catch(() => undefined);
@@ -227,17 +235,10 @@ export class ContainerInterfaces {
   }
 
   /** An attach is refused if another endpoint has one of its names. A description shares them with that endpoint. */
-  async #shareNames(
-    spec: InterfaceSpec,
-    endpointId: string,
-    isWanted: () => boolean,
-  ): Promise<void> {
+  async #shareNames(spec: InterfaceSpec, endpointId: string): Promise<void> {
     const { hostId: host, endpoints, logger } = this.#options;
     const request = { host, network: spec.network, endpointId, ...usableNames(spec) };
-    const { taken } = await endpoints.ask(
-      ({ messenger }, timeoutMs) => messenger.request(describeOwnContract, request, { timeoutMs }),
-      this.#withinLimit(isWanted),
-    );
+    const taken = await endpoints.describe(request);
     if (!taken.some(({ name }) => name === request.name)) return;
     const facts = { container: spec.containerId, taken };
     logger.warn(facts, 'another endpoint has the name of a container too');

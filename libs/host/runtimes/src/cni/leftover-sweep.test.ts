@@ -1,9 +1,8 @@
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { withGivenRegistry } from '@skein/agent/test';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
-import { HostEndpoints } from '../host-endpoints';
-import type { ClusterSide } from '../runtime-plugin';
 import { LeftoverSweep } from './leftover-sweep';
 
 let committed: object[];
@@ -22,17 +21,18 @@ beforeEach(() => {
   };
   const request = async (_: unknown, { endpointId }: { endpointId: string }): Promise<void> =>
     void detached.push(endpointId);
-  const side = {
-    messenger: { request },
+  const { endpoints, link } = withGivenRegistry({
+    time,
+    request,
     share: () => ({ endpoints: committed }),
-    isShareKnown: () => true,
-    committed: () => undefined,
-    faults: () => lost.map((endpointId) => ({ endpointId, code: 'sandbox_not_found' })),
-  } as unknown as ClusterSide;
-  const endpoints = new HostEndpoints({ hostId: 'h1', time, logger: silentLogger });
-  endpoints.connect(side);
+    faults: () => (
+      link.answered(),
+      lost.map((endpointId) => ({ endpointId, code: 'sandbox_not_found' }))
+    ),
+  });
+  endpoints.connect();
   sweep = new LeftoverSweep({ endpoints, time, logger: silentLogger });
-  sweep.start(side);
+  sweep.start(endpoints.side);
 });
 afterEach(() => sweep.stop());
 

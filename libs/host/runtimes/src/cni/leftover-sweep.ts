@@ -1,10 +1,10 @@
-// Detaches the endpoints of containers that have ended without a call of their runtime.
+// Detaches the endpoints of containers that have ended without a call of their runtime, and releases the kept addresses of those
+// about which no runtime can be asked.
 
 import { existsSync } from 'node:fs';
+import type { ClusterSide, HostEndpoints } from '@skein/agent';
 import type { Logger } from '@skein/messaging';
 import { every, type Time } from '@skein/basics';
-import type { HostEndpoints } from '../host-endpoints';
-import type { ClusterSide } from '../runtime-plugin';
 import { idStart } from './container-interfaces';
 
 export interface LeftoverSweepOptions {
@@ -15,11 +15,15 @@ export interface LeftoverSweepOptions {
 
 /** How long an endpoint stays after its network namespace is gone. */
 const leftoverMs = 60_000;
+/** How long such a container may take to start again after a manager is back, as after a power cut. */
+const unlistedMs = 600_000;
 const sweepMs = 2_000;
 
 export class LeftoverSweep {
   /** When each endpoint was first seen without its network namespace. */
   readonly #lostSince = new Map<string, number>();
+  /** Since when each of them has been stopped while a manager answered. */
+  #stoppedSince = new Map<string, number>();
   #cancel: (() => void) | undefined;
 
   constructor(private readonly options: LeftoverSweepOptions) {}
@@ -32,10 +36,22 @@ export class LeftoverSweep {
     this.#cancel?.();
   }
 
+  #releaseUnlisted(nowMs: number): void {
+    const { endpoints } = this.options;
+    const stopped = endpoints.hasManager ? endpoints.stopped : [];
+    const ids = stopped.flatMap(({ id, engine, container }) =>
+      engine || container?.isListed ? [] : id,
+    );
+    this.#stoppedSince = new Map(ids.map((id) => [id, this.#stoppedSince.get(id) ?? nowMs]));
+    for (const [id, sinceMs] of this.#stoppedSince)
+      if (nowMs - sinceMs >= unlistedMs) void endpoints.releaseKept(id);
+  }
+
   async #sweep(cluster: ClusterSide): Promise<void> {
     const { endpoints, time, logger } = this.options;
     if (!cluster.isShareKnown()) return;
     const now = time.monotonicMs();
+    this.#releaseUnlisted(now);
     const lost = new Set(
       cluster
         .faults()

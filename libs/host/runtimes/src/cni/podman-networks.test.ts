@@ -12,12 +12,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { noLimit } from '@skein/agent';
+import { withGivenRegistry } from '@skein/agent/test';
 import { cniConfigurationOf, type Time } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
-import { HostEndpoints, noLimit } from '../host-endpoints';
-import type { ClusterSide } from '../runtime-plugin';
 import { PodmanNetworks } from './podman-networks';
 
 const network = (name: string, labels = {}) => ({ id: `n-${name}`, name, labels });
@@ -39,17 +39,12 @@ beforeEach(() => {
     if (enrolled instanceof SkeinError) throw enrolled;
     return { networks: enrolled, mark: 'm' };
   };
-  const side = {
-    messenger: { request },
-    share: () => ({ networks: joined }),
-    isShareKnown: () => true,
-  } as unknown as ClusterSide;
   const time: Time = { ...systemTime, after: () => () => undefined };
   const common = { hostId: 'h1', time, logger: silentLogger };
-  const endpoints = new HostEndpoints(common);
-  endpoints.connect(side);
+  const { endpoints } = withGivenRegistry({ time, request, share: () => ({ networks: joined }) });
+  endpoints.connect();
   networks = new PodmanNetworks({ ...common, stateDir, endpoints });
-  networks.connect(side);
+  networks.connect(endpoints.side);
 });
 afterEach(() => {
   networks.stop();

@@ -4,6 +4,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { Mutex, Rounds, type Time } from '@skein/basics';
 import {
   creationOf,
@@ -20,8 +21,6 @@ import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { Enrolment } from '../enrolment';
 import type { Declaration } from '../docker/plugin-core';
-import type { HostEndpoints, TimeLimit } from '../host-endpoints';
-import type { ClusterSide } from '../runtime-plugin';
 import { PodmanFolder, type PodmanNetwork } from './podman-folder';
 
 export interface PodmanNetworksOptions {

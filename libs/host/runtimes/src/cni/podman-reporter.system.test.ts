@@ -5,8 +5,9 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from '@jest/globals';
+import type { OwnEndpoint } from '@skein/agent';
 import type { ShareEndpoint } from '@skein/contracts';
-import { silentLogger, type Messenger } from '@skein/messaging';
+import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { idPrefixes } from './container-interfaces';
 import { PodmanReporter } from './podman-reporter';
@@ -22,7 +23,7 @@ const container = (Id: string, more: object = {}): object => ({
 async function reported(
   names: readonly string[],
   containers: readonly object[],
-  rounds = 1,
+  { rounds = 1, stopped = [] }: { rounds?: number; stopped?: readonly string[] } = {},
 ): Promise<object[]> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-podman-'));
   const socket = join(folder, 'podman.sock');
@@ -32,9 +33,15 @@ async function reported(
     const { ofInterface } = idPrefixes({ configName: 'web', containerId: name, ifname: 'eth0' });
     return { id: `${ofInterface}1`, name, aliases: [], sandbox: { interface: 'eth0' } };
   });
+  const sent: object[] = [];
   const endpoints = {
     list: async () => own as unknown as ShareEndpoint[],
     network: () => undefined,
+    name: () => undefined,
+    stopped: stopped.map(
+      (name) => ({ id: name, container: { name, isListed: true } }) as OwnEndpoint,
+    ),
+    releaseKept: async (id: string) => sent.push({ released: id }) > 0,
   };
   const reporter = new PodmanReporter({
     hostId: 'h1',
@@ -43,10 +50,8 @@ async function reported(
     time: systemTime,
     logger: silentLogger,
   });
-  const sent: object[] = [];
-  const request = async (_: unknown, body: object): Promise<number> => sent.push(body);
-  for (let round = 0; round < rounds; round += 1)
-    await reporter.reportAll({ messenger: { request } as unknown as Messenger });
+  const describe = async (body: object): Promise<[]> => (sent.push(body), []);
+  for (let round = 0; round < rounds; round += 1) await reporter.reportAll({ describe });
   await reporter.stop();
   api.close();
   rmSync(folder, { recursive: true });
@@ -98,8 +103,17 @@ it('sends the labels once, with the ports, and those of all containers of a pod'
     container('infra', { ...pod, IsInfra: true, Ports }),
     container('server', { ...pod, Labels: { 'skein.service.check': 'tcp:80' } }),
   ];
-  expect(await reported(['plain', 'infra'], containers, 2)).toMatchObject([
+  expect(await reported(['plain', 'infra'], containers, { rounds: 2 })).toMatchObject([
     { labels: { tier: 'front' } },
     { labels: { 'skein.service.check': 'tcp:80', 'skein.ports': '8080:80/tcp' } },
   ]);
+});
+
+it('releases the kept addresses of removed containers, and not those of a stopped container or pod', async () => {
+  const containers = [
+    container('db', { State: 'exited' }),
+    container('infra', { State: 'exited', IsInfra: true, PodName: 'shop' }),
+  ];
+  const stopped = ['db', 'shop', 'removed'];
+  expect(await reported([], containers, { stopped })).toEqual([{ released: 'removed' }]);
 });

@@ -2,6 +2,7 @@
 // of containers from Podman's API again and again, because Podman has no event for the start of a stop.
 
 import { existsSync } from 'node:fs';
+import { isCommitted, type ClusterSide, type HostEndpoints } from '@skein/agent';
 import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
@@ -11,10 +12,8 @@ import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
 import { containerReadiness } from '../container-readiness';
 import { listingsField } from '../container-listing';
-import { describeEndpoint, isCommitted } from '../describe-endpoint';
-import type { HostEndpoints } from '../host-endpoints';
 import { portLabels } from '../services/published-ports';
-import type { ClusterSide, RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
+import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { idStart, interfaceDigest, interfaceDigestIn } from './container-interfaces';
 import { portsOf, portsSchema } from './netavark-call';
 import { PodmanInspections } from './podman-inspections';
@@ -22,7 +21,7 @@ import { PodmanInspections } from './podman-inspections';
 export interface PodmanReporterOptions {
   readonly hostId: string;
   readonly socket: string;
-  readonly endpoints: Pick<HostEndpoints, 'list' | 'network'>;
+  readonly endpoints: Pick<HostEndpoints, 'list' | 'network' | 'name' | 'stopped' | 'releaseKept'>;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -45,6 +44,8 @@ type Container = z.output<typeof containerSchema>;
 const leastPauseMs = 1_000;
 /** Podman needs about 3 ms to list a container. So the lists take a tenth of a core at most. */
 const pausePerContainerMs = 30;
+/** While all containers are stopped, a list only finds those that were removed. */
+const stoppedPauseMs = 10_000;
 const callTimeoutMs = 10_000;
 const aliveStates: ReadonlySet<string> = new Set(['running', 'paused', 'stopping']);
 
@@ -54,6 +55,8 @@ export class PodmanReporter implements RuntimePlugin {
   readonly #inspections = new PodmanInspections((path) => this.#get(path));
   #cancel: (() => void) | undefined;
   #listed = 0;
+  /** When the next list is due if no container runs. */
+  #dueAtMs = 0;
   /** The labels that were sent, by endpoint. The share has none. */
   #sentLabels = new Map<string, string>();
   /** The last error, to log it only once. */
@@ -83,29 +86,26 @@ export class PodmanReporter implements RuntimePlugin {
   }
 
   /** Never rejects. Does not call Podman without need, since a call starts its service. */
-  async reportAll({ messenger }: Pick<ClusterSide, 'messenger'>): Promise<void> {
-    const { hostId: host, socket, endpoints } = this.#options;
+  async reportAll({ describe }: Pick<ClusterSide, 'describe'>): Promise<void> {
+    const { hostId: host, socket, endpoints, time } = this.#options;
     if (!existsSync(socket)) return;
     const own = await endpoints.list(idStart);
     const ids = new Set(own.map(({ id }) => id));
     this.#sentLabels = new Map([...this.#sentLabels].filter(([id]) => ids.has(id)));
-    if (own.length === 0) return;
+    const stopped = endpoints.stopped.filter(({ container }) => container?.isListed);
+    if (own.length === 0 && (stopped.length === 0 || time.monotonicMs() < this.#dueAtMs)) return;
+    this.#dueAtMs = own.length === 0 ? time.monotonicMs() + stoppedPauseMs : 0;
     const containers = await this.#containers().catch((thrown: unknown) => this.#log(thrown));
-    if (containers !== undefined) this.#inspections.keepOnly(containers);
-    for (const [endpoint, container] of withContainers(own, containers ?? [])) {
-      const {
-        IsInfra: isInfra,
-        PodName: pod,
-        Names: [name = ''],
-        Labels: labels,
-      } = container;
-      const { names } = endpointNames({
-        name: isInfra ? pod : name,
-        labels: labels ?? {},
-      });
-      const members = isInfra
-        ? (containers ?? []).filter(({ Pod }) => Pod === container.Pod)
-        : [container];
+    if (containers === undefined) return;
+    this.#inspections.keepOnly(containers);
+    const existing = new Set(containers.flatMap((each) => [each.Id, nameOf(each)]));
+    for (const { id, container: { id: containerId = '', name = '' } = {} } of stopped)
+      if (!existing.has(containerId) && !existing.has(name)) void endpoints.releaseKept(id);
+    for (const [endpoint, container] of withContainers(own, containers)) {
+      const { Id: id, IsInfra: isInfra, Labels: labels } = container;
+      endpoints.name(endpoint.id, { name: nameOf(container), id, isListed: true });
+      const { names } = endpointNames({ name: nameOf(container), labels: labels ?? {} });
+      const members = isInfra ? containers.filter(({ Pod }) => Pod === container.Pod) : [container];
       const description = {
         host,
         network: endpoint.networkId,
@@ -120,7 +120,7 @@ export class PodmanReporter implements RuntimePlugin {
       const hasLabels = (this.#sentLabels.get(endpoint.id) ?? '{}') === text;
       if (hasLabels && isCommitted(description, endpoint)) continue;
       try {
-        await describeEndpoint(messenger, description);
+        await describe(description);
         this.#sentLabels.set(endpoint.id, text);
       } catch (thrown) {
         if (SkeinError.from(thrown).code !== 'endpoint_not_found') this.#log(thrown);
@@ -163,6 +163,11 @@ export class PodmanReporter implements RuntimePlugin {
     this.#fault = fault;
     this.#options.logger.warn({ fault }, 'failed to report the containers of Podman');
   }
+}
+
+/** The container that holds the namespaces of a pod stands for the pod. */
+function nameOf({ IsInfra: isInfra, PodName: pod, Names: [name = ''] }: Container): string {
+  return isInfra ? pod : name;
 }
 
 /** Leaves out the endpoints of other runtimes. */

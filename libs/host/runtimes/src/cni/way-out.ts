@@ -1,10 +1,9 @@
 // Reports that a new container has its default route in a Skein network, before it starts. Its first connections then show their clients.
 // No bridge of its runtime can publish the ports of such a container, so its host does.
 
-import { describeOwnContract } from '@skein/contracts';
+import type { CommittedEndpoint, HostEndpoints } from '@skein/agent';
 import { isNamespace } from '@skein/netlink';
 import { routesField } from '../default-routes';
-import type { CommittedEndpoint, HostEndpoints, TimeLimit } from '../host-endpoints';
 import type { PublishedPort } from '../services/published-ports';
 import { hostPortsOf } from './host-ports';
 
@@ -12,7 +11,6 @@ export async function reportWayOut(
   { hostId: host, endpoints }: { readonly hostId: string; readonly endpoints: HostEndpoints },
   { id: endpointId, networkId: network, mac }: CommittedEndpoint,
   { netns, ports }: { readonly netns: string; readonly ports: readonly PublishedPort[] },
-  limit: TimeLimit,
 ): Promise<void> {
   const { defaultRoutes = [] } = await routesField(
     endpoints.network(network),
@@ -21,23 +19,15 @@ export async function reportWayOut(
     ports.length > 0,
   );
   if (defaultRoutes.length === 0) return;
-  await endpoints.ask(({ messenger, share }, timeoutMs) => {
-    const { services = [], endpoints: all } = share();
-    const others = all.filter(
-      ({ hostPorts, sandbox }) =>
-        hostPorts && sandbox?.netns !== netns && isNamespace(sandbox?.netns ?? ''),
-    );
-    const taken = [
-      ...services.flatMap((each) => each.ports ?? []),
-      ...others.flatMap((each) => each.hostPorts ?? []),
-    ];
-    const request = {
-      host,
-      network,
-      endpointId,
-      defaultRoutes,
-      hostPorts: hostPortsOf(ports, taken),
-    };
-    return messenger.request(describeOwnContract, request, { timeoutMs });
-  }, limit);
+  const { services = [], endpoints: all } = endpoints.side.share();
+  const others = all.filter(
+    ({ hostPorts, sandbox }) =>
+      hostPorts && sandbox?.netns !== netns && isNamespace(sandbox?.netns ?? ''),
+  );
+  const taken = [
+    ...services.flatMap((each) => each.ports ?? []),
+    ...others.flatMap((each) => each.hostPorts ?? []),
+  ];
+  const hostPorts = hostPortsOf(ports, taken);
+  await endpoints.describe({ host, network, endpointId, defaultRoutes, hostPorts });
 }

@@ -1,6 +1,7 @@
 // Reports the engine's containers to the registry: their names, their sandboxes, and whether they can serve. An event only says which
 // container to inspect, and `EngineLink` regularly asks for all of them, so a missed event is corrected.
 
+import { isCommitted, type ClusterSide, type Description, type HostEndpoints } from '@skein/agent';
 import {
   asksForRetry,
   SkeinError,
@@ -8,13 +9,12 @@ import {
   type Share,
   type ShareEndpoint,
 } from '@skein/contracts';
-import type { Logger, Messenger } from '@skein/messaging';
+import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { isNamespace } from '@skein/netlink';
 import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
 import { routesField } from '../default-routes';
-import { describeEndpoint, isCommitted, type Description } from '../describe-endpoint';
 import { portLabels } from '../services/published-ports';
 import type { Container, ContainerSummary, EngineApi, EngineEvent } from './engine-api';
 import { endpointNames, localNames, type Hold, type PluginState } from './plugin-core';
@@ -23,7 +23,8 @@ import { StopSignals } from './stop-signals';
 export interface ContainerReporterOptions {
   readonly hostId: string;
   readonly api: EngineApi;
-  readonly messenger: Pick<Messenger, 'request'>;
+  readonly describe: ClusterSide['describe'];
+  readonly endpoints: Pick<HostEndpoints, 'name'>;
   readonly pluginState: PluginState;
   /** Saves the plugin's state, and passes it to the resolver. */
   readonly save: () => void;
@@ -136,6 +137,7 @@ export class ContainerReporter {
     if (container?.State.Running !== true) return;
     // First, because the container's queries wait only for its description.
     this.#noteLocalNames(container);
+    this.#name(container);
     for (const attachment of container.NetworkSettings.Networks) {
       const { EndpointID: engineId } = attachment;
       const hold = this.#holdOf(engineId);
@@ -146,6 +148,17 @@ export class ContainerReporter {
       });
     }
     onRunning(container);
+  }
+
+  /** Swarm never starts the container of a task again, so nothing is kept for it. */
+  #name({ Id: id, Name: name, Config: config, NetworkSettings: settings }: Container): void {
+    if (config.Labels['com.docker.swarm.task.id'] !== undefined) return;
+    for (const { EndpointID: engineId, IPAMConfig: asked } of settings.Networks) {
+      const hold = this.#holdOf(engineId);
+      const isFixed = Boolean(asked?.IPv4Address || asked?.IPv6Address || hold?.isClaimed);
+      if (hold)
+        this.#options.endpoints.name(hold.id, { name: name.replace(/^\//, ''), id, isFixed });
+    }
   }
 
   #noteLocalNames({ NetworkSettings: settings }: Container): void {
@@ -164,7 +177,7 @@ export class ContainerReporter {
    * false if the container must be inspected: it runs again, or its names were never sent.
    */
   async #reportPaused(containerId: string): Promise<boolean> {
-    const { hostId: host, api, messenger, committed } = this.#options;
+    const { hostId: host, api, describe, committed } = this.#options;
     const [listed] = await api.containers(containerId);
     if (listed === undefined || !isPaused(listed)) return false;
     const holds = engineIdsOf(listed).flatMap((id) => this.#holdOf(id) ?? []);
@@ -173,13 +186,13 @@ export class ContainerReporter {
       const unready = committed(endpointId)?.unready;
       if (unready === 'paused' || unready === 'stopping') continue;
       this.#sent.delete(endpointId);
-      await describeEndpoint(messenger, { host, network, endpointId, readiness: 'paused' });
+      await describe({ host, network, endpointId, readiness: 'paused' });
     }
     return true;
   }
 
   async #describe(hold: Hold, container: Container, attachment: Attachment): Promise<void> {
-    const { hostId: host, messenger, committed, share } = this.#options;
+    const { hostId: host, describe, committed, share } = this.#options;
     const { Id: id, Name: name, Config: config } = container;
     const aliases = [...(attachment.Aliases ?? []), ...(attachment.DNSNames ?? [])];
     const { names, refused } = endpointNames({ name, aliases, labels: config.Labels });
@@ -206,7 +219,7 @@ export class ContainerReporter {
     const isKept = endpoint === undefined || isCommitted(description, endpoint);
     if (isKept && this.#sent.get(hold.id) === text) return;
     this.#sent.delete(hold.id);
-    const { taken } = await describeEndpoint(messenger, description);
+    const taken = await describe(description);
     this.#sent.set(hold.id, text);
     this.#warn(hold, name, { taken: taken.filter((each) => each.name === names.name), refused });
   }
@@ -225,7 +238,7 @@ export class ContainerReporter {
 
   /** An engine that was killed has not released the endpoints of its containers. They are released as orphans, but much later. */
   async #reportStopped(containers: readonly ContainerSummary[]): Promise<void> {
-    const { hostId: host, api, messenger, pluginState, committed } = this.#options;
+    const { hostId: host, api, describe, pluginState, committed } = this.#options;
     const described = [...pluginState.holds.values()].filter(({ id }) => {
       const endpoint = committed(id);
       return endpoint?.sandbox !== undefined && endpoint.unready !== 'stopped';
@@ -235,7 +248,7 @@ export class ContainerReporter {
     // A container may have started since the first list.
     for (const { id: endpointId, network } of withoutContainer(suspects, await api.containers())) {
       if (!pluginState.holds.has(endpointId)) continue;
-      await describeEndpoint(messenger, { host, network, endpointId, readiness: 'stopped' });
+      await describe({ host, network, endpointId, readiness: 'stopped' });
     }
   }
 

@@ -1,6 +1,7 @@
 // Declares the networks that the engine's objects stand for, and tells the registry which of them this engine still uses: it deletes a
 // network of Compose that no engine uses.
 
+import type { HostEndpoints, TimeLimit } from '@skein/agent';
 import { Mutex } from '@skein/basics';
 import {
   creationOf,
@@ -10,7 +11,6 @@ import {
   useNetworksContract,
 } from '@skein/contracts';
 import type { Enrolment } from '../enrolment';
-import type { HostEndpoints, TimeLimit } from '../host-endpoints';
 import type { ContainerSummary, EngineApi, EngineInfo } from './engine-api';
 import {
   declarationFor,

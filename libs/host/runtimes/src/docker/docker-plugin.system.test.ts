@@ -6,17 +6,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { attachOwnContract, detachOwnContract, SkeinError, type Share } from '@skein/contracts';
-import { silentLogger, type Messenger } from '@skein/messaging';
+import { withGivenRegistry } from '@skein/agent/test';
+import { attachOwnContract, detachOwnContract, SkeinError } from '@skein/contracts';
+import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
-import { HostEndpoints } from '../host-endpoints';
-import type { ClusterSide } from '../runtime-plugin';
 import { DockerPlugin } from './docker-plugin';
 
 let folder: string;
 let plugin: DockerPlugin;
-let cluster: ClusterSide;
-let endpoints: HostEndpoints;
+let host: ReturnType<typeof withGivenRegistry>;
 /** Errors of the next attaches. After these, the pool is exhausted. */
 let errors: SkeinError[];
 /** Ids of endpoints in the requests to the registry. */
@@ -39,22 +37,15 @@ beforeEach(async () => {
   };
   nowMs = 0;
   const time = { ...systemTime, monotonicMs: () => nowMs };
-  endpoints = new HostEndpoints({ hostId: 'h1', time, logger: silentLogger });
+  host = withGivenRegistry({ ...messenger, time, share: () => share });
   plugin = new DockerPlugin({
     hostId: 'h1',
     stateDir: folder,
     pluginSocket: join(folder, 'skein.sock'),
-    endpoints,
+    endpoints: host.endpoints,
     logger: silentLogger,
   });
   await plugin.start();
-  cluster = {
-    messenger: messenger as unknown as Messenger,
-    share: () => share as unknown as Share,
-    isShareKnown: () => true,
-    committed: () => undefined,
-    faults: () => [],
-  };
 });
 afterEach(async () => {
   await plugin.stop();
@@ -62,8 +53,8 @@ afterEach(async () => {
 });
 
 function connect(): Promise<void> {
-  endpoints.connect(cluster);
-  return plugin.connect(cluster);
+  host.endpoints.connect();
+  return plugin.connect(host.endpoints.side);
 }
 
 function askForAddress(): Promise<string> {
@@ -108,7 +99,7 @@ it.each([
   nowMs += 10_000;
   expect(await askForAddress()).toContain("unavailable: Skein's cluster does not answer");
   expect(attached).toEqual([]);
-  if (wasReached) expect(endpoints.answered()).toBe(true);
-  else await connect();
+  expect(host.link.answered()).toBe(true);
+  if (!wasReached) await connect();
   expect(await askForAddress()).toContain('pool_exhausted');
 });

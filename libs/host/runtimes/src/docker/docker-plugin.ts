@@ -1,17 +1,21 @@
 // Docker's network plugin on one host: executes the decisions of the plugin core at the registry and saves the plugin's state. Its
-// socket is open before the cluster is reached: calls that need only the saved state are answered, the others wait, and are refused
-// during an outage.
+// socket is open before the agent has a share: calls that need only the plugin's state are answered, and the others wait.
 
 import { randomBytes } from 'node:crypto';
-import type { ShareChanges } from '@skein/agent';
+import {
+  newContainerRefused,
+  type AttachRequest,
+  type ClusterSide,
+  type HostEndpoints,
+  type ShareChanges,
+  type TimeLimit,
+} from '@skein/agent';
 import { SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
-import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import type { Sandbox } from '@skein/resolver';
-import type { HostEndpoints, TimeLimit } from '../host-endpoints';
-import type { ClusterSide, RuntimePlugin } from '../runtime-plugin';
+import type { RuntimePlugin } from '../runtime-plugin';
 import {
   PluginCore,
   type Action,
@@ -28,7 +32,6 @@ import { declareNetwork } from './declared-objects';
 import { Enrolment } from '../enrolment';
 import { FailedStarts } from './failed-starts';
 import { PluginServer } from './plugin-server';
-import { ReleasedAddresses } from './released-addresses';
 
 export interface DockerPluginOptions {
   readonly hostId: string;
@@ -71,7 +74,9 @@ export class DockerPlugin implements RuntimePlugin {
   /** The networks with discovery and their variables, as last seen. */
   #discoveryOptions = '';
   readonly #failedStarts: FailedStarts | undefined;
-  readonly #released = new ReleasedAddresses();
+  /** Who has asked for the addresses of each endpoint that is not joined yet, as far as that is known. */
+  readonly #askers = new Map<string, Pick<AttachRequest, 'containers' | 'isGuess' | 'addresses'>>();
+  #connectedAtMs = -Infinity;
   /** Attaches in progress, by the endpoint's id. */
   readonly #attaching = new Map<string, Promise<unknown>>();
 
@@ -81,7 +86,9 @@ export class DockerPlugin implements RuntimePlugin {
     this.#file = new PluginStateFile(stateDir);
     this.#plugin = new PluginCore(this.#file.read(logger));
     const { dockerSocket, endpoints } = options;
-    const isClusterUp = (): boolean => endpoints.untilOutageMs > 0;
+    // Starts that have failed for lack of an agent need no manager.
+    const isClusterUp = (): boolean =>
+      endpoints.untilOutageMs > 0 || systemTime.monotonicMs() - this.#connectedAtMs < callLimitMs;
     this.#failedStarts =
       dockerSocket === undefined
         ? undefined
@@ -121,11 +128,13 @@ export class DockerPlugin implements RuntimePlugin {
     await this.#detachPostponed();
     this.#resolveReached(this.#cluster);
     this.#cluster.engine?.start();
+    this.#connectedAtMs = systemTime.monotonicMs();
     this.#failedStarts?.start();
   }
 
+  /** The engine's objects and the removals of containers are due. */
   resume(): void {
-    void this.#detachPostponed();
+    this.#cluster?.engine?.compare();
   }
 
   /** Running containers are reported at once when a network turns discovery on or off, or names other variables. */
@@ -156,19 +165,19 @@ export class DockerPlugin implements RuntimePlugin {
     this.#file.close(this.#plugin.pluginState);
   }
 
-  #linkTo({ messenger, share, isShareKnown, committed }: ClusterSide, enrolment: Enrolment) {
+  #linkTo({ describe, share, isShareKnown, committed }: ClusterSide, enrolment: Enrolment) {
     const { hostId, logger, dockerSocket: socket } = this.#options;
     if (socket === undefined) return undefined;
     return new EngineLink({
       hostId,
       socket,
-      messenger,
+      describe,
       logger,
       enrolment,
       committed,
       pluginState: this.#plugin.pluginState,
       ask: (send, limit) => this.#options.endpoints.ask(send, limit),
-      former: this.#options.endpoints.former,
+      endpoints: this.#options.endpoints,
       share: () => (isShareKnown() ? share() : undefined),
       time: systemTime,
       isAttaching: (id) => this.#attaching.has(id),
@@ -194,16 +203,10 @@ export class DockerPlugin implements RuntimePlugin {
     }
   }
 
-  /** Throws `unavailable` during an outage. A starting engine answers no request until each of its containers has had an answer. */
+  /** Does not wait during an outage, since a starting engine answers no request until each of its containers has had an answer. */
   async #demandCluster(): Promise<ReachedCluster> {
-    const { endpoints } = this.#options;
-    if (this.#cluster === undefined)
-      await atMost(systemTime, endpoints.untilOutageMs, this.#reached);
-    if (this.#cluster !== undefined && endpoints.untilOutageMs > 0) return this.#reached;
-    throw new SkeinError(
-      'unavailable',
-      "Skein's cluster does not answer: see 'skein doctor'. Containers with a restart policy start when it is back",
-    );
+    await this.#options.endpoints.demandConnected();
+    return this.#reached;
   }
 
   async #detachPostponed(): Promise<void> {
@@ -214,7 +217,10 @@ export class DockerPlugin implements RuntimePlugin {
   async #answer(call: Call, deadline: TimeLimit): Promise<object> {
     try {
       const body = await this.#execute(call, deadline);
-      if (call.method === 'NetworkDriver.Join') await this.#introduce(call.body, deadline);
+      if (call.method === 'NetworkDriver.Join') {
+        await this.#refuseUnknown(call.body);
+        await this.#introduce(call.body, deadline);
+      }
       const told = this.#tellSandboxes();
       this.#file.write(this.#plugin.pluginState);
       await told;
@@ -244,6 +250,18 @@ export class DockerPlugin implements RuntimePlugin {
       'unavailable',
       `${call.method} was not completed after ${maxRounds} attempts`,
     );
+  }
+
+  /** Without a manager, a new container must not keep the addresses that a wrong guess has taken from one that has run here. */
+  async #refuseUnknown(joining: JoiningEndpoint): Promise<void> {
+    const { endpoints } = this.#options;
+    const { id = '', network = '' } = this.#plugin.pluginState.byEngineId(joining.EndpointID) ?? {};
+    const { containers = [], isGuess } = this.#askers.get(id) ?? {};
+    this.#askers.delete(id);
+    const areKnown = containers.every((container) => endpoints.hasRun(network, [container]));
+    if (isGuess !== true || areKnown || endpoints.hasManager) return;
+    const name = await this.#cluster?.engine?.joiningName(joining).catch(() => undefined);
+    if (name !== undefined && !endpoints.hasRun(network, [{ name }])) throw newContainerRefused();
   }
 
   async #introduce(joining: JoiningEndpoint, deadline: TimeLimit): Promise<void> {
@@ -312,6 +330,7 @@ export class DockerPlugin implements RuntimePlugin {
       const attached = await attaching;
       return this.#plugin.attached(order, attached, (reference) => this.#find(reference));
     } catch (thrown) {
+      this.#askers.delete(order.id);
       this.#plugin.failed(order);
       throw thrown;
     } finally {
@@ -321,32 +340,36 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** The engine continues while the hosts program the endpoint, and waits for them when it joins the endpoint to the sandbox (P6). */
   async #tryAttach(
-    { id, network, mac, addresses, ranges, instead }: AttachOrder,
+    { id, network, mac, name, addresses, ranges, instead }: AttachOrder,
     deadline: TimeLimit,
   ): Promise<Attached> {
     const { endpoints } = this.#options;
     const { engine } = await this.#demandCluster();
-    // Repeating a detach only waits until the addresses are free.
-    const free = (endpointId: string): Promise<void> =>
-      endpoints.detach({ endpointId, network, waitMs: programWaitMs }, deadline);
-    if (instead !== undefined) await free(instead);
-    const former = addresses === undefined ? await engine?.restarts.find(network) : undefined;
-    await this.#released.waitUntilFree(network, addresses ?? former?.addresses ?? [], free);
-    const more = {
-      ...(former === undefined ? {} : { preferredAddresses: [...former.addresses] }),
-      ...(mac === undefined ? {} : { mac }),
+    if (instead !== undefined)
+      await endpoints.detach({ endpointId: instead, network, waitMs: programWaitMs }, deadline);
+    const guess = () =>
+      engine?.starting.find(endpoints.idleContainers(network), !endpoints.hasManager);
+    const asker = {
+      containers: name === undefined ? await guess() : [{ name }],
+      isGuess: name === undefined,
       ...(addresses === undefined ? {} : { addresses: [...addresses] }),
+    };
+    this.#askers.set(id, asker);
+    const more = {
+      ...(mac === undefined ? {} : { mac }),
       ...(ranges === undefined ? {} : { ranges: [...ranges] }),
     };
-    const request = { ...engineFields, endpointId: id, network, ...more };
-    return endpoints.attach(request, deadline);
+    return endpoints.attach(
+      { ...engineFields, endpointId: id, network, ...asker, ...more },
+      deadline,
+    );
   }
 
   async #plug(id: string, deadline: TimeLimit): Promise<void> {
     const network = this.#plugin.pluginState.holds.get(id)?.network;
     if (network === undefined) return;
     await this.#demandCluster();
-    const request = { ...engineFields, endpointId: id, network };
+    const request = { ...engineFields, ...this.#askers.get(id), endpointId: id, network };
     await this.#options.endpoints.waitUntilPlugged(request, deadline).catch((thrown: unknown) => {
       const { code, message } = SkeinError.from(thrown);
       if (code !== 'program_failed') throw thrown;
@@ -357,11 +380,11 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** Never fails for the engine: an endpoint that cannot be released now is found later by the search for orphans. */
   async #detach(id: string, network: string): Promise<void> {
-    const hold = this.#plugin.pluginState.holds.get(id);
-    if (hold !== undefined) this.#released.add(hold);
     const { endpoints } = this.#options;
-    if (this.#cluster === undefined || endpoints.untilOutageMs === 0) this.#plugin.postpone(id);
-    else if (await endpoints.tryDetach(id, network)) this.#plugin.detached(id);
+    this.#askers.delete(id);
+    if (this.#cluster === undefined) return this.#plugin.postpone(id);
+    await endpoints.tryDetach(id, network);
+    this.#plugin.detached(id);
   }
 
   async #bindPool(poolId: string, deadline: TimeLimit): Promise<void> {

@@ -2,7 +2,7 @@
 // call does not name the container, and the engine does not answer an inspection of it. But the network's object names its endpoints, and
 // lists need no lock. Neither has the aliases.
 
-import type { Description } from '../describe-endpoint';
+import type { Description } from '@skein/agent';
 import type { EngineApi } from './engine-api';
 import { endpointNames } from './plugin-core';
 

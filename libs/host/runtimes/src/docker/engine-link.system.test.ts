@@ -6,10 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { SkeinError, type Share, type ShareEndpoint } from '@skein/contracts';
-import { silentLogger, type Messenger } from '@skein/messaging';
+import type { Share, ShareEndpoint } from '@skein/contracts';
+import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
-import { FormerAddresses } from '../former-addresses';
 import { EngineLink } from './engine-link';
 import type { Enrolment } from '../enrolment';
 import { PluginState } from './plugin-core';
@@ -23,7 +22,6 @@ let comparisons = 0;
 let asked: Record<string, unknown>[];
 /** The container's endpoint in the host's share. */
 let stored: Partial<ShareEndpoint> | undefined;
-let isRegistryOld: boolean;
 /** What the engine reports of the container in addition. */
 let inspected: { State?: object; Config?: object };
 let events: ServerResponse | undefined;
@@ -55,7 +53,7 @@ const container = () => ({
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-engine-'));
   [asked, released, state, labels] = [[], [], 'running', {}];
-  [stored, isRegistryOld, inspected, events] = [undefined, false, {}, undefined];
+  [stored, inspected, events] = [undefined, {}, undefined];
   [version, networks, members, nowMs] = ['28.5.2', ['vault'], [], 0];
   engine = createServer((request, response) => {
     const path = request.url?.split('?')[0];
@@ -110,15 +108,8 @@ beforeEach(async () => {
     mustSave: () => undefined,
     logger: silentLogger,
     ask: () => Promise.reject(new Error('unexpected')),
-    former: new FormerAddresses(systemTime),
-    messenger: {
-      request: async (_contract: unknown, body: Record<string, unknown>) => {
-        if (isRegistryOld && 'readiness' in body)
-          throw new SkeinError('invalid_request', 'unknown');
-        asked.push(body);
-        return { taken: [] };
-      },
-    } as unknown as Messenger,
+    endpoints: { name: () => undefined, stopped: [], releaseKept: async () => true },
+    describe: async (body) => (asked.push(body), []),
     enrolment: { networks: null, find } as unknown as Enrolment,
     share: () => ({ endpoints: committed, networks: [] }) as unknown as Share,
     committed: (id) => (id === 'own-vault' ? (stored as ShareEndpoint) : undefined),
@@ -163,13 +154,6 @@ it('sends a description again until the share has it', async () => {
   const before = asked.length;
   await compared();
   expect(asked).toHaveLength(before);
-});
-
-it('sends the names to a registry that does not know the readiness', async () => {
-  isRegistryOld = true;
-  link.start();
-  await compared();
-  expect(asked).toMatchObject([{ name: 'my_db' }]);
 });
 
 it.each([

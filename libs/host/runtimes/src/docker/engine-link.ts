@@ -1,6 +1,7 @@
 // Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: has its network objects
 // updated, has its containers reported to the registry, and releases endpoints without a container.
 
+import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { elapsed, Rounds, type Time } from '@skein/basics';
 import {
   SkeinError,
@@ -9,9 +10,7 @@ import {
   type Share,
   type ShareEndpoint,
 } from '@skein/contracts';
-import type { Logger, Messenger } from '@skein/messaging';
-import type { FormerAddresses } from '../former-addresses';
-import type { HostEndpoints, TimeLimit } from '../host-endpoints';
+import type { Logger } from '@skein/messaging';
 import { ContainerReporter } from './container-reporter';
 import { joiningContainer, type JoiningEndpoint } from './early-labels';
 import { EngineApi, type Container, type ContainerSummary, type EngineEvent } from './engine-api';
@@ -26,17 +25,18 @@ import {
   type PluginState,
   type Hold,
 } from './plugin-core';
-import { Restarts } from './restarts';
+import { withoutFuture } from './removed-containers';
+import { StartingContainers } from './starting-containers';
 import { restoreSwarmPlugin } from './swarm-plugin';
 
 export interface EngineLinkOptions {
   readonly hostId: string;
   readonly socket: string;
-  readonly messenger: Messenger;
+  readonly describe: ClusterSide['describe'];
   readonly ask: HostEndpoints['ask'];
   readonly enrolment: Enrolment;
   readonly pluginState: PluginState;
-  readonly former: FormerAddresses;
+  readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'releaseKept'>;
   /** Undefined until the registry has sent this host its share. */
   readonly share: () => Share | undefined;
   readonly committed: (endpointId: string) => ShareEndpoint | undefined;
@@ -58,7 +58,7 @@ const awaitPauses = { from: 50, to: 1_000 };
 const orphanGraceMs = 30_000;
 
 export class EngineLink {
-  readonly restarts: Restarts;
+  readonly starting: StartingContainers;
   readonly objects: EngineObjects;
   readonly #options: EngineLinkOptions;
   readonly #api: EngineApi;
@@ -66,23 +66,24 @@ export class EngineLink {
   readonly #promptApi: EngineApi;
   readonly #reporter: ContainerReporter;
   readonly #comparisons: Rounds;
+  readonly #removals: Rounds;
   readonly #stopped = new AbortController();
   readonly #orphans = new OrphanWatch(orphanGraceMs);
   /** The last error of each task, to log it only once. */
   readonly #faults = new Map<string, string>();
   /** Checked once after each start of the agent or the engine. If the plugin is disabled later, an operator has done that. */
   #isSwarmPluginChecked = false;
+  /** The engine has answered since its stream of events last ended. */
+  #isEngineUp = false;
 
   constructor(options: EngineLinkOptions) {
     this.#options = options;
     this.#comparisons = new Rounds(() => this.#tryCompare(), options);
     this.#api = new EngineApi(options.socket);
     this.#promptApi = new EngineApi(options.socket, null);
-    this.restarts = new Restarts({
-      api: this.#promptApi,
-      former: options.former,
-      time: options.time,
-    });
+    this.#removals = new Rounds(() => this.#releaseRemoved(), options);
+    const isEngineUp = (): boolean => this.#isEngineUp;
+    this.starting = new StartingContainers({ api: this.#promptApi, isEngineUp });
     this.objects = new EngineObjects({
       ...options,
       api: this.#promptApi,
@@ -104,6 +105,7 @@ export class EngineLink {
 
   async stop(): Promise<void> {
     const compared = this.#comparisons.stop();
+    void this.#removals.stop();
     this.#reporter.stop();
     this.#stopped.abort();
     await this.objects.stop();
@@ -144,6 +146,10 @@ export class EngineLink {
     return joiningContainer(this.#promptApi, endpoint);
   }
 
+  async joiningName({ NetworkID, EndpointID }: JoiningEndpoint): Promise<string | undefined> {
+    return (await this.#promptApi.containerNamesOn(NetworkID)).get(EndpointID);
+  }
+
   /** Sends the names of all containers again. */
   describeAgain(): void {
     this.#reporter.forgetSent();
@@ -169,6 +175,7 @@ export class EngineLink {
       } catch (thrown) {
         this.#fault('events', thrown);
       }
+      this.#isEngineUp = false;
       if (!signal.aborted) await new Promise((resolve) => setTimeout(resolve, reconnectMs));
     }
   }
@@ -181,7 +188,7 @@ export class EngineLink {
       if (attributes['name'] === swarmDriver) this.compare();
     } else if (type === 'network' && (action === 'create' || action === 'destroy')) {
       if (attributes['type'] === driverName) this.compare();
-    } else if (action === 'destroy') this.restarts.forgetContainer(event.Actor.ID);
+    } else if (action === 'destroy' || action === 'disconnect') this.#removals.wake();
     else this.#reporter.handle(event);
   }
 
@@ -189,6 +196,7 @@ export class EngineLink {
     const { pluginState, enrolment, save } = this.#options;
     if (!this.#isSwarmPluginChecked) await this.#checkSwarmPlugin();
     const engine = await this.#api.info();
+    this.#isEngineUp = true;
     const before = new Set(pluginState.bindings.keys());
     const networks = await this.#api.networks(...objectDrivers);
     const containers = await this.#api.containers();
@@ -208,11 +216,24 @@ export class EngineLink {
       );
     }
     this.#adopt(containers);
-    this.restarts.keepOnly((id) => pluginState.holds.has(id));
     save();
     void this.objects.sync(engine);
     await this.#release(containers, networks);
     await this.#reporter.reportAll(containers);
+    void this.#removals.run();
+  }
+
+  async #releaseRemoved(): Promise<void> {
+    const { endpoints, pluginState } = this.#options;
+    // First, so that the list is newer than each stop.
+    const { stopped } = endpoints;
+    if (!stopped.some(({ engine }) => engine === 'docker')) return;
+    try {
+      const unneeded = withoutFuture(stopped, await this.#api.containers(), pluginState);
+      await Promise.all(unneeded.map(({ id }) => endpoints.releaseKept(id)));
+    } catch (thrown) {
+      this.#fault('removed containers', thrown);
+    }
   }
 
   async #checkSwarmPlugin(): Promise<void> {
@@ -304,12 +325,11 @@ export class EngineLink {
     }
   }
 
-  #noteRunning({ Id: containerId, NetworkSettings: settings }: Container): void {
+  #noteRunning({ NetworkSettings: settings }: Container): void {
     const { SandboxKey: sandbox, Networks: attachments } = settings;
     for (const { EndpointID: engineId } of attachments) {
       const hold = this.#options.pluginState.byEngineId(engineId);
       if (hold === undefined) continue;
-      this.restarts.note(hold.id, containerId);
       // Adopted endpoints lack their sandbox, which the resolver needs.
       if (hold.sandbox !== undefined) continue;
       this.#options.pluginState.put({ ...hold, sandbox });

@@ -1,10 +1,10 @@
 // Keeps the engine's network objects in line with the cluster: binds late-bound objects, has placeholders replaced, and creates objects for
 // the networks that the host may attach to. It has its own loop, since containers wait for it.
 
+import type { TimeLimit } from '@skein/agent';
 import { Rounds, type Time } from '@skein/basics';
 import { goesWithLastUser, swarmDriver } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
-import type { TimeLimit } from '../host-endpoints';
 import { DeclaredObjects, type DeclaredObjectsOptions } from './declared-objects';
 import type { EngineEvent, EngineInfo } from './engine-api';
 import { PlaceholderReplacer, type PlaceholderReplacerOptions } from './placeholder-replacer';

@@ -1,11 +1,11 @@
 // Starts the Docker plugin with the agent's settings, and the proxy on the socket where the engine looks for plugins.
 
 import { join } from 'node:path';
+import type { HostEndpoints } from '@skein/agent';
 import type { Logger } from '@skein/messaging';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import type { NameFeed } from '@skein/resolver';
-import type { HostEndpoints } from '../host-endpoints';
 import type { RuntimeSettings } from '../runtime-plugin';
 import type { DockerPlugin } from './docker-plugin';
 

@@ -2,10 +2,10 @@
 // status 200. The plugin core decides how calls are answered.
 
 import { rmSync } from 'node:fs';
+import type { TimeLimit } from '@skein/agent';
 import { listenAt } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import fastify, { type FastifyInstance } from 'fastify';
-import type { TimeLimit } from '../host-endpoints';
 import { errorBody, isMethod, readCall, type Call } from './plugin-core';
 
 export interface PluginServerOptions {

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
+import type { ClusterSide } from '@skein/agent';
 import { SkeinError } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
-import type { ClusterSide } from '../runtime-plugin';
 import type { CheckTarget } from './run-check';
 import { ServiceChecks } from './service-checks';
 
@@ -47,12 +47,12 @@ beforeEach(() => {
     time: { ...systemTime, after },
     logger: silentLogger,
   });
-  const request = async (_: unknown, body: object) => {
+  const describe = async (body: object) => {
     if (isRegistryAway) throw new SkeinError('unavailable', 'simulated');
     reports.push(body);
   };
   checks.connect({
-    messenger: { request },
+    describe,
     share: () => ({ networks: [{ id: 'n1', vni: 7 }], services }),
     committed: () => ({}),
   } as unknown as ClusterSide);

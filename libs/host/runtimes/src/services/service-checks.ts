@@ -1,11 +1,11 @@
 // Runs the health checks of services against their backends on this host, and reports the results to the registry when they change.
 
-import type { ShareChanges } from '@skein/agent';
-import { describeOwnContract, SkeinError } from '@skein/contracts';
+import type { ClusterSide, ShareChanges } from '@skein/agent';
+import { SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { canonicalJson, type ServiceCheck } from '@skein/share';
 import type { Time } from '@skein/basics';
-import type { ClusterSide, RuntimePlugin } from '../runtime-plugin';
+import type { RuntimePlugin } from '../runtime-plugin';
 import type { CheckTarget } from './run-check';
 
 export interface ServiceChecksOptions {
@@ -193,12 +193,7 @@ export class ServiceChecks implements RuntimePlugin {
     backend.isSending = true;
     let pauseMs = 0;
     try {
-      await cluster.messenger.request(describeOwnContract, {
-        host,
-        network,
-        endpointId,
-        ...results,
-      });
+      await cluster.describe({ host, network, endpointId, ...results });
       backend.sent = text;
     } catch (thrown) {
       const { code, message } = SkeinError.from(thrown);

@@ -9,6 +9,8 @@ export interface AttachOrder {
   readonly id: string;
   readonly network: string;
   readonly mac?: string;
+  /** The name of the container, which Docker tells from release 29 on. */
+  readonly name?: string;
   /** Requested addresses, without prefix length. By default, the registry chooses one of each family. */
   readonly addresses?: readonly string[];
   /** Ranges from which the registry chooses addresses, at most one for each family. */

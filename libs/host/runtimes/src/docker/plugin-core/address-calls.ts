@@ -27,6 +27,7 @@ import type { CallOf } from './protocol';
 const addressTypeOption = 'RequestAddressType';
 const gatewayType = 'com.docker.network.gateway';
 const macOption = 'com.docker.network.endpoint.macaddress';
+const nameOption = 'com.docker.network.endpoint.name';
 
 /** An engine that does not accept the pool that we chose requests another one immediately, without end. */
 const repeatedPoolMs = 2_000;
@@ -108,7 +109,9 @@ export function requestAddress(
   if (macText === undefined) return reservedAddress(pool, wanted);
   const mac = parseMac(String(macText));
   if (!mac.ok) return refuse('invalid_request', `invalid MAC address '${String(macText)}'`);
-  return endpointAddress(pool, { poolId: poolIdOf(pool), wanted, mac: mac.value }, known);
+  const name = body.Options[nameOption];
+  const named = typeof name === 'string' && name !== '' && { name };
+  return endpointAddress(pool, { poolId: poolIdOf(pool), wanted, mac: mac.value, ...named }, known);
 }
 
 function gateway(subnet: Subnet, wanted: string | undefined): Action {
@@ -136,19 +139,25 @@ interface Wanted {
   readonly poolId: string;
   readonly wanted: string | undefined;
   readonly mac: string;
+  readonly name?: string;
 }
 
 function endpointAddress(
   { network, subnet, range }: Pool,
-  { poolId, wanted, mac }: Wanted,
+  { poolId, wanted, ...container }: Wanted,
   known: CallContext,
 ): Action {
+  const { mac } = container;
   const hold = known.pluginState.byMac(network.id, mac);
   const then = { reply: 'address', poolId } as const;
   const ranges = range === undefined ? {} : { ranges: [range] };
   if (hold === undefined || hold.addresses.length === 0) {
     const addresses = wanted === undefined ? {} : { addresses: [wanted] };
-    return attach(known, { network: network.id, mac, ...addresses, ...ranges, then }, hold);
+    return attach(
+      known,
+      { network: network.id, ...container, ...addresses, ...ranges, then },
+      hold,
+    );
   }
   if (hold.engineId !== undefined) {
     return refuse(
@@ -164,7 +173,14 @@ function endpointAddress(
     .map((text) => text.split('/')[0] ?? '')
     .filter((plain) => plain.includes(':') !== isVersion6(subnet));
   const addresses = wanted === undefined ? kept : [...kept, wanted];
-  const request = { network: network.id, mac, addresses, ...ranges, then, instead: hold.id };
+  const request = {
+    network: network.id,
+    ...container,
+    addresses,
+    ...ranges,
+    then,
+    instead: hold.id,
+  };
   return attach(known, request);
 }
 

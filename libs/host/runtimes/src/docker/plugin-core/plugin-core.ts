@@ -64,7 +64,7 @@ export class PluginCore {
   /** To be called when the endpoint of an order is attached. Returns the reply to the call. */
   attached(order: AttachOrder, { addresses, mac }: Attached, find: FindNetwork): Action {
     const { id, network, then } = order;
-    // The registry assigns only free addresses. So an earlier holder is gone without a call of the engine, as in a reboot.
+    // Only free addresses are assigned. So an earlier holder is gone without a call of the engine, as in a reboot.
     for (const text of addresses) {
       const earlier = this.#pluginState.byAddress(network, text.split('/')[0] ?? '');
       if (earlier !== undefined) this.#pluginState.holds.delete(earlier.id);
@@ -108,7 +108,7 @@ export class PluginCore {
     this.#pluginState.holds.delete(id);
   }
 
-  /** Records that the endpoint must be detached when the cluster is reached, perhaps by a later run of the agent. No call finds it any more. */
+  /** Records that the endpoint must be detached when the agent has a share, perhaps by a later run of the agent. No call finds it any more. */
   postpone(id: string): void {
     const hold = this.pluginState.holds.get(id);
     if (hold !== undefined)

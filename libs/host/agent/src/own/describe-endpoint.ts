@@ -1,6 +1,7 @@
 // Tells the registry what a runtime knows about the container of an endpoint, for all runtimes.
 
 import {
+  asksForRetry,
   describeOwnContract,
   SkeinError,
   type ReplyOf,
@@ -11,6 +12,13 @@ import type { Messenger } from '@skein/messaging';
 import { canonicalJson } from '@skein/share';
 
 export type Description = RequestOf<typeof describeOwnContract>;
+export type TakenName = ReplyOf<typeof describeOwnContract>['taken'][number];
+
+/** Whether a request may succeed later as it is. A host is down for a moment when the cluster returns. */
+export function mayPass(error: SkeinError): boolean {
+  const unanswered = ['deadline_exceeded', 'unknown_outcome', 'host_not_up'];
+  return error.retryable || asksForRetry(error) || unanswered.includes(error.code);
+}
 
 /** Older registries refuse listings, and the first ones also readiness and default routes. They still get the names. */
 export async function describeEndpoint(

@@ -3,22 +3,21 @@
 import { expect, it } from '@jest/globals';
 import type { Time } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
-import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
-import { HostEndpoints, noLimit, type AttachRequest } from './host-endpoints';
-import type { ClusterSide } from './runtime-plugin';
+import { withGivenRegistry } from '../../test/given-registry';
+import { noLimit, type AttachRequest } from './host-endpoints';
 
 /** Each pause ends at once. */
 const time: Time = { ...systemTime, after: (_, then) => systemTime.after(0, then) };
 
 function plugged(...replies: object[]): Promise<void> {
-  const endpoints = new HostEndpoints({ hostId: 'h1', time, logger: silentLogger });
   const request = async () => {
     const reply = replies.shift();
     if (reply instanceof SkeinError) throw reply;
     return { faults: [], ...reply };
   };
-  endpoints.connect({ messenger: { request } } as unknown as ClusterSide);
+  const { endpoints } = withGivenRegistry({ time, request });
+  endpoints.connect();
   return endpoints.waitUntilPlugged({ endpointId: 'e1', network: 'web' } as AttachRequest, noLimit);
 }
 
@@ -51,11 +50,11 @@ it('waits while this host counts as down', async () => {
 it('extends the limit of a call only while the registry answers, and not without end', () => {
   let nowMs = 0;
   const clock = { ...time, monotonicMs: () => nowMs };
-  const endpoints = new HostEndpoints({ hostId: 'h1', time: clock, logger: silentLogger });
+  const { endpoints, link } = withGivenRegistry({ time: clock, request: async () => ({}) });
   const limit = endpoints.limitWhileAnswered(9_000, 50_000);
   const leftAt = (atMs: number, isAnswered: boolean): number => {
     nowMs = atMs;
-    if (isAnswered) endpoints.answered();
+    if (isAnswered) link.answered();
     return limit.remainingMs();
   };
   expect(leftAt(8_000, true)).toBe(10_000);

@@ -1,0 +1,24 @@
+// The files in the agent's folder that outlive it. Without a folder, their content ends with the agent.
+
+import { systemTime } from '@skein/machine';
+import type { HostAgentConfig } from './host-agent.config';
+import { endpointEntries, LedgerFile, serviceEntries } from './ledger-file';
+import { DiskStateFile } from './state-file';
+import { TunnelFolder } from './tunnel/tunnel-folder';
+import type { UnsavedFiles } from './unsaved-files';
+
+export type AgentFiles = ReturnType<typeof agentFiles>;
+
+export function agentFiles(
+  { identityDir: folder, bootId }: HostAgentConfig,
+  unsaved: UnsavedFiles,
+) {
+  return {
+    tunnel: new TunnelFolder(folder, unsaved, systemTime),
+    ...(folder !== undefined && {
+      state: new DiskStateFile(folder, unsaved, systemTime),
+      endpoints: new LedgerFile(endpointEntries, folder, bootId, unsaved),
+      services: new LedgerFile(serviceEntries, folder, bootId, unsaved),
+    }),
+  };
+}

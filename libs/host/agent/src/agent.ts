@@ -1,0 +1,326 @@
+// Puts a host's agent together. The service and the simulation both call this, and differ only in the ports. The agent needs no manager to
+// start, and none to go on (P12).
+//
+// A share comes from a push of the registry or from the saved state. Then, in this order:
+//
+// 1. `saved` writes it to the disk.
+// 2. `own` and `heard` compare it with what this host and the others know of their containers, and correct it.
+// 3. `endpoints` answers the runtime that waits for an address, and the followers are told with `taken`.
+// 4. The ledgers and the followers get it with `share`.
+// 5. `tunnel` plans for its peers, and `reconciler` programs the kernel and the names.
+// 6. The guards of fenced networks are opened, and the followers are told with `programmed`.
+// 7. `exchange` tells the other hosts if no manager does. Only now is the push confirmed.
+
+import type { Time } from '@skein/basics';
+import type { AgentFault, ShareEndpoint, SkeinError } from '@skein/contracts';
+import type { OverlaySettings } from '@skein/dataplane';
+import type { Kernel } from '@skein/kernel';
+import type { Logger, Messenger } from '@skein/messaging';
+import { CurrentShare } from './current-share';
+import type { Repair } from './drift/repairs';
+import { HeartbeatLoop, type HeartbeatLoopOptions } from './heartbeat-loop';
+import { ManagerLink } from './manager-link';
+import { EndpointLedger, type LedgerStorage } from './overlay/endpoint-ledger';
+import { LeaseGuard } from './overlay/lease-guard';
+import { HostEndpoints } from './own/host-endpoints';
+import { OwnEndpoints } from './own/own-endpoints';
+import { OwnReports } from './own/own-reports';
+import { HeardStatements } from './peers/heard-statements';
+import { StatementExchange, type PeerLink, type Sealing } from './peers/statement-exchange';
+import type { ChangeWatch, Names } from './ports';
+import { Programmer } from './programmer';
+import { Reconciler } from './reconciler';
+import { SavedStart } from './saved-start';
+import { SavedState, type StateFile } from './saved-state';
+import { ServiceLedger, type ServiceStorage } from './services/service-ledger';
+import { ShareIntake, type ShareChanges } from './share-intake';
+import { Tunnel, type TunnelStorage } from './tunnel/tunnel';
+
+/** A part of the host outside this library. `changes` is null if not only endpoints, services and rules have changed. */
+export interface Follower {
+  /** The host has a share, or the registry has answered. `gossip` has the addresses of other hosts if the registry has named them. */
+  connect?(gossip?: readonly string[]): void;
+  taken?(changes: ShareChanges | null): void;
+  share?(changes: ShareChanges | null): void;
+  /** Awaited before a change of this host's own endpoints is confirmed. */
+  programmed?(): Promise<unknown> | undefined;
+  /** The registry answers again after an outage. */
+  resume?(): void;
+  /** The store was restored, and may lack what this host has sent. */
+  restored?(): void;
+  faults?(): readonly AgentFault[];
+}
+
+type Registration = ReturnType<HeartbeatLoopOptions['registration']>;
+type Heartbeat = ReturnType<HeartbeatLoopOptions['heartbeat']>;
+
+export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | 'onManagers'> {
+  readonly bootId: string;
+  readonly settings: OverlaySettings;
+  readonly reconcileMs: number;
+  readonly tunnelPort: number;
+  /** After a boot, the host starts nothing until a manager answers. */
+  readonly waitsForManager: boolean;
+  /** Rejects with `unavailable` while NATS is not connected. */
+  readonly messenger: Pick<Messenger, 'request' | 'connected'>;
+  readonly kernel: Kernel;
+  readonly watch: ChangeWatch;
+  readonly names: Names;
+  readonly peers: PeerLink;
+  readonly sealing: Sealing;
+  readonly gsoMaxBytes: () => number | undefined;
+  readonly tunnelMtu: () => number;
+  /** Without a file, its content ends with the agent. */
+  readonly files: {
+    readonly tunnel: TunnelStorage;
+    readonly state?: StateFile | undefined;
+    readonly endpoints?: LedgerStorage | undefined;
+    readonly services?: ServiceStorage | undefined;
+  };
+  readonly isOfRuntime: (endpoint: ShareEndpoint) => boolean;
+  readonly hasSandbox: (netns: string) => boolean;
+  readonly registration: () => Omit<Registration, 'id' | 'bootId' | 'vtep'>;
+  readonly heartbeat: () => Omit<
+    Heartbeat,
+    'host' | 'bootId' | 'programmed' | 'digest' | 'repairs'
+  >;
+  readonly followers: readonly Follower[];
+  readonly onRepair: (repair: Repair) => void;
+  readonly onHandshakes?: (() => void) | undefined;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+export type Agent = ReturnType<typeof assembleAgent>;
+
+/** Calls no port but the files. Nothing runs before `start`. */
+export function assembleAgent(ports: AgentPorts) {
+  const { bootId, settings, messenger, kernel, files, followers, isOfRuntime, time, logger } =
+    ports;
+  const { self: hostId, netnsPrefix } = settings;
+  const common = { hostId, bootId, messenger, kernel, time, logger };
+
+  // The share, and what corrects it.
+  const committed = new ShareIntake((share) => tunnel.guard(share));
+  const saved: SavedState = new SavedState({
+    ...common,
+    file: files.state,
+    isOfRuntime,
+    current: () => ({
+      share: committed.received,
+      own: own.records,
+      heard: heard.all,
+      aloneSince: link.aloneSince,
+    }),
+  });
+  const own: OwnEndpoints = new OwnEndpoints({
+    hostId,
+    committed,
+    saved: saved.loaded?.own ?? [],
+    isOverdue: (key) => reports.isOverdue(key),
+    save: (key, record) => saved.note({ key, own: record }),
+    onChange: (key) => reports.changed(key),
+    onCorrection: () => void programmer.refresh(),
+  });
+  const heard: HeardStatements = new HeardStatements({
+    committed,
+    time,
+    saved: saved.loaded?.heard ?? [],
+    hasManager: () => link.isUp,
+    save: (key, statement) => saved.note({ key, heard: statement }),
+  });
+  const current = new CurrentShare(committed, [saved, own, heard]);
+
+  // The kernel.
+  const reconciler: Reconciler = new Reconciler({
+    ...common,
+    settings,
+    watch: ports.watch,
+    names: ports.names,
+    gsoMaxBytes: ports.gsoMaxBytes,
+    renewGuards: () => guard.reopen(),
+  });
+  const guard = new LeaseGuard({ ...common, guarded: () => reconciler.guarded });
+  const tunnel: Tunnel = new Tunnel({
+    ...common,
+    netnsPrefix,
+    port: ports.tunnelPort,
+    storage: files.tunnel,
+    mtu: ports.tunnelMtu,
+    hasOutdatedRows: () => reconciler.hasOutdatedRows,
+    onPlan: () => programmer.replan(),
+    onHandshakes: ports.onHandshakes,
+  });
+  const services = new ServiceLedger(files.services, () => current.share);
+  const ledger: EndpointLedger = new EndpointLedger({
+    hostId,
+    isOfRuntime,
+    hasSandbox: ports.hasSandbox,
+    storage: files.endpoints,
+    share: () => current.share,
+    stopped: () => own.reportStopped(),
+    onRestored: () => {
+      reports.sendAgain();
+      for (const follower of followers) follower.restored?.();
+    },
+  });
+  const programmer: Programmer = new Programmer({
+    ...common,
+    reconcileMs: ports.reconcileMs,
+    current,
+    saved,
+    reconciler,
+    tunnel,
+    onTaken: (changes) => {
+      link.update();
+      for (const follower of followers) follower.taken?.(changes);
+      return endpoints.shareChanged();
+    },
+    onShare: (changes, isPushed) => {
+      ledger.follow(changes?.endpoints ?? null, isPushed);
+      services.follow(changes?.services ?? null);
+      for (const follower of followers) follower.share?.(changes);
+    },
+    onProgrammed: async () => {
+      await heartbeats.programmed();
+      await guard.refresh();
+      await Promise.all(followers.map(async (follower) => follower.programmed?.()));
+    },
+    onDone: () => exchange.changed(),
+    onRepair: ports.onRepair,
+    onGuardMended: () => guard.reopen(),
+    hostFaults: () => [
+      ...followers.flatMap((follower) => follower.faults?.() ?? []),
+      ...tunnel.faults,
+      ...ledger.faults(),
+    ],
+  });
+
+  // The managers.
+  const heartbeats: HeartbeatLoop = new HeartbeatLoop({
+    ...common,
+    registration: () => ({ id: hostId, bootId, vtep: settings.vtep, ...ports.registration() }),
+    heartbeat: () => ({
+      host: hostId,
+      bootId,
+      programmed: programmer.programmed.revision,
+      digest: programmer.programmed.digest,
+      repairs: programmer.repairs,
+      ...programmer.listedFaults,
+      ...ports.heartbeat(),
+    }),
+    onRegistered: ({ peers, minRevision }) => {
+      programmer.registered(minRevision);
+      connect(peers.map(({ gossip }) => gossip));
+    },
+    onAnswer: () => {
+      if (link.answered()) for (const follower of followers) follower.resume?.();
+    },
+    onTurn: () => link.update(),
+    onDismissed: (refusal) => withdraw(refusal),
+    onEnrolment: ports.onEnrolment,
+    onManagers: ports.onManagers,
+    needsLease: () => reconciler.guarded.length > 0,
+    onLease: (sentAt, leaseMs) => void guard.granted(sentAt, leaseMs),
+  });
+  const link: ManagerLink = new ManagerLink({
+    time,
+    aloneSince: saved.loaded?.aloneSince,
+    isAnswered: () => messenger.connected && heartbeats.isAnswered && committed.revision > 0,
+    ask: () => void heartbeats.endRest(),
+    onChange: () => {
+      saved.note({ aloneSince: link.aloneSince ?? null });
+      reports.sendAgain();
+      if (own.aheadKeys.size > 0) void programmer.refresh();
+      else exchange.changed();
+    },
+  });
+  const reports: OwnReports = new OwnReports({
+    ...common,
+    own,
+    link,
+    revision: () => committed.revision,
+    onOverdue: () => void programmer.refresh(),
+  });
+
+  // The other hosts, and the container runtimes.
+  const exchange: StatementExchange = new StatementExchange({
+    ...common,
+    current,
+    own,
+    heard,
+    link,
+    peers: ports.peers,
+    sealing: ports.sealing,
+    isOverdue: (key) => reports.isOverdue(key),
+    isHeldBack: () => heartbeats.isHeldBack,
+    program: () => programmer.refresh(),
+  });
+  const endpoints: HostEndpoints = new HostEndpoints({
+    ...common,
+    programmer,
+    link,
+    own,
+    reports,
+    exchange,
+    isShareKnown: () => committed.isKnown,
+    savedStartMs: () => savedStart.withinMs,
+    onDetach: (id) => ledger.release(id),
+  });
+  const savedStart: SavedStart = new SavedStart({
+    time,
+    logger,
+    saved,
+    committed,
+    own,
+    waitsForManager: ports.waitsForManager,
+    programmedIds: ledger.programmedIds,
+    isConnected: () => messenger.connected,
+    run: async () => {
+      link.goAlone();
+      await programmer.refresh();
+      connect();
+    },
+  });
+
+  function connect(gossip?: readonly string[]): void {
+    endpoints.connect();
+    for (const follower of followers) follower.connect?.(gossip);
+  }
+
+  function withdraw(refusal: SkeinError): void {
+    // Lets the runtimes' calls fail with the reason, instead of a timeout.
+    connect([]);
+    programmer.withdraw(refusal).catch((thrown: unknown) => {
+      logger.error({ fault: String(thrown) }, 'failed to remove the networks of this host');
+    });
+  }
+
+  return {
+    current,
+    programmer,
+    reconciler,
+    tunnel,
+    heartbeats,
+    link,
+    exchange,
+    endpoints,
+    services,
+    /** Gives a manager a moment to answer, and then runs from the saved state. The caller starts `heartbeats` when NATS is connected. */
+    start: (): void => savedStart.start(),
+    /** For a restored store. A host that will run from its saved state must report what it may use (P1). */
+    reportEndpoints: async (page: Parameters<EndpointLedger['report']>[0]) => {
+      await savedStart.now();
+      return ledger.report(page);
+    },
+    /** The cluster does not know this host's key. What an earlier boot has saved must not run then, since the host may have been removed. */
+    disown: (refusal: SkeinError): void => {
+      if (saved.loaded !== undefined && !saved.isConfirmed) withdraw(refusal);
+    },
+    /** Leaves the kernel as it is, since the data plane outlives the agent (P4). */
+    stop: (): void => {
+      for (const part of [savedStart, heartbeats, link, reports, exchange, programmer, tunnel])
+        part.stop();
+    },
+  };
+}

@@ -1,0 +1,555 @@
+// Attaches and detaches this host's endpoints, for all container runtimes. A new container gets its addresses from the registry. One that the
+// host has run before gets them from the host, which then tells the registry, or the other hosts if no manager answers (P12).
+//
+// An attach has two steps, so that a runtime can continue with the addresses while the hosts program the endpoint. The caller chooses the
+// endpoint's id, so every request can be repeated.
+
+import {
+  asksForRetry,
+  attachOwnContract,
+  describeOwnContract,
+  detachOwnContract,
+  enrolmentContract,
+  leavesOpen,
+  referenceSchema,
+  SkeinError,
+  withRetry,
+  type AgentFault,
+  type EnrolledNetwork,
+  type ReplyOf,
+  type RequestOf,
+  type Share,
+  type ShareEndpoint,
+  type ShareNetwork,
+} from '@skein/contracts';
+import type { Logger, Messenger } from '@skein/messaging';
+import { atMost, elapsed, type Time } from '@skein/basics';
+import { bare } from '../current-share';
+import type { ManagerLink } from '../manager-link';
+import type { StatementExchange } from '../peers/statement-exchange';
+import type { Programmer } from '../programmer';
+import { describeEndpoint, mayPass, type Description, type TakenName } from './describe-endpoint';
+import type { Container, OwnEndpoint } from './own-endpoint';
+import { keyOf, type OwnEndpoints } from './own-endpoints';
+import { overdueMs, type OwnReports } from './own-reports';
+import { chooseKept, formerAddresses, isOfOne, type Starting } from './resumption';
+
+export type AttachRequest = Omit<
+  RequestOf<typeof attachOwnContract>,
+  'host' | 'resumes' | 'preferredAddresses'
+> & {
+  /** The container that starts is one of these. Absent: it may be any. */
+  readonly containers?: readonly Container[] | undefined;
+  /** The runtime has not named it, so `containers` is a guess. */
+  readonly isGuess?: boolean | undefined;
+};
+export type DetachRequest = Omit<RequestOf<typeof detachOwnContract>, 'host' | 'keeps'>;
+export type CommittedEndpoint = Pick<ShareEndpoint, 'id' | 'networkId' | 'addresses' | 'mac'>;
+type AttachReply = ReplyOf<typeof attachOwnContract>;
+
+/** What plugins need from the agent once it has a share, or the registry has answered. */
+export interface ClusterSide {
+  readonly messenger: Pick<Messenger, 'request'>;
+  /** This host's current share. */
+  readonly share: () => Share;
+  /** Whether the registry has sent this host its share, or the host runs from its saved one. */
+  readonly isShareKnown: () => boolean;
+  /** An endpoint of this host's share. It may not be programmed yet. */
+  readonly committed: (endpointId: string) => ShareEndpoint | undefined;
+  /** What this host could not program. */
+  readonly faults: () => readonly AgentFault[];
+  /** Tells what a runtime knows about a container. It also takes effect without a manager. */
+  readonly describe: (description: Description) => Promise<TakenName[]>;
+}
+
+/** How long a request is repeated while the cluster's services do not answer, as when they restart or change leaders. */
+export interface TimeLimit {
+  remainingMs(): number;
+}
+
+export const noLimit: TimeLimit = { remainingMs: () => Infinity };
+
+export interface HostEndpointsOptions {
+  readonly hostId: string;
+  readonly messenger: Pick<Messenger, 'request'>;
+  readonly programmer: Pick<Programmer, 'share' | 'endpoint' | 'faults' | 'refresh'>;
+  readonly isShareKnown: () => boolean;
+  /** How long the host may take to run from its saved state. */
+  readonly savedStartMs: () => number;
+  readonly link: Pick<ManagerLink, 'isUp' | 'untilOutageMs'>;
+  readonly own: OwnEndpoints;
+  readonly reports: OwnReports;
+  readonly exchange: Pick<StatementExchange, 'told'>;
+  /** Called before an endpoint is detached. */
+  readonly onDetach: (endpointId: string) => void;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+/** Timeout of one request to the registry. */
+const registryTimeoutMs = 7_500;
+/** Requests end this long before their time limit, so that the runtime gets their error. */
+const answerMs = 200;
+const sharePollMs = 200;
+const busyPauseMs = 200;
+const introduceWaitMs = 3_000;
+/** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
+const storeWaitMs = 1_500;
+/** How long it then waits for the other hosts. One of them may be the manager that has just failed. */
+const peersWaitMs = 300;
+
+export class HostEndpoints {
+  readonly side: ClusterSide;
+  readonly #options: HostEndpointsOptions;
+  readonly #reached: Promise<void>;
+  #resolveReached = (): void => undefined;
+  #isConnected = false;
+  /** The registry's answers to attaches between their two steps, by the endpoint's id. Undefined if the answer was lost. */
+  readonly #answers = new Map<string, Promise<AttachReply | undefined>>();
+  /** Called when the share contains the endpoint of this id. */
+  readonly #awaited = new Map<string, (endpoint: ShareEndpoint) => void>();
+
+  constructor(options: HostEndpointsOptions) {
+    const { messenger, programmer, isShareKnown } = options;
+    this.#options = options;
+    this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
+    this.side = {
+      messenger,
+      isShareKnown,
+      share: () => programmer.share,
+      committed: (id) => programmer.endpoint(id),
+      faults: () => programmer.faults,
+      describe: (description) => this.describe(description),
+    };
+  }
+
+  get isConnected(): boolean {
+    return this.#isConnected;
+  }
+
+  get hasManager(): boolean {
+    return this.#options.link.isUp;
+  }
+
+  /** How much longer the registry may be silent until that counts as an outage. 0 during an outage. */
+  get untilOutageMs(): number {
+    return this.#options.link.untilOutageMs;
+  }
+
+  /** The endpoints that this host keeps for stopped containers, the last to stop first. */
+  get stopped(): readonly OwnEndpoint[] {
+    return this.#options.own.stopped;
+  }
+
+  /** A limit of `leastMs` that is extended up to `mostMs` while the registry answers: the cluster or this host is then only slow. */
+  limitWhileAnswered(leastMs: number, mostMs: number): TimeLimit {
+    const { time } = this.#options;
+    const startMs = time.monotonicMs();
+    return {
+      remainingMs: () => {
+        const spentMs = time.monotonicMs() - startMs;
+        return Math.max(leastMs - spentMs, Math.min(mostMs - spentMs, this.untilOutageMs));
+      },
+    };
+  }
+
+  /** To be called when the host has a share, or the registry has registered or refused it. */
+  connect(): void {
+    this.#isConnected = true;
+    this.#resolveReached();
+  }
+
+  /** Waits for `connect`. Throws `unavailable` during an outage: the host has no saved state then, or must not use it. */
+  async demandConnected(): Promise<void> {
+    const { time, savedStartMs } = this.#options;
+    if (!this.#isConnected)
+      await atMost(time, Math.max(savedStartMs(), this.untilOutageMs), this.#reached);
+    if (!this.#isConnected) throw noManager('this host has no saved state to run from');
+  }
+
+  /** Whether this host has had a container of this name in the network, and may have it again. */
+  hasRun(networkId: string, containers: readonly Container[]): boolean {
+    return this.#options.own.records.some(
+      (own) => own.networkId === networkId && own.state !== 'released' && isOfOne(own, containers),
+    );
+  }
+
+  /** The containers that have had addresses in the network and have none now, the last to stop first. */
+  idleContainers(networkId: string): Container[] {
+    const idle = this.#options.own.records.filter(
+      (own) => own.networkId === networkId && (own.state !== 'running' || own.isGuessed),
+    );
+    return idle.flatMap(({ container }) => container ?? []).reverse();
+  }
+
+  /** To be called when the share has changed. Returns true if an attach has waited for that. */
+  shareChanged(): boolean {
+    let isAwaited = false;
+    for (const [id, resolve] of this.#awaited) {
+      const endpoint = this.side.committed(id);
+      if (endpoint === undefined) continue;
+      resolve(endpoint);
+      isAwaited = true;
+    }
+    return isAwaited;
+  }
+
+  /** Waits until this host has its share, which has all its endpoints. */
+  async list(idPrefix: string): Promise<ShareEndpoint[]> {
+    const { hostId, time } = this.#options;
+    await this.#reached;
+    while (!this.side.isShareKnown()) await elapsed(time, sharePollMs);
+    return this.side
+      .share()
+      .endpoints.filter(({ host, id }) => host === hostId && id.startsWith(idPrefix));
+  }
+
+  /** A network on which this host has or keeps an endpoint, by id or name. */
+  network(reference: string): ShareNetwork | undefined {
+    const { networks } = this.side.share();
+    return networks.find(({ id, name }) => id === reference || name === reference.toLowerCase());
+  }
+
+  /** Asks the registry. Rejects with the reason if this host cannot attach to the network. */
+  async findNetwork(network: string, limit: TimeLimit): Promise<EnrolledNetwork> {
+    const body = { host: this.#options.hostId, network };
+    if (!referenceSchema.safeParse(network).success) throw networkNotFound(network);
+    const { networks } = await this.ask(
+      ({ messenger }, timeoutMs) => messenger.request(enrolmentContract, body, { timeoutMs }),
+      limit,
+    ).catch((cause: unknown) => {
+      if (SkeinError.from(cause).code !== 'invalid_request') throw cause;
+      const message = 'The registry is too old to look up a network: upgrade the managers';
+      throw new SkeinError('version_unsupported', message, { cause });
+    });
+    const [found] = networks;
+    if (found === undefined) throw networkNotFound(network);
+    return found;
+  }
+
+  /** The first step. Resolves when the endpoint has its addresses. */
+  async attach(request: AttachRequest, limit: TimeLimit): Promise<CommittedEndpoint> {
+    const { own, reports } = this.#options;
+    const { endpointId: id, engine, containers, isGuess, addresses, ranges, mac } = request;
+    await this.demandConnected();
+    await this.#shareKnown(limit);
+    const known = own.find(id);
+    if (known?.id === id && known.state === 'running') return known;
+    const networkId = this.network(request.network)?.id ?? request.network;
+    const starting: Starting = { networkId, engine, containers, addresses, ranges };
+    const choose = (): OwnEndpoint | undefined => chooseKept(starting, own.stopped, own.records);
+    // A new container may have got its addresses by a guess, and gives them back when it is refused.
+    if (!this.hasManager && isGuess === true && this.hasRun(networkId, containers ?? []))
+      await reports.waiters.until(() => choose() !== undefined, storeWaitMs);
+    const kept = choose();
+    if (kept === undefined) return this.#attachNew(request, await this.#preferred(starting), limit);
+    const { name, aliases, labels, container, sandbox } = request;
+    const description = engine ? undefined : { name, aliases, labels, container, sandbox };
+    reports.starting.set(id, undefined);
+    return own.resume(kept, { id, mac, description, isGuessed: isGuess });
+  }
+
+  /** The first share follows the registration within a moment, and has the addresses that this host keeps. */
+  async #shareKnown(limit: TimeLimit): Promise<void> {
+    const { reports, isShareKnown } = this.#options;
+    await reports.waiters.until(isShareKnown, Math.min(storeWaitMs, limit.remainingMs()));
+  }
+
+  /** Also waits until addresses that this host has just released are free, if the container wants them. */
+  async #preferred(starting: Starting): Promise<string[] | undefined> {
+    const { own, reports } = this.#options;
+    const { records } = own;
+    const former = formerAddresses(starting, records);
+    const wanted = starting.addresses ?? former ?? [];
+    const isWanted = ({ state, addresses }: OwnEndpoint): boolean =>
+      state === 'released' && addresses.some((text) => wanted.includes(bare(text)));
+    await Promise.all(records.filter(isWanted).map((each) => reports.sent(keyOf(each))));
+    return former;
+  }
+
+  /** Resolves when the endpoint is committed, which this host's share usually shows before the registry answers. */
+  async #attachNew(
+    request: AttachRequest,
+    preferredAddresses: string[] | undefined,
+    limit: TimeLimit,
+  ): Promise<CommittedEndpoint> {
+    const { endpointId, network } = request;
+    let mayTakeEffect = false;
+    const wish = { ...request, ...(preferredAddresses && { preferredAddresses }) };
+    const answer = this.#askAttach(wish, limit, () => (mayTakeEffect = true));
+    const committed = new Promise<ShareEndpoint>((resolve) =>
+      this.#awaited.set(endpointId, resolve),
+    );
+    try {
+      const endpoint = await Promise.race([answer.then((reply) => reply.endpoint), committed]);
+      this.#answers.set(
+        endpointId,
+        answer.catch(() => undefined),
+      );
+      return endpoint;
+    } catch (thrown) {
+      // The runtime will not mention this endpoint again.
+      if (mayTakeEffect) void this.tryDetach(endpointId, network);
+      const isOutage = this.untilOutageMs === 0 && mayPass(SkeinError.from(thrown));
+      throw isOutage ? newContainerRefused() : thrown;
+    } finally {
+      this.#awaited.delete(endpointId);
+    }
+  }
+
+  /**
+   * The second step. Resolves when this host has the interface, and the other hosts have been waited for (P6). If it rejects, the endpoint
+   * stays attached.
+   */
+  async waitUntilPlugged(request: AttachRequest, limit: TimeLimit): Promise<void> {
+    const { own, reports, programmer } = this.#options;
+    const { endpointId: id, containers = [], isGuess, addresses } = request;
+    const known = own.find(id);
+    const isResumed =
+      reports.starting.has(id) ||
+      (known && own.at(keyOf(known))?.stored.id !== id && own.aheadKeys.has(keyOf(known)));
+    if (isResumed === true) {
+      try {
+        await this.#reachHosts(id, () => this.#waitForHosts(request, this.#whileUp(limit)));
+      } finally {
+        reports.starting.delete(id);
+      }
+      const fault = programmer.faults.find(({ endpointId }) => endpointId === id);
+      if (fault !== undefined) throw new SkeinError('program_failed', fault.message);
+    } else await this.#waitForHosts(request, limit);
+    const [container] = containers;
+    if (container !== undefined && isGuess !== true)
+      this.name(id, { ...container, isFixed: addresses !== undefined });
+  }
+
+  /**
+   * Waits until the other hosts have what this one has just noted about a container. `byRegistry` waits for them once the store has it. If
+   * the store does not get it in time, they are told directly.
+   */
+  async #reachHosts(id: string, byRegistry: () => Promise<unknown>): Promise<void> {
+    const { own, reports, programmer, exchange } = this.#options;
+    const known = own.find(id);
+    const isStored = (): boolean => known === undefined || !own.aheadKeys.has(keyOf(known));
+    const refusal = (): SkeinError | undefined => reports.starting.get(id);
+    const isOver = (): boolean => isStored() || refusal() !== undefined || !this.hasManager;
+    await reports.waiters.until(isOver, storeWaitMs);
+    const refused = refusal();
+    if (refused !== undefined) throw refused;
+    if (known === undefined || own.find(id)?.state !== 'running')
+      throw new SkeinError('unavailable', 'The store has taken the addresses from this host');
+    if (isStored() && this.hasManager) {
+      try {
+        return void (await byRegistry());
+      } catch (thrown) {
+        if (this.hasManager || !mayPass(SkeinError.from(thrown))) throw thrown;
+      }
+    }
+    await programmer.refresh();
+    await exchange.told(known.networkId, peersWaitMs);
+  }
+
+  #whileUp(limit: TimeLimit): TimeLimit {
+    return { remainingMs: () => (this.hasManager ? limit.remainingMs() : 0) };
+  }
+
+  async #waitForHosts(request: AttachRequest, limit: TimeLimit): Promise<void> {
+    const { hostId } = this.#options;
+    let reply = await this.#answers.get(request.endpointId);
+    this.#answers.delete(request.endpointId);
+    for (;;) {
+      // Repeating the attach of an existing endpoint only waits for its hosts.
+      const { behind, faults, hostFaults = [] } = reply ?? (await this.#askAttach(request, limit));
+      const [fault] = faults;
+      if (fault !== undefined) throw SkeinError.fromBody(fault);
+      if (!behind.includes(hostId)) return;
+      // A request of the registry to this host that has timed out is no fault of its kernel.
+      const own = hostFaults.find((each) => each.host === hostId && !asksForRetry(each));
+      if (own !== undefined) {
+        throw new SkeinError('unavailable', `This host cannot join the network: ${own.message}`);
+      }
+      // A busy host without faults only needs more time.
+      if (limit.remainingMs() < 2 * (busyPauseMs + answerMs)) {
+        throw new SkeinError('unavailable', 'This host has not created the interface in time');
+      }
+      await elapsed(this.#options.time, busyPauseMs);
+      reply = undefined;
+    }
+  }
+
+  /**
+   * For a network with rules: reports the names and labels of a container that has not started yet, and waits until the hosts know which
+   * rules match it. Never rejects: the container then starts all the same, and is refused until its runtime reports it (P10).
+   */
+  async introduce(
+    { id: endpointId, networkId: network }: Pick<CommittedEndpoint, 'id' | 'networkId'>,
+    find: () => Promise<Partial<Description> | undefined>,
+    limit: TimeLimit,
+  ): Promise<void> {
+    const { hostId: host, logger } = this.#options;
+    try {
+      const found = await find();
+      if (found === undefined) return;
+      const body = { host, network, endpointId };
+      const waitForHosts = ({ messenger }: ClusterSide, timeoutMs: number) =>
+        messenger.request(describeOwnContract, { ...body, waitMs: introduceWaitMs }, { timeoutMs });
+      await this.describe({ ...found, ...body });
+      await this.#reachHosts(endpointId, () => this.ask(waitForHosts, this.#whileUp(limit)));
+    } catch (thrown) {
+      const facts = { endpoint: endpointId, fault: String(thrown) };
+      logger.warn(facts, 'the labels of a container are not known before its start');
+    }
+  }
+
+  /** Notes which container has the endpoint, so that it can get the addresses again. */
+  name(endpointId: string, container: Container): void {
+    const known = this.#options.own.find(endpointId);
+    if (known?.id === endpointId && known.state === 'running')
+      this.#options.own.name(known, container);
+  }
+
+  /**
+   * Resolves when the store has the description, with the names that other endpoints hold, or when it is clear that this will take longer.
+   * Rejects if the registry refuses it meanwhile.
+   */
+  async describe(description: Description): Promise<TakenName[]> {
+    const { own, reports, messenger } = this.#options;
+    const { host: _host, network: _network, endpointId, waitMs: _waitMs, ...said } = description;
+    const known = own.find(endpointId);
+    // The share of a slow host may still lack a new endpoint.
+    if (known === undefined) return (await describeEndpoint(messenger, description)).taken;
+    if (known.id !== endpointId || known.state !== 'running')
+      throw new SkeinError('endpoint_not_found', `Endpoint '${endpointId}' not found`);
+    const key = keyOf(known);
+    let outcome: TakenName[] | SkeinError = [];
+    const stopListening = reports.listen(key, (each) => (outcome = each));
+    own.describe(known, said);
+    await reports.waiters.until(() => !own.aheadKeys.has(key) || !this.hasManager, storeWaitMs);
+    stopListening();
+    if (outcome instanceof SkeinError) throw outcome;
+    return outcome;
+  }
+
+  /**
+   * The container has stopped, and the host keeps its addresses if it may return. Also succeeds if the endpoint does not exist. With `waitMs`,
+   * waits until the interface is gone, and while a manager answers, until released addresses are free.
+   */
+  async detach(request: DetachRequest, limit?: TimeLimit): Promise<void> {
+    const { hostId: host, own, reports, programmer, onDetach } = this.#options;
+    const { endpointId: id, waitMs = 0 } = request;
+    this.#answers.delete(id);
+    reports.starting.delete(id);
+    await this.#reached;
+    onDetach(id);
+    const known = own.find(id);
+    if (known === undefined) {
+      // Its attach may have been committed all the same.
+      const send = ({ messenger }: ClusterSide, timeoutMs: number) =>
+        messenger.request(detachOwnContract, { host, ...request }, { timeoutMs });
+      return void (await this.ask(send, limit));
+    }
+    if (known.id !== id) return;
+    // Of the runtimes without an engine, only Podman can be asked whether a stopped container still exists.
+    const isForgotten = !known.engine && known.container?.isListed !== true && this.hasManager;
+    if (known.state === 'running') own[isForgotten ? 'release' : 'stop'](known);
+    await this.#reported(known, waitMs);
+    if (waitMs > 0) await programmer.refresh();
+  }
+
+  /** Releases the addresses of a stopped container for good. Returns false if it has started again, or no manager answers. */
+  async releaseKept(endpointId: string): Promise<boolean> {
+    const { own, reports } = this.#options;
+    const known = own.find(endpointId);
+    const found = known && own.at(keyOf(known));
+    if (found === undefined || found.own.state === 'running' || !this.hasManager) return false;
+    // A manager that has failed unnoticed must not cost a container that is created again its addresses (P12).
+    const works =
+      found.own.state === 'released' ||
+      (await reports.keep(found).then(
+        () => true,
+        () => false,
+      ));
+    const now = own.at(keyOf(found.own))?.own;
+    if (!works || now?.id !== found.own.id || now.state === 'running') return false;
+    if (now.state === 'stopped') own.release(now);
+    await this.#reported(now, registryTimeoutMs);
+    return !own.aheadKeys.has(keyOf(now));
+  }
+
+  async #reported(endpoint: OwnEndpoint, waitMs: number): Promise<void> {
+    const { own, reports, time } = this.#options;
+    const key = keyOf(endpoint);
+    const isOver = (): boolean => !own.aheadKeys.has(key) || !this.hasManager;
+    await reports.waiters.until(isOver, Math.max(overdueMs, waitMs));
+    if (waitMs > 0 && this.hasManager) await atMost(time, waitMs, reports.sent(key));
+  }
+
+  /** Tries once, and returns whether it has succeeded. Each plugin searches for endpoints without a container, and then tries again. */
+  async tryDetach(endpointId: string, network: string): Promise<boolean> {
+    try {
+      await this.detach({ endpointId, network, waitMs: 0 });
+      return true;
+    } catch (thrown) {
+      const facts = { endpoint: endpointId, fault: String(thrown) };
+      this.#options.logger.warn(facts, 'failed to release an endpoint: it is released later');
+      return false;
+    }
+  }
+
+  /** Waits until the cluster is reached, and sends a request that is safe to repeat. Without a limit, tries once. Gives up when an outage begins. */
+  async ask<T>(
+    send: (cluster: ClusterSide, timeoutMs: number) => Promise<T>,
+    limit?: TimeLimit,
+  ): Promise<T> {
+    await this.demandConnected();
+    if (this.untilOutageMs === 0) throw noManager('this needs one');
+    const cluster = this.side;
+    if (limit === undefined) return send(cluster, registryTimeoutMs);
+    const remainingMs = (): number => Math.floor(limit.remainingMs()) - answerMs;
+    if (remainingMs() < 1)
+      throw new SkeinError('unavailable', 'The cluster was not reached in time');
+    return withRetry(() => send(cluster, Math.max(1, Math.min(registryTimeoutMs, remainingMs()))), {
+      // A slow host counts as down until its next heartbeat arrives.
+      mayRepeat: (error) =>
+        this.untilOutageMs > 0 && (asksForRetry(error) || error.code === 'host_not_up'),
+      pause: (ms) => elapsed(this.#options.time, ms),
+      // A last attempt without time would hide the error of the others.
+      remainingMs: () => remainingMs() - answerMs,
+    });
+  }
+
+  #askAttach(
+    wish: AttachRequest & { readonly preferredAddresses?: string[] },
+    limit: TimeLimit,
+    onUnknownOutcome?: () => void,
+  ): Promise<AttachReply> {
+    const { containers: _containers, isGuess: _isGuess, ...request } = wish;
+    const body = { host: this.#options.hostId, ...request };
+    return this.ask(async ({ messenger }, timeoutMs) => {
+      try {
+        return await messenger.request(attachOwnContract, body, { timeoutMs });
+      } catch (thrown) {
+        if (leavesOpen(SkeinError.from(thrown))) onUnknownOutcome?.();
+        const { preferredAddresses, ...older } = body;
+        // Older registries refuse the field.
+        if (preferredAddresses === undefined || SkeinError.from(thrown).code !== 'invalid_request')
+          throw thrown;
+        return this.#askAttach(older, limit, onUnknownOutcome);
+      }
+    }, limit);
+  }
+}
+
+function noManager(reason: string): SkeinError {
+  return new SkeinError(
+    'unavailable',
+    `Skein's cluster does not answer, and ${reason}: see 'skein doctor'. Containers with a restart policy start when it is back`,
+  );
+}
+
+export function newContainerRefused(): SkeinError {
+  return noManager('a container that this host has not run before needs an address from a manager');
+}
+
+function networkNotFound(network: string): SkeinError {
+  return new SkeinError('network_not_found', `Network '${network}' not found`);
+}

@@ -1,0 +1,60 @@
+// Chooses the kept addresses for a container that starts. Pure. The choice decides only which addresses it gets: its names and rights follow
+// from what its runtime says about it afterwards. So a wrong guess does no harm, and is possible where the runtime does not name it.
+
+import { address, cidr, contains } from '@skein/ip';
+import { bare } from '../current-share';
+import type { Container, OwnEndpoint } from './own-endpoint';
+
+export interface Starting {
+  readonly networkId: string;
+  readonly engine?: 'docker' | undefined;
+  /** The container is one of these. Absent: it may be any. */
+  readonly containers?: readonly Container[] | undefined;
+  readonly addresses?: readonly string[] | undefined;
+  readonly ranges?: readonly string[] | undefined;
+}
+
+/** `stopped`: the last to stop first. `all`: all records of the host. */
+export function chooseKept(
+  starting: Starting,
+  stopped: readonly OwnEndpoint[],
+  all: readonly OwnEndpoint[],
+): OwnEndpoint | undefined {
+  const { containers, addresses } = starting;
+  const fitting = stopped.filter((own) => fits(own, starting));
+  const forAnybody = fitting.find(({ container }) => addresses ?? container?.isFixed !== true);
+  if (containers === undefined) return forAnybody;
+  const isGuessedAway = (own: OwnEndpoint): boolean =>
+    own.isGuessed === true && own.networkId === starting.networkId && isOfOne(own, containers);
+  return (
+    fitting.find(({ container }) => containers.some(({ id }) => id && id === container?.id)) ??
+    fitting.find((own) => isOfOne(own, containers)) ??
+    (all.some(isGuessedAway) ? forAnybody : undefined)
+  );
+}
+
+/** The released addresses that the container had last. It may get them again from the store. */
+export function formerAddresses(
+  starting: Starting,
+  all: readonly OwnEndpoint[],
+): string[] | undefined {
+  const { containers = [], addresses } = starting;
+  if (addresses !== undefined || containers.length !== 1) return undefined;
+  const isFormer = (own: OwnEndpoint): boolean =>
+    own.state === 'released' && own.container?.isFixed !== true && isOfOne(own, containers);
+  return all.findLast((own) => isFormer(own) && fits(own, starting))?.addresses.map(bare);
+}
+
+export function isOfOne({ container }: OwnEndpoint, containers: readonly Container[]): boolean {
+  return containers.some(
+    ({ name, id }) => name === container?.name || (id && id === container?.id),
+  );
+}
+
+function fits(own: OwnEndpoint, { networkId, engine, addresses = [], ranges = [] }: Starting) {
+  if (own.networkId !== networkId || own.engine !== engine) return false;
+  const held = own.addresses.map((text) => address(bare(text)));
+  const has = (text: string): boolean => own.addresses.map(bare).includes(text);
+  const isIn = (text: string): boolean => held.some((each) => contains(cidr(text), each));
+  return addresses.every(has) && (addresses.length > 0 || ranges.every(isIn));
+}

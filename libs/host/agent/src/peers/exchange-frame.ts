@@ -1,0 +1,53 @@
+// The datagrams with which hosts exchange statements. They are text, so that `tcpdump -A` shows what is going on.
+
+/** "I have this version of my statement, and that one of yours." A host that lacks the current one is sent its parts. */
+export interface Hello {
+  readonly kind: 'hello' | 'reply';
+  readonly mine: string;
+  /** `none`: the sender has no statement of the receiver. `unwanted`: it needs none. */
+  readonly yours: string;
+  /** The sender has this many parts of version `begun`. */
+  readonly begun: string;
+  readonly partsHeld: number;
+}
+
+export interface Part {
+  readonly kind: 'part';
+  readonly version: string;
+  /** Starts at 0. */
+  readonly index: number;
+  readonly count: number;
+  readonly text: string;
+}
+
+export const none = 'none';
+export const unwanted = 'unwanted';
+/** With its headers, a part fits into the smallest MTU of IPv6. */
+export const partLength = 1_100;
+/** About 4 MiB after compression. */
+export const maxParts = 4_096;
+
+const magic = 'SKS1';
+
+export function encodeFrame(frame: Hello | Part): Uint8Array {
+  const fields =
+    frame.kind === 'part'
+      ? [frame.version, frame.index, frame.count, frame.text]
+      : [frame.mine, frame.yours, frame.begun, frame.partsHeld];
+  return new TextEncoder().encode([magic, frame.kind, ...fields].join(' '));
+}
+
+/** Null if it is no such frame. */
+export function decodeFrame(bytes: Uint8Array): Hello | Part | null {
+  const text = new TextDecoder().decode(bytes);
+  const hello = /^SKS1 (hello|reply) (\w{1,16}) (\w{1,16}) (\w{1,16}) (\d{1,4})$/.exec(text);
+  if (hello !== null) {
+    const [, kind, mine = '', yours = '', begun = '', held] = hello;
+    return { kind: kind as Hello['kind'], mine, yours, begun, partsHeld: Number(held) };
+  }
+  const [, version, index, count, part = ''] =
+    /^SKS1 part (\w{1,16}) (\d{1,4}) (\d{1,4}) (.+)$/s.exec(text) ?? [];
+  if (version === undefined || Number(index) >= Number(count) || Number(count) > maxParts)
+    return null;
+  return { kind: 'part', version, index: Number(index), count: Number(count), text: part };
+}

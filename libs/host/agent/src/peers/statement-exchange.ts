@@ -1,0 +1,296 @@
+// Exchanges statements with the other hosts of each network while the store cannot carry the news. It sends nothing otherwise.
+//
+// The datagrams take the probes' path inside the network. So only its members get them (P5), encrypted if it is (P9), also through relays.
+// Each second the hosts compare versions, which repairs any loss. A change is announced at once.
+
+import { every, Waiters, type Time } from '@skein/basics';
+import { probeOf } from '@skein/dataplane';
+import type { Logger } from '@skein/messaging';
+import { hashText, hashToHex } from '@skein/share';
+import type { CurrentShare } from '../current-share';
+import type { ManagerLink } from '../manager-link';
+import { keyOf, type OwnEndpoints } from '../own/own-endpoints';
+import {
+  decodeFrame,
+  encodeFrame,
+  none,
+  partLength,
+  unwanted,
+  type Hello,
+  type Part,
+} from './exchange-frame';
+import { isFenced, pairKey, type HeardStatements } from './heard-statements';
+import { entriesOf, publishedEntries, statementSchema } from './statement';
+
+/** Datagrams to the agents of other hosts, by the addresses of their probes. */
+export interface PeerLink {
+  /** A frame that can't be sent is lost. */
+  send(networkId: string, address: string, frame: Uint8Array): void;
+}
+
+/** Makes a statement small, and unreadable and unforgeable for whoever has no gossip key: listings may contain secrets. */
+export interface Sealing {
+  seal(text: string): string;
+  /** Undefined if no key opens it. */
+  open(sealed: string): string | undefined;
+}
+
+export interface StatementExchangeOptions {
+  readonly hostId: string;
+  readonly current: CurrentShare;
+  readonly own: Pick<OwnEndpoints, 'all' | 'aheadKeys'>;
+  readonly isOverdue: (key: string) => boolean;
+  readonly heard: HeardStatements;
+  readonly link: Pick<ManagerLink, 'aloneSince'>;
+  /** The registry keeps this host down because it is flapping. Its peers must not take it for up. */
+  readonly isHeldBack: () => boolean;
+  readonly peers: PeerLink;
+  readonly sealing: Sealing;
+  /** Programs what was heard. Never rejects. */
+  readonly program: () => Promise<void>;
+  readonly time: Time;
+  readonly logger: Logger;
+}
+
+/** Another host in one network. */
+interface Peer {
+  readonly networkId: string;
+  readonly host: string;
+  readonly address: string;
+  /** It has no endpoints there, and only publishes ports. */
+  isEntry: boolean;
+  /** The version of this host's statement that it has programmed. */
+  has?: string;
+  askedAtMs: number;
+  greetedAtMs: number;
+  /** The parts of its statement that have arrived, in order. */
+  begun?: { readonly version: string; readonly parts: string[] } | undefined;
+}
+
+interface Prepared {
+  readonly version: string;
+  readonly text: string;
+  sealed?: string;
+}
+
+const roundMs = 1_000;
+/** If a host has more peers, they take turns. */
+const peersPerRound = 256;
+/** A peer that has asked within this time is told of changes. */
+const askedForMs = 3_000;
+/** Parts that are sent without an answer. They fit into a socket's buffer. */
+const windowParts = 32;
+/** While a container waits for the other hosts, lost frames are repeated this often. */
+const hurriedMs = 100;
+
+export class StatementExchange {
+  readonly #options: StatementExchangeOptions;
+  readonly #waiters: Waiters;
+  /** By network and address. Undefined: they must be found again. */
+  #peers: Map<string, Peer> | undefined;
+  #formerPeers: ReadonlyMap<string, Peer> = new Map();
+  /** This host's statements, by network and kind of peer. */
+  readonly #prepared = new Map<string, Prepared>();
+  #askedAtMs = -Infinity;
+  #cancelRounds: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(options: StatementExchangeOptions) {
+    this.#options = options;
+    this.#waiters = new Waiters(options.time);
+  }
+
+  /** To be called when a share has been programmed, and when there may be a new reason to speak. */
+  changed(): void {
+    this.#prepared.clear();
+    this.#formerPeers = this.#peers ?? this.#formerPeers;
+    this.#peers = undefined;
+    if (!this.#isNeeded()) return;
+    this.#cancelRounds ??= every(this.#options.time, roundMs, () => this.#round());
+    const nowMs = this.#options.time.monotonicMs();
+    const speaks = this.#speaksIn();
+    for (const peer of this.#allPeers().values()) {
+      const listens = speaks(peer.networkId) || nowMs - peer.askedAtMs < askedForMs;
+      if (listens && !this.#isTold(peer)) this.#greet(peer, 'hello');
+    }
+  }
+
+  /** Resolves when the live hosts of the network have programmed this host's statement, or after `waitMs` (P6). */
+  async told(networkId: string, waitMs: number): Promise<void> {
+    const { current, time } = this.#options;
+    const behind = (): Peer[] => {
+      const live = new Set(current.share.hosts.flatMap(({ id, live }) => (live ? id : [])));
+      const all = [...this.#allPeers().values()].filter((peer) => peer.networkId === networkId);
+      return all.filter((peer) => live.has(peer.host) && !this.#isTold(peer));
+    };
+    const isDone = (): boolean => behind().length === 0;
+    for (let leftMs = waitMs; leftMs > 0 && !isDone(); leftMs -= hurriedMs) {
+      const dueBeforeMs = time.monotonicMs() - hurriedMs / 2;
+      for (const peer of behind()) if (peer.greetedAtMs < dueBeforeMs) this.#greet(peer, 'hello');
+      await this.#waiters.until(isDone, hurriedMs);
+    }
+  }
+
+  /** Ignores frames of other kinds, and those of hosts that are not in the network. */
+  receive(networkId: string, address: string, bytes: Uint8Array): void {
+    const frame = decodeFrame(bytes);
+    const peer = frame && this.#allPeers().get(`${networkId} ${address}`);
+    if (!frame || !peer || this.#isStopped) return;
+    if (frame.kind === 'part') this.#takePart(peer, frame);
+    else this.#takeHello(peer, frame);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelRounds?.();
+  }
+
+  #isNeeded(): boolean {
+    const { link, own, isOverdue, heard, time } = this.#options;
+    if (this.#isStopped) return false;
+    if (link.aloneSince !== undefined || [...own.aheadKeys].some(isOverdue)) return true;
+    return heard.all.length > 0 || time.monotonicMs() - this.#askedAtMs < askedForMs;
+  }
+
+  /** In which networks this host greets all peers: it has no manager, or news that no manager has taken. */
+  #speaksIn(): (networkId: string) => boolean {
+    const { link, own, isOverdue } = this.#options;
+    if (link.aloneSince !== undefined) return () => true;
+    const overdue = own.all.filter(({ stored }) => isOverdue(keyOf(stored)));
+    const networks = new Set(overdue.map(({ stored }) => stored.networkId));
+    return (networkId) => networks.has(networkId);
+  }
+
+  #round(): void {
+    const { heard, program } = this.#options;
+    if (heard.expire()) void program();
+    if (!this.#isNeeded()) {
+      this.#cancelRounds?.();
+      this.#cancelRounds = undefined;
+      return;
+    }
+    const speaks = this.#speaksIn();
+    const used = new Set(heard.inUse().map(({ networkId, host }) => pairKey(networkId, host)));
+    const due = [...this.#allPeers().values()]
+      .filter(({ networkId, host }) => speaks(networkId) || used.has(pairKey(networkId, host)))
+      .sort((one, other) => one.greetedAtMs - other.greetedAtMs);
+    for (const peer of due.slice(0, peersPerRound)) this.#greet(peer, 'hello');
+  }
+
+  #greet(peer: Peer, kind: Hello['kind']): void {
+    const { heard, link, time } = this.#options;
+    const isWanted = kind === 'reply' || link.aloneSince !== undefined;
+    const yours = heard.versionOf(peer.networkId, peer.host) ?? (isWanted ? none : unwanted);
+    const { version: begun = none, parts = [] } = peer.begun ?? {};
+    if (kind === 'hello') peer.greetedAtMs = time.monotonicMs();
+    this.#send(peer, {
+      kind,
+      mine: this.#statementFor(peer).version,
+      yours,
+      begun,
+      partsHeld: parts.length,
+    });
+  }
+
+  #takeHello(peer: Peer, { kind, mine, yours, begun, partsHeld }: Hello): void {
+    const { heard, program, time } = this.#options;
+    const { networkId, host } = peer;
+    if (heard.versionOf(networkId, host) === mine && heard.confirm(networkId, host)) void program();
+    if (yours !== unwanted) {
+      peer.has = yours;
+      const { version } = this.#statementFor(peer);
+      if (yours !== version) this.#sendParts(peer, begun === version ? partsHeld : 0);
+      this.#waiters.check();
+    }
+    if (kind !== 'hello') return;
+    if (yours !== unwanted) peer.askedAtMs = this.#askedAtMs = time.monotonicMs();
+    this.#greet(peer, 'reply');
+  }
+
+  #sendParts(peer: Peer, from: number): void {
+    const prepared = this.#statementFor(peer);
+    const sealed = (prepared.sealed ??= this.#options.sealing.seal(prepared.text));
+    const count = Math.ceil(sealed.length / partLength);
+    for (let index = from; index < Math.min(count, from + windowParts); index += 1) {
+      const text = sealed.slice(index * partLength, (index + 1) * partLength);
+      this.#send(peer, { kind: 'part', version: prepared.version, index, count, text });
+    }
+  }
+
+  #takePart(peer: Peer, { version, index, count, text }: Part): void {
+    const { heard, sealing, program, logger } = this.#options;
+    const { networkId, host } = peer;
+    if (heard.versionOf(networkId, host) === version) return;
+    if (index === 0) peer.begun = { version, parts: [] };
+    if (peer.begun?.version !== version || peer.begun.parts.length !== index) return;
+    const { parts } = peer.begun;
+    parts.push(text);
+    if (parts.length < count)
+      return parts.length % windowParts === 0 ? this.#greet(peer, 'reply') : undefined;
+    peer.begun = undefined;
+    const statement = statementSchema.safeParse(parsed(sealing.open(parts.join('')))).data;
+    if (statement?.host !== host || statement.networkId !== networkId)
+      return logger.debug({ host, networkId }, 'ignored a statement that cannot be read');
+    heard.put(statement, version);
+    void program().then(() => this.#greet(peer, 'reply'));
+  }
+
+  #send({ networkId, address }: Peer, frame: Hello | Part): void {
+    const { peers, isHeldBack } = this.#options;
+    if (!this.#isStopped && !isHeldBack()) peers.send(networkId, address, encodeFrame(frame));
+  }
+
+  #isTold(peer: Peer): boolean {
+    return peer.has === this.#statementFor(peer).version;
+  }
+
+  #statementFor({ networkId, isEntry }: Peer): Prepared {
+    const known = this.#prepared.get(`${networkId} ${isEntry}`);
+    if (known !== undefined) return known;
+    const { hostId: host, current, own: all } = this.#options;
+    const addresses = all.all
+      .filter(({ stored }) => stored.networkId === networkId)
+      .map(({ own, stored }) => ({
+        own,
+        stored,
+        endpoint: current.endpoint(own?.id ?? stored.id),
+        isAhead: all.aheadKeys.has(keyOf(stored)),
+      }));
+    const whole = entriesOf(addresses, current.share, networkId);
+    const entries = isEntry ? publishedEntries(whole, current.committed.share, networkId) : whole;
+    const text = JSON.stringify({ host, networkId, entries });
+    const prepared = { version: hashToHex(hashText(text)), text };
+    this.#prepared.set(`${networkId} ${isEntry}`, prepared);
+    return prepared;
+  }
+
+  /** A fenced network has none: without a lease it is silent. Two hosts that only publish ports have nothing to tell each other. */
+  #allPeers(): Map<string, Peer> {
+    if (this.#peers !== undefined) return this.#peers;
+    const { hostId, current } = this.#options;
+    const { members, share } = current;
+    const peers = new Map<string, Peer>();
+    const add = (networkId: string, host: string, isEntry: boolean): void => {
+      const { address } = probeOf(host);
+      const key = `${networkId} ${address}`;
+      if (host === hostId || peers.has(key) || isFenced(share, networkId)) return;
+      const never = { askedAtMs: -Infinity, greetedAtMs: -1 };
+      const peer = this.#formerPeers.get(key) ?? { networkId, host, address, isEntry, ...never };
+      peers.set(key, Object.assign(peer, { isEntry }));
+    };
+    for (const { networkId, host } of members) add(networkId, host, false);
+    for (const { networkId, backendHosts = [] } of share.services ?? [])
+      for (const host of backendHosts) add(networkId, host, false);
+    for (const { id, entryHosts = [] } of share.networks)
+      for (const host of entryHosts) add(id, host, true);
+    return (this.#peers = peers);
+  }
+}
+
+function parsed(text: string | undefined): unknown {
+  try {
+    return JSON.parse(text ?? '');
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,67 @@
+// For tests of a runtime's plugin: the host's endpoints, with a registry whose answers are given. The host keeps no addresses.
+
+import type { Time } from '@skein/basics';
+import type { AgentFault, Share } from '@skein/contracts';
+import { silentLogger, type Messenger } from '@skein/messaging';
+import { ManagerLink } from '../src/manager-link';
+import { HostEndpoints } from '../src/own/host-endpoints';
+import { OwnEndpoints } from '../src/own/own-endpoints';
+import { OwnReports } from '../src/own/own-reports';
+import { ShareIntake } from '../src/share-intake';
+
+export interface GivenRegistry {
+  readonly time: Time;
+  /** Its arguments are the contract and the body. */
+  readonly request: (contract: never, body: never) => Promise<unknown>;
+  readonly share?: () => object;
+  readonly faults?: () => readonly object[];
+}
+
+const nothing = (): undefined => undefined;
+
+/** The host is `h1`. It has not reached the cluster until `endpoints.connect` is called. */
+export function withGivenRegistry(given: GivenRegistry): {
+  endpoints: HostEndpoints;
+  link: ManagerLink;
+} {
+  const { time, share = () => ({ networks: [], endpoints: [] }), faults = () => [] } = given;
+  const messenger = { request: given.request } as Messenger;
+  const common = { hostId: 'h1', messenger, time, logger: silentLogger };
+  const callbacks = { ask: nothing, save: nothing, onChange: nothing, onCorrection: nothing };
+  const link = new ManagerLink({
+    ...callbacks,
+    time,
+    aloneSince: undefined,
+    isAnswered: () => true,
+  });
+  link.update();
+  const committed = new ShareIntake((each) => each);
+  const own = new OwnEndpoints({
+    ...common,
+    ...callbacks,
+    committed,
+    saved: [],
+    isOverdue: () => false,
+  });
+  const endpoints = new HostEndpoints({
+    ...common,
+    link,
+    own,
+    reports: new OwnReports({ ...common, own, link, revision: () => 0, onOverdue: nothing }),
+    programmer: {
+      get share() {
+        return share() as Share;
+      },
+      get faults() {
+        return faults() as AgentFault[];
+      },
+      endpoint: nothing,
+      refresh: () => Promise.resolve(),
+    },
+    exchange: { told: () => Promise.resolve() },
+    isShareKnown: () => true,
+    savedStartMs: () => 0,
+    onDetach: nothing,
+  });
+  return { endpoints, link };
+}

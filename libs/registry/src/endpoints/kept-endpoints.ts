@@ -1,0 +1,111 @@
+// Kept endpoints: those of stopped containers, whose hosts may use the addresses again without asking (P12). To users such an address is
+// free. When a request needs it, its host is asked to release it, since only the host knows whether the container has started again.
+
+import {
+  featuresOf,
+  releaseKeptContract,
+  SkeinError,
+  type EndpointRecord,
+  type HostRecord,
+  type NetworkCommand,
+  type NetworkRecord,
+} from '@skein/contracts';
+import { address, cidr, contains } from '@skein/ip';
+import type { Messenger, RequestContext } from '@skein/messaging';
+import { isOneOff } from '@skein/share';
+import type { SendCommand } from '../network-commands';
+import type { EndpointEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
+
+/** A host answers when the addresses are free, which takes two commits and a push. */
+const releaseTimeoutMs = 4_000;
+
+/** Whether this host may start containers of this network again without a manager. */
+export function resumesIn(
+  host: Pick<HostRecord, 'features'> | undefined,
+  network: NetworkRecord | undefined,
+): boolean {
+  if (host === undefined || network === undefined) return false;
+  const isFenced = network.onHostLoss === 'fence' || network.isFencePending === true;
+  return !isFenced && featuresOf(host).includes('resume');
+}
+
+/** What stays of an endpoint while it is kept: enough for `endpoint list --stopped`, and to find its services. */
+export function keptRecord(endpoint: EndpointRecord): EndpointRecord {
+  const { id, networkId, host, name, aliases, shared, addresses, mac, container } = endpoint;
+  const service = isOneOff(endpoint) ? undefined : endpoint.service;
+  const { created } = endpoint;
+  const names = { name, aliases, service, shared };
+  return { id, networkId, host, ...names, addresses, mac, container, labels: {}, created };
+}
+
+interface Releasing {
+  readonly view: FreshView;
+  readonly messenger: Pick<Messenger, 'request'>;
+}
+
+/** Sends a command again after a kept endpoint that was in its way has been released. */
+export function releasingKept(send: SendCommand, options: Releasing): SendCommand {
+  return async (networkId, command, context) => {
+    const asked = new Set<string>();
+    for (;;) {
+      try {
+        return await send(networkId, command, context);
+      } catch (thrown) {
+        const refusal = SkeinError.from(thrown);
+        const inTheWay = obstacles(options.view, networkId, command, refusal);
+        if (inTheWay.length === 0) throw thrown;
+        const untried = inTheWay.filter(({ id }) => !asked.has(id));
+        if (!(await releaseOne(untried, asked, options, context)))
+          throw stillKept(refusal, inTheWay);
+      }
+    }
+  };
+}
+
+/** The kept endpoints whose release would remove the reason for this refusal. Those that stopped first come first. */
+function obstacles(
+  { state }: FreshView,
+  networkId: string,
+  command: NetworkCommand,
+  { code, facts }: SkeinError,
+): EndpointEntry[] {
+  if (code === 'address_taken' || code === 'mac_taken') {
+    const holder = state.kept(String(facts['holder']));
+    return holder === undefined ? [] : [holder];
+  }
+  if (code !== 'pool_exhausted') return [];
+  const wishes = command.kind === 'attach' ? command.endpoints : [];
+  const ranges = wishes.flatMap((wish) => wish.ranges ?? []).map((text) => cidr(text));
+  const isInRange = (text: string): boolean =>
+    ranges.length === 0 ||
+    ranges.some((range) => contains(range, address(text.replace(/\/.*/, ''))));
+  return [...state.keptOf(networkId).values()]
+    .filter(({ addresses }) => addresses.some(isInRange))
+    .sort((one, other) => one.revision - other.revision);
+}
+
+/** Returns whether a host has released one. Invariant (P1): a host that does not answer keeps its addresses, since it may use them. */
+async function releaseOne(
+  candidates: readonly EndpointEntry[],
+  asked: Set<string>,
+  { view, messenger }: Releasing,
+  context: RequestContext | undefined,
+): Promise<boolean> {
+  for (const { id: endpointId, host } of candidates) {
+    const timeoutMs = Math.min(releaseTimeoutMs, context?.deadline.remainingMs() ?? Infinity);
+    if (timeoutMs < 1 || view.state.host(host)?.state !== 'up') continue;
+    asked.add(endpointId);
+    const reply = await messenger
+      .request(releaseKeptContract, { endpointId }, { instance: host, timeoutMs })
+      .catch(() => undefined);
+    if (reply?.isReleased === true) return true;
+  }
+  return false;
+}
+
+function stillKept({ code, message, field, facts }: SkeinError, kept: readonly EndpointEntry[]) {
+  const hosts = [...new Set(kept.map(({ host }) => host))].sort().join(', ');
+  const reason = `A stopped container keeps an address, and its host has not released it (${hosts}): start the agent there, or remove the host with 'skein host remove'`;
+  return new SkeinError(code, `${message}. ${reason}`, { facts, ...(field && { field }) });
+}
