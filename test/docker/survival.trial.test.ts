@@ -165,20 +165,17 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'containers stay conne
     expect((await docker.engines.h1.try(...full)).code).toBe(0);
   });
 
-  it('when a machine boots before the managers: Docker works, and containers with a restart policy start later', async () => {
+  it('when a machine boots before the managers: a container gets its fixed address again', async () => {
     const always = ['--restart', 'always', '--ip', '10.84.0.33'];
     await docker.run('h3', 'kept', '--network', 'web', ...always);
+    await eventually(async () => expect(await docker.allEndpoints()).toContain('kept@h3 in web'));
+    await control().call('kill', { process: 'nats' });
     await control().call('kill', { process: 'engine-h3' });
     await control().call('rebootHost', { host: 'h3' });
-    await control().call('kill', { process: 'nats' });
-    const agent = control().call('start', { process: 'agent-h3' });
+    await control().call('start', { process: 'agent-h3' });
     await control().call('start', { process: 'engine-h3' });
-    const state = () => docker.engines.h3.run('inspect', '-f', '{{.State.Error}}', 'kept');
-    expect(await state()).toContain("Skein's cluster does not answer");
     await docker.engines.h3.run('run', '--rm', '--network', 'none', imageName, 'true');
-    await control().call('start', { process: 'nats' });
-    await agent;
     expect(await docker.unreached('h1', 'one', '10.84.0.33')).toEqual([]);
-    expect(await docker.engines.h3.run('inspect', '-f', '{{.State.Running}}', 'kept')).toBe('true');
+    await control().call('start', { process: 'nats' });
   });
 });

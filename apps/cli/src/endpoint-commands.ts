@@ -41,7 +41,8 @@ export function registerEndpointCommands(program: SkeinCommand): void {
     .command('list [network]')
     .alias('ls')
     .description('list endpoints of one network, or of all')
-    .examples('skein endpoint list web')
+    .option('--stopped', 'list those that hosts keep for stopped containers instead')
+    .examples('skein endpoint list web', 'skein endpoint list --stopped')
     .lists(load, 'list');
   endpoint
     .command('show <network> <endpoint>')

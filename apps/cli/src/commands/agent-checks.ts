@@ -1,6 +1,7 @@
 // The part of `skein doctor` that asks the agent of this machine. It needs no gateway, which most hosts do not have.
 
 import { existsSync } from 'node:fs';
+import { time } from '@skein/cli-output';
 import type { LocalStatus } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent, loggedError } from '../client/local-agent';
@@ -72,7 +73,15 @@ export async function checkAgent(places: AgentPlaces): Promise<Finding[]> {
   return [broken(`does not answer: see systemctl status ${agentUnit}${logged}`)];
 }
 
-function findingsOf({ host, trouble, faults, paths }: LocalStatus): Finding[] {
+/** Undefined if the host does not run from its saved state. */
+export function savedStateText({ withoutManagerSince }: LocalStatus): string | undefined {
+  if (withoutManagerSince === undefined) return undefined;
+  return `runs from its saved state since ${time(withoutManagerSince)}: its containers keep running and can restart, and new ones need a manager`;
+}
+
+function findingsOf(status: LocalStatus): Finding[] {
+  const { host, trouble, faults, paths } = status;
+  const savedState = savedStateText(status);
   const problems = [
     ...(trouble === undefined ? [] : [`host ${host} is not up: ${trouble}`]),
     ...faults.filter((fault) => stateOfFault(fault) === 'broken').map(hostFaultText),
@@ -80,9 +89,10 @@ function findingsOf({ host, trouble, faults, paths }: LocalStatus): Finding[] {
       path.state === 'ok' ? [] : `${host} → ${path.host} on ${path.network}: ${pathRemedy(path)}`,
     ),
   ];
-  const warnings = faults
-    .filter((fault) => stateOfFault(fault) === 'warning')
-    .map((fault): Finding => ({ check: 'agent', state: 'warning', detail: hostFaultText(fault) }));
+  const warnings = [
+    ...(savedState === undefined ? [] : [`host ${host} ${savedState}`]),
+    ...faults.filter((fault) => stateOfFault(fault) === 'warning').map(hostFaultText),
+  ].map((detail): Finding => ({ check: 'agent', state: 'warning', detail }));
   if (problems.length > 0) return [...problems.map(broken), ...warnings];
   const reached = paths.length === 0 ? '' : `, and all tested paths to other hosts work`;
   return [{ check: 'agent', state: 'ok', detail: `host ${host} is up${reached}` }, ...warnings];

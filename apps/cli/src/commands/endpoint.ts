@@ -52,7 +52,7 @@ export async function attach({ api, out }: Session, network: string, options: At
   }
 }
 
-export async function list({ api, out }: Session, network: string | undefined) {
+export async function list({ api, out }: Session, network: string | undefined, { stopped }: { readonly stopped?: boolean } = {}) {
   const networks =
     network === undefined
       ? (await api.list('/v1/networks', 'networks')).map((each) => each.name)
@@ -60,7 +60,7 @@ export async function list({ api, out }: Session, network: string | undefined) {
   const endpoints: EndpointView[] = [];
   for (const each of networks) {
     const place = '/v1/networks/{network}/endpoints';
-    endpoints.push(...(await api.list(place, 'endpoints', { network: each })));
+    endpoints.push(...(await api.list(place, 'endpoints', { network: each, stopped })));
   }
   out.show({ endpoints }, () =>
     out.table(
@@ -72,10 +72,10 @@ export async function list({ api, out }: Session, network: string | undefined) {
         containerText(each, shortId),
         each.addresses.join(', '),
         each.mac,
-        stateText(each.state),
+        stopped ? 'stopped' : stateText(each.state),
         each.id,
       ]),
-      'no endpoints; create one with `skein attach <network> --host <host>`',
+      stopped ? 'no host keeps an endpoint for a stopped container' : 'no endpoints; create one with `skein attach <network> --host <host>`',
     ),
   );
 }

@@ -3,6 +3,7 @@
 import { colors, Output } from '@skein/cli-output';
 import { readDescription, stateDir, unitsOf } from '@skein/install';
 import { askAgent } from '../client/local-agent';
+import { savedStateText } from '../commands/agent-checks';
 import { hostFaultText } from '../commands/host';
 import { addressFault, movedManagersHint } from './choices';
 import { demandRootAndSystemd } from './machine-checks';
@@ -21,13 +22,15 @@ export async function hostStatus(json: boolean): Promise<void> {
   const fault = addressFault(host);
   const trouble = fault ?? (agent === null ? 'the agent does not answer' : agent.trouble);
   const isCutOff = host.role === 'worker' && trouble !== fault && agent?.awaitsRestore !== true;
-  const { faults = [], paths = [] } = agent ?? {};
+  const { faults = [], paths = [], withoutManagerSince } = agent ?? {};
+  const savedState = agent === null ? undefined : savedStateText(agent);
   const { hostId, address, role, clusterId, managers } = host;
   const status = { hostId, address, role, clusterId, managers, isUp: trouble === undefined };
   const broken = paths.filter(({ state }) => state !== 'ok').map((path) => path.host);
   const rows = [
     ['host', `${hostId} at ${address}, a ${role} of cluster ${clusterId}`],
     ['state', trouble === undefined ? colors.green('up') : colors.red(`not up: ${trouble}`)],
+    ...(savedState === undefined ? [] : [['', colors.yellow(savedState)]]),
     ['managers', managers.map((each) => `${each.id} (${each.address})`).join(', ')],
     ...(isCutOff ? [['', movedManagersHint]] : []),
     [
@@ -39,7 +42,7 @@ export async function hostStatus(json: boolean): Promise<void> {
     ...faults.map((fault) => ['fault', hostFaultText(fault)]),
     ...(broken.length === 0 ? [] : [['paths', `broken to ${broken.join(', ')}: see skein doctor`]]),
   ];
-  new Output(json).show({ ...status, trouble, units, faults, paths }, () =>
+  new Output(json).show({ ...status, trouble, withoutManagerSince, units, faults, paths }, () =>
     rows.map(([name = '', text]) => `${colors.dim(name.padEnd(9))} ${text}`).join('\n'),
   );
 }

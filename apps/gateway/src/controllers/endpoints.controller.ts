@@ -38,14 +38,17 @@ import { Route, Tag } from '../http/route.decorator';
 import {
   networkParams,
   pageQuery,
+  queryFlag,
   waitOf,
   waitQuery,
   type InNetwork,
-  type Paged,
 } from '../http/shapes';
 
 const endpointParams = networkParams.extend({
   endpoint: referenceSchema.meta({ description: 'Name or id of an endpoint.', example: 'a' }),
+});
+const listQuery = pageQuery.extend({
+  stopped: queryFlag('Lists the endpoints that hosts keep for stopped containers, instead of the attached ones.').optional(),
 });
 type Attach = InNetwork & Query<typeof waitQuery>;
 const endpointSchema = endpointViewSchema.meta({ id: 'Endpoint' });
@@ -125,13 +128,13 @@ export class EndpointsController {
     summary: 'Lists the endpoints of a network.',
     role: 'viewer',
     params: networkParams,
-    query: pageQuery,
+    query: listQuery,
     returns: 'A page of endpoints. `cursor` is set if there are more.',
     reply: listEndpointsContract.reply,
     example: { endpoints: [endpointExample], revision: 20 },
     errors: ['network_not_found'],
   })
-  listEndpoints({ params, query }: InNetwork & Paged, { ask }: RouteContext) {
+  listEndpoints({ params, query }: InNetwork & Query<typeof listQuery>, { ask }: RouteContext) {
     return ask(listEndpointsContract, { ...params, ...query });
   }
 

@@ -56,6 +56,6 @@ function readIfThere(path: string): string | undefined {
 
 /** Atomic. */
 function writeFile(path: string, text: string): void {
-  writeFileSync(`${path}.new`, `${text}\n`, { mode: 0o600 });
+  writeFileSync(`${path}.new`, `${text}\n`, { mode: 0o600, flush: true });
   renameSync(`${path}.new`, path);
 }

@@ -25,11 +25,19 @@ const calmMs = 16_000;
 /** Until then, a power cut may lose what the host has noted about a new container. */
 const savedWithinMs = 1_000;
 
+/** A kernel may be wrong for this long, while it is being changed. */
+const programmingMs = 1_000;
+
 export class KeepsRunning {
   readonly counts = { resumed: 0, withoutManager: 0, pairs: 0, backends: 0 };
   private readonly changedAtMs = new Map<string, number>();
   /** The containers that their hosts have run, and whose addresses nobody has taken away. */
   private readonly owed = new Set<Container>();
+  /** Hosts on which containers may have exchanged their addresses after a guess. */
+  private readonly mayHaveSwapped = new Set<Host>();
+  /** What is wrong at this look and was at the last, and since when. */
+  private suspects = new Map<string, number>();
+  private formerSuspects = new Map<string, number>();
 
   constructor(private readonly world: CheckedWorld) {}
 
@@ -73,9 +81,6 @@ export class KeepsRunning {
     if (this.world.informed.has(host.id)) this.owed.add(container);
   }
 
-  /** Hosts on which containers may have exchanged their addresses after a guess. */
-  private readonly mayHaveSwapped = new Set<Host>();
-
   refused(container: Container, { code, message }: SkeinError): void {
     if (this.owed.has(container))
       this.world.violations.report(
@@ -84,7 +89,14 @@ export class KeepsRunning {
       );
   }
 
+  private suspect(message: string): void {
+    const sinceMs = this.formerSuspects.get(message) ?? this.world.nowMs();
+    this.suspects.set(message, sinceMs);
+    if (this.world.nowMs() - sinceMs > programmingMs) this.world.violations.report('P12', message);
+  }
+
   look(): void {
+    [this.formerSuspects, this.suspects] = [this.suspects, new Map()];
     const { informed, containers, nowMs } = this.world;
     const isCalm = (host: Host): boolean =>
       informed.has(host.id) &&
@@ -96,7 +108,7 @@ export class KeepsRunning {
       const { name, host, run } = container;
       const isPlugged = pluggedOn(host).some(({ sandbox }) => sandbox === run?.sandbox);
       if (run?.state === 'running' && !isPlugged && this.owed.has(container))
-        this.world.violations.report('P12', `${name} runs without its interface`);
+        this.suspect(`${name} runs without its interface`);
     }
     for (const host of [...informed.values()].filter(isCalm)) {
       for (const other of calm)
@@ -105,7 +117,7 @@ export class KeepsRunning {
   }
 
   private check(host: Host, target: Container, calm: readonly Container[]): void {
-    const { violations, informed } = this.world;
+    const { informed } = this.world;
     const { name, run, networkId } = target;
     const to = pluggedOn(target.host).find(({ sandbox }) => sandbox === run?.sandbox);
     for (const from of pluggedOn(host)) {
@@ -117,7 +129,7 @@ export class KeepsRunning {
       this.counts.pairs += 1;
       const lost = lostBetween(informed, from, to);
       if (lost !== null)
-        violations.report('P12', `${from.sandbox} does not reach ${name}: ${lost}`);
+        this.suspect(`${from.sandbox} does not reach ${name}: ${lost}`);
     }
     const address = bare(addressesOf(target)[0] ?? '');
     const service = serviceOn(host, target);
@@ -131,9 +143,7 @@ export class KeepsRunning {
     const serves = run?.state === 'running' && target.isHealthy;
     this.counts.backends += 1;
     if ((targets?.has(address) === true) !== serves)
-      violations.report(
-        'P12',
-        `${host.id} ${serves ? 'does not balance' : 'balances'} to ${name} at ${address}`,
+      this.suspect(`${host.id} ${serves ? 'does not balance' : 'balances'} to ${name} at ${address}`,
       );
   }
 

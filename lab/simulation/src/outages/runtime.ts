@@ -60,6 +60,8 @@ export class Runtime {
   readonly containers: Container[] = [];
   /** Whether users change containers. */
   isBusy = true;
+  /** No container starts until the next boot. */
+  isShuttingDown = false;
   private made = 0;
   private starts = 0;
 
@@ -142,9 +144,6 @@ export class Runtime {
         await this.start(endpoints, container);
     }
   }
-
-  /** No container starts until the next boot. */
-  isShuttingDown = false;
 
   /** Detaches endpoints without a container, and releases the addresses of removed containers. */
   private async sweep(endpoints: HostEndpoints): Promise<void> {

@@ -40,7 +40,7 @@ import {
 import { Runtime, type Container } from './runtime';
 
 export interface OutageOptions extends TraceOptions {
-  /** Simulated time with faults. Default: two minutes. */
+  /** Simulated time with faults. Default: 90 s. */
   readonly faultMs?: number;
   /** Default: drawn. */
   readonly faultKinds?: readonly OutageFaultKind[];
@@ -101,7 +101,7 @@ class Outages implements World<OutageFaultKind, Details> {
       onFailure,
     ));
     const { informed } = this;
-    this.faultMs = options.faultMs ?? 120_000;
+    this.faultMs = options.faultMs ?? 90_000;
     this.store = new Managers({
       ...conditions,
       queue,

@@ -1,6 +1,7 @@
 // Parsed records of the store in the registry's memory, with the revision of each.
 
 import {
+  detachmentRecordSchema,
   fromStoredNetwork,
   hostRecordSchema,
   keys,
@@ -75,6 +76,11 @@ function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
   if (kv.key.startsWith(keys.policies)) {
     const record = gone ? null : { ...policyRecordSchema.parse(JSON.parse(kv.value)), revision };
     return { kind: 'policy', id: kv.key.slice(keys.policies.length), record };
+  }
+  if (kv.key.startsWith(keys.allDetachments)) {
+    const kept = gone ? undefined : detachmentRecordSchema.parse(JSON.parse(kv.value)).kept;
+    const id = kv.key.slice(kv.key.lastIndexOf('/') + 1);
+    return { kind: 'kept', id, record: kept === undefined ? null : { revision, ...kept } };
   }
   switch (key.kind) {
     case 'network': {

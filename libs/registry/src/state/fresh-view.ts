@@ -248,7 +248,7 @@ export class FreshView {
   #parse(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
     if (kv.key === keys.restored) this.#isRestored = type === 'put';
     try {
-      if (kv.key.startsWith(keys.allDetachments)) return this.#noteDetachment(kv, type);
+      if (kv.key.startsWith(keys.allDetachments)) this.#noteDetachment(kv, type);
       return changeOf(kv, type);
     } catch (thrown) {
       this.#logger.error({ key: kv.key, error: String(thrown) }, 'ignored a malformed record');
@@ -256,16 +256,13 @@ export class FreshView {
     }
   }
 
-  #noteDetachment({ key, value, modRevision }: KeyValue, type: 'put' | 'delete'): EntryChange {
-    const id = key.slice(key.lastIndexOf('/') + 1);
-    const record = type === 'put' ? detachmentRecordSchema.parse(JSON.parse(value)) : undefined;
-    if (record === undefined) this.detachments.delete(id);
-    else this.detachments.set(id, { ...record, revision: modRevision });
-    return {
-      kind: 'kept',
-      id,
-      record: record?.kept ? { revision: modRevision, ...record.kept } : null,
-    };
+  #noteDetachment({ key, value, modRevision }: KeyValue, type: 'put' | 'delete'): void {
+    const endpointId = key.slice(key.lastIndexOf('/') + 1);
+    if (type === 'delete') this.detachments.delete(endpointId);
+    else {
+      const record = detachmentRecordSchema.parse(JSON.parse(value));
+      this.detachments.set(endpointId, { ...record, revision: modRevision });
+    }
   }
 
   #all(): EntryChange[] {

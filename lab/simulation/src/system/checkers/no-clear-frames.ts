@@ -62,8 +62,8 @@ export class NoClearFrames {
         ...entryHosts,
         ...endpoints.flatMap((each) => (each.networkId === id ? each.host : [])),
         ...services
-          .flatMap((each) => (each.networkId === id ? each.backends : []))
-          .map((b) => b.host),
+          .filter((each) => each.networkId === id)
+          .flatMap(({ backends, backendHosts }) => backendHosts ?? backends.map((b) => b.host)),
       ]);
     const foreign = peers.find(({ id }) => id !== host.id && !allowed.includes(id));
     if (foreign === undefined) return;

@@ -249,10 +249,13 @@ export class HostEndpoints {
     return own.resume(kept, { id, mac, description, isGuessed: isGuess });
   }
 
-  /** The first share follows the registration within a moment, and has the addresses that this host keeps. */
+  /** The first share has the addresses that this host keeps. It follows the registration within a moment, unless the manager fails then. */
   async #shareKnown(limit: TimeLimit): Promise<void> {
-    const { reports, isShareKnown } = this.#options;
-    await reports.waiters.until(isShareKnown, Math.min(storeWaitMs, limit.remainingMs()));
+    const { reports, programmer, isShareKnown, savedStartMs } = this.#options;
+    if (isShareKnown()) return;
+    const waitMs = Math.max(savedStartMs(), Math.min(storeWaitMs, limit.remainingMs()));
+    await reports.waiters.until(isShareKnown, waitMs);
+    await programmer.refresh();
   }
 
   /** Also waits until addresses that this host has just released are free, if the container wants them. */

@@ -1,7 +1,8 @@
 // The file that keeps the plugin's state when the agent restarts. Changes are appended. From time to time, the whole state is written to
-// a new file that replaces the old one, which is much more expensive.
+// a new file that replaces the old one, which is much more expensive. What it says about networks is synced, since the engine needs
+// that after a power cut, when no manager may answer (P12).
 
-import { closeSync, mkdirSync, openSync, renameSync, writeSync } from 'node:fs';
+import { closeSync, fdatasyncSync, mkdirSync, openSync, renameSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
@@ -49,7 +50,7 @@ export class PluginStateFile {
       return;
     }
     const text = this.#journal.changes(pluginState);
-    if (text !== '') this.#append(this.#file, text);
+    if (text !== '') this.#append(this.#file, text, this.#journal.hasChangedNetworks);
   }
 
   /** Writes the whole state, because agents of earlier releases cannot read appended changes. */
@@ -73,7 +74,7 @@ export class PluginStateFile {
     const fresh = `${this.#path}.new`;
     const file = openSync(fresh, 'w', 0o600);
     this.#file = file;
-    this.#append(file, this.#journal.whole(pluginState));
+    this.#append(file, this.#journal.whole(pluginState), true);
     try {
       renameSync(fresh, this.#path);
     } catch (thrown) {
@@ -83,12 +84,13 @@ export class PluginStateFile {
     this.#changesBytes = 0;
   }
 
-  #append(file: number, text: string): void {
+  #append(file: number, text: string, mustSync: boolean): void {
     const bytes = Buffer.from(text);
     this.#changesBytes += bytes.length;
     let written = 0;
     try {
       while (written < bytes.length) written += writeSync(file, bytes, written);
+      if (mustSync) fdatasyncSync(file);
     } catch (thrown) {
       // The last line is incomplete, so nothing may be appended to it.
       this.#closeFile();

@@ -68,6 +68,8 @@ export class PluginStateJournal {
   #holds: ReadonlyMap<string, Hold> = new Map();
   #bindings: ReadonlyMap<string, Binding> = new Map();
   #unfinishedText = '';
+  /** Whether the last call of `changes` has found more than changes of endpoints, which end with a boot anyway. */
+  hasChangedNetworks = false;
 
   /** The whole state, for the first line. */
   whole(pluginState: PluginState): string {
@@ -91,6 +93,7 @@ export class PluginStateJournal {
     ];
     const unfinished = unfinishedOf(pluginState);
     if (JSON.stringify(unfinished) !== this.#unfinishedText) changes.push({ unfinished });
+    this.hasChangedNetworks = changes.some((change) => !('hold' in change || 'holdGone' in change));
     if (changes.length > 0) this.#note(pluginState);
     return changes.map((change) => `${JSON.stringify(change)}\n`).join('');
   }

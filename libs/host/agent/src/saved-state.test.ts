@@ -1,0 +1,89 @@
+// What a host reads back after a restart or a power cut, and what it writes to the disk before it confirms a share.
+
+import { describe, expect, it } from '@jest/globals';
+import type { Share, ShareEndpoint } from '@skein/contracts';
+import type { OwnEndpoint } from './own/own-endpoint';
+import { SavedState } from './saved-state';
+import type { ShareChanges } from './share-intake';
+
+const endpoint: ShareEndpoint = {
+  id: 'e1',
+  networkId: 'n1',
+  host: 'h1',
+  name: 'db',
+  aliases: [],
+  addresses: ['10.1.0.2/24'],
+  mac: '02:00:00:00:00:01',
+  engine: 'docker',
+};
+const share: Share = { hosts: [], networks: [], endpoints: [endpoint] };
+const own: OwnEndpoint = { ...endpoint, state: 'running', storedIds: ['e1'], container: { name: 'db' } };
+
+function opened(text: string, { bootId = 'boot-1', hostId = 'h1' } = {}) {
+  const disk = { text, syncs: 0 };
+  const saved = new SavedState({
+    hostId,
+    bootId,
+    isOfRuntime: () => true,
+    current: () => ({ share, own: [], heard: [] }),
+    file: {
+      read: () => disk.text,
+      write: (whole, line) => void (disk.text = line === undefined ? whole() : disk.text + line),
+      sync: async () => void (disk.syncs += 1),
+    },
+  });
+  return { saved, disk };
+}
+
+/** The whole state, and a line that says that the container runs. */
+function written(): string {
+  const { saved, disk } = opened('');
+  saved.pushed({ kind: 'snapshot', revision: 5, digest: '', share });
+  saved.note({ key: 'n1 10.1.0.2', own });
+  return disk.text;
+}
+
+describe('the saved state', () => {
+  it('has running containers after a restart of the agent, and stopped ones after a boot', () => {
+    expect(opened(written()).saved.loaded).toMatchObject({ share, own: [{ state: 'running' }], isConfirmed: true });
+    expect(opened(written(), { bootId: 'boot-2' }).saved.loaded).toMatchObject({
+      own: [{ state: 'stopped' }],
+      isConfirmed: false,
+    });
+  });
+
+  it.each([
+    ['half a line', '{"key":"n1 10.1.0.2","ow'],
+    ['zeros, and lines after them', '\0\0\0\n{"key":"n1 10.1.0.2","own":null}\n'],
+  ])('is used up to where a power cut has left %s', (_, end) => {
+    expect(opened(written() + end).saved.loaded?.own).toHaveLength(1);
+  });
+
+  it.each([
+    ['is empty', () => ''],
+    ['has a damaged line, which may have taken something away', () => `${written()}{"delta":\n`],
+    ['has a later format', () => written().replace('"format":1', '"format":2')],
+    ['is that of another host', () => written().replace('"hostId":"h1"', '"hostId":"h2"')],
+  ])('is not used if the file %s', (_, text) => {
+    expect(opened(text()).saved.loaded).toBeUndefined();
+  });
+
+  it('stays as it is until the agent has a share', () => {
+    const { saved, disk } = opened(written());
+    saved.note({ aloneSince: 7 });
+    expect(disk.text).toBe(written());
+  });
+});
+
+it.each([
+  ['a whole share', 1, null],
+  ['a deleted rule', 1, { rules: [{ before: { id: 'r' } }] }],
+  ['a released address of this host', 1, { endpoints: [{ before: endpoint }] }],
+  ['a closed port', 1, { services: [{ before: { ports: [80] }, after: {} }] }],
+  ['a stop', 0, { endpoints: [{ before: endpoint, after: { ...endpoint, isKept: true } }] }],
+  ['a released address of another host', 0, { endpoints: [{ before: { ...endpoint, host: 'h2' } }] }],
+])('waits for the disk after %s: %i', (_, syncs, changes) => {
+  const { saved, disk } = opened('');
+  saved.follow(changes && ({ endpoints: [], services: [], ...changes } as unknown as ShareChanges));
+  expect(disk.syncs).toBe(syncs);
+});

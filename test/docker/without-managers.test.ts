@@ -1,0 +1,129 @@
+// P12 on real processes: three Docker engines go on while no manager answers, in an encrypted network under `deny`. The tests build on each
+// other.
+
+import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { imageName, lackingForEngines } from '@skein/docker-engines';
+import { eventually } from '@skein/waiting';
+import { describeWherePossible } from '../support/where-possible';
+import { DockerStack, hostIds, type HostId } from './docker-stack';
+import { chosenEngine } from './tested-engine';
+
+const { path, ...engine } = chosenEngine();
+const lacking = engine.lacking ?? lackingForEngines(path, ['wireguard-go']);
+
+describeWherePossible(lacking, 'while no manager answers', () => {
+  let docker: DockerStack;
+  let addresses: string[];
+
+  const control = () => docker.stack.cluster.control;
+  const runArgs = (name: string, tier: string, ...more: string[]): string[] => [
+    ...['run', '--detach', '--init', '--restart=always', '--network=shop'],
+    ...[`--name=${name}`, `--hostname=${name}`, `--label=tier=${tier}`, ...more],
+    ...[imageName, 'httpd', '-f', '-h', '/etc'],
+  ];
+  const runBackend = (host: HostId, name: string): Promise<string> =>
+    docker.engines[host].run(...runArgs(name, 'back', '--label=com.docker.compose.service=api'));
+  /** The different outcomes of twelve requests: the names of the containers that answer, and `failed`. */
+  const outcomes = async (host: HostId, from: string, to: string): Promise<string[]> => {
+    const script = `for i in $(seq 12); do timeout 1 wget -q -O - http://${to}/hostname 2>/dev/null || echo failed; done`;
+    const lines = await docker.engines[host].run('exec', from, 'sh', '-c', script);
+    return [...new Set(lines.split('\n'))].toSorted();
+  };
+  const balancedTo = (...names: string[]): Promise<void> =>
+    eventually(async () => expect(await outcomes('h1', 'front', 'api')).toEqual(names), 60_000);
+  const backendAddresses = (): Promise<string[]> =>
+    Promise.all([docker.addressOf('h2', 'a', 'shop'), docker.addressOf('h3', 'b', 'shop')]);
+  const cutPower = async (host: HostId): Promise<void> => {
+    await control().call('kill', { process: `engine-${host}` });
+    await control().call('rebootHost', { host });
+  };
+  const boot = async (host: HostId): Promise<void> => {
+    await control().call('start', { process: `agent-${host}` });
+    await control().call('start', { process: `engine-${host}` });
+  };
+
+  beforeAll(async () => {
+    docker = await DockerStack.start(path);
+    await docker.network('shop', '10.86.0.0/24', { encrypted: true, policy: 'deny', services: 'vip' });
+    const rules = [{ from: 'label:tier=front', to: 'label:tier=back', ports: [80] }];
+    await docker.stack.call('POST', '/v1/networks/shop/policy', { rules });
+    await docker.engines.h1.run(...runArgs('front', 'front'));
+    await docker.engines.h1.run(...runArgs('job', 'front'));
+    await runBackend('h2', 'a');
+    await runBackend('h3', 'b');
+    await balancedTo('a', 'b');
+    addresses = await backendAddresses();
+    await control().call('kill', { process: 'nats' });
+  });
+
+  afterAll(() => docker?.stop());
+
+  it('a stopped backend gets no connections, and gets them again after its start', async () => {
+    await docker.engines.h2.run('stop', '--time=0', 'a');
+    await balancedTo('b');
+    await docker.engines.h2.run('start', 'a');
+    await balancedTo('a', 'b');
+    expect(await backendAddresses()).toEqual(addresses);
+  });
+
+  it('a container that crashes comes back with its name', async () => {
+    await docker.engines.h3.try('exec', 'b', 'killall', 'httpd');
+    const state = () => docker.engines.h3.run('inspect', '-f', '{{.RestartCount}} {{.State.Status}}', 'b');
+    await eventually(async () => expect(await state()).toBe('1 running'));
+    await eventually(async () => expect(await outcomes('h1', 'front', 'b')).toEqual(['b']));
+    expect(await backendAddresses()).toEqual(addresses);
+  });
+
+  it('a container that is created again has the rights of its new labels', async () => {
+    expect(await outcomes('h1', 'job', 'a')).toEqual(['a']);
+    await docker.engines.h1.run('rm', '--force', 'job');
+    await docker.engines.h1.run(...runArgs('job', 'other'));
+    expect(await outcomes('h1', 'job', 'a')).toEqual(['failed']);
+    await docker.engines.h2.run('rm', '--force', 'a');
+    await runBackend('h2', 'a');
+    await balancedTo('a', 'b');
+  });
+
+  it('a new container is refused with the reason', async () => {
+    const { code, stderr } = await docker.engines.h2.try(...runArgs('new', 'front'));
+    expect(code).not.toBe(0);
+    expect(stderr).toContain('a container that this host has not run before needs an address from a manager');
+  });
+
+  it('all hosts lose power, and their containers serve again', async () => {
+    await Promise.all(hostIds.map(cutPower));
+    await Promise.all([boot('h1'), boot('h2')]);
+    await balancedTo('a');
+    await boot('h3');
+    await balancedTo('a', 'b');
+    expect(await outcomes('h1', 'job', 'a')).toEqual(['failed']);
+  });
+
+  it('when a manager is back, the store agrees, and the refused container starts', async () => {
+    const before = await backendAddresses();
+    await control().call('start', { process: 'nats' });
+    await eventually(async () => {
+      expect(await outcomes('h1', 'front', 'api')).toEqual(['a', 'b']);
+      const names = (await docker.endpoints('shop')).map(({ name }) => name);
+      expect(names.toSorted()).toEqual(['a', 'b', 'front', 'job', 'new']);
+    }, 60_000);
+    expect(await backendAddresses()).toEqual(before);
+    expect(await outcomes('h2', 'new', 'b')).toEqual(['b']);
+    const { body } = await docker.stack.call('POST', '/v1/addresses:audit', {});
+    expect(body.findings).toEqual([]);
+  });
+
+  it('a stopped container is listed only on request, and not after its removal', async () => {
+    const stopped = async (): Promise<string[]> => {
+      const { body } = await docker.stack.call('GET', '/v1/networks/shop/endpoints?stopped=true');
+      return body.endpoints.map(({ name }: { name: string }) => name);
+    };
+    await docker.engines.h2.run('stop', '--time=0', 'new');
+    await eventually(async () => expect(await stopped()).toEqual(['new']));
+    expect(await docker.usedAddresses('shop')).toBe(5);
+    expect(await docker.stack.skein('endpoint list shop')).not.toContain('new');
+    expect(await docker.stack.skein('endpoint list shop --stopped')).toMatch(/new +shop +h2/);
+    await docker.engines.h2.run('rm', 'new');
+    await eventually(async () => expect(await stopped()).toEqual([]));
+  });
+});
