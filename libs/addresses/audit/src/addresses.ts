@@ -38,7 +38,7 @@ export function addressFindings(
     ),
     ...heldTwice(network, users),
     ...floatingFindings(network),
-    ...macFindings(network, limits),
+    ...macFindings(network, state, limits),
   ];
 }
 
@@ -292,7 +292,11 @@ function heldTwice(
   });
 }
 
-function macFindings(network: AuditedNetwork, { now, graceMs }: AuditLimits): Finding[] {
+function macFindings(
+  network: AuditedNetwork,
+  { detachments }: AuditState,
+  { now, graceMs }: AuditLimits,
+): Finding[] {
   const { networkId } = network;
   const holders = new Map<string, Row<EndpointRecord>>();
   const findings: Finding[] = [];
@@ -326,7 +330,8 @@ function macFindings(network: AuditedNetwork, { now, graceMs }: AuditLimits): Fi
     const { endpointId } = row.record;
     const endpoint = network.endpoints.get(endpointId);
     const isInMotion = now - (youngest.get(endpointId) ?? -Infinity) < graceMs;
-    if (endpoint?.record.mac === mac || isInMotion) continue;
+    const holder = endpoint?.record ?? detachments.get(endpointId)?.record.kept;
+    if (holder?.mac === mac || isInMotion) continue;
     const message = `${mac} is reserved for endpoint ${endpointId}, which does not have it`;
     const guard =
       endpoint === undefined ? absent(keys.endpoint(networkId, endpointId)) : unchanged(endpoint);

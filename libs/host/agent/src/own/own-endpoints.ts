@@ -90,7 +90,8 @@ export class OwnEndpoints implements CorrectionSource {
     const { committed, hostId } = this.#options;
     const stored = committed.endpoint(id);
     if (stored?.host === hostId) return this.#records.get(keyOf(stored)) ?? recordOf(stored);
-    return [...this.#ahead].map((key) => this.#records.get(key)).find((own) => own?.id === id);
+    for (const [key, own] of this.#records) if (own.id === id && this.#stored.has(key)) return own;
+    return undefined;
   }
 
   follow(changes: ShareChanges | null): void {
