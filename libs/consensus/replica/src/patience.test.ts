@@ -43,6 +43,22 @@ it('a lost leader is replaced within 3.5 s however busy the members were', () =>
   expect(isReplacedAfter(3_500)).toBe(true);
 });
 
+it('a lost leader is also replaced within 3.5 s with the longer timeouts of public addresses', () => {
+  cluster = new TestCluster(['a', 'b', 'c'], { electionTicks: 40 });
+  cluster.leader();
+  cluster.pass(500);
+  isReplacedAfter(2_500);
+  isReplacedAfter(2_500);
+  expect([isReplacedAfter(1_400), isReplacedAfter(3_500)]).toEqual([false, true]);
+});
+
+it('a configured timeout that is longer than that is not shortened', () => {
+  cluster = new TestCluster(['a', 'b', 'c'], { electionTicks: 100 });
+  cluster.leader();
+  cluster.pass(500);
+  expect(isReplacedAfter(2_400)).toBe(false);
+});
+
 it('a few calm minutes bring the short timeout back', () => {
   isReplacedAfter(1_000);
   cluster.pass(200_000);

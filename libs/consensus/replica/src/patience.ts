@@ -6,8 +6,13 @@ import type { NodeId } from '@skein/raft';
 
 /** The timeout becomes this many times the longest recent delay. */
 const margin = 4;
-/** With the default timeouts, a lost leader is then still replaced before the leases of hosts end. */
-export const maxPatience = 6;
+/** The default election timeout then reaches `longestElectionMs`. */
+const maxPatience = 6;
+/**
+ * Patience makes no election timeout longer than this. A follower waits up to twice as long, and the registry renews no lease without a
+ * leader. So a lost leader is still replaced before the leases of hosts end, after 5 s.
+ */
+const longestElectionMs = 1_500;
 /** Patience is halved after this time without a delay that needs it. */
 const memoryMs = 60_000;
 /** A member that was silent for longer had failed, and the election was right. */
@@ -28,6 +33,11 @@ export class Patience {
 
   get factor(): number {
     return this.#factor;
+  }
+
+  /** The factor for the election timeout, which may be long already. */
+  get electionFactor(): number {
+    return Math.min(this.#factor, Math.max(1, longestElectionMs / this.settings.electionMs));
   }
 
   /** `lateMs`: how late this tick is. `writingMs`: the age of the oldest unfinished write. */

@@ -276,8 +276,8 @@ export class ReplicaCore {
   tick(outstandingWriteMs: number, lateMs = 0): void {
     const nowMs = this.ports.clock.nowMs();
     this.parts.patience.tick(nowMs, lateMs, outstandingWriteMs);
-    const patience = this.parts.patience.factor;
-    if (outstandingWriteMs > this.settings.diskStallMs * patience)
+    const { factor, electionFactor: patience } = this.parts.patience;
+    if (outstandingWriteMs > this.settings.diskStallMs * factor)
       this.input({ kind: 'diskStalled' });
     if (!this.parts.contacts.isRemoved) this.input({ kind: 'tick', nowMs, patience });
     this.loop.guard(() => this.everyTick(nowMs));
