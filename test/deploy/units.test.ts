@@ -33,6 +33,7 @@ const directives: Readonly<Record<number, string>> = {
   229: 'RandomizedDelaySec',
   187: 'KillMode KillSignal NoNewPrivileges PartOf SyslogIdentifier SystemCallFilter',
   188: 'TimeoutStartSec TimeoutStopSec',
+  189: 'SuccessExitStatus',
   201: 'After Before Description Documentation StopWhenUnneeded WantedBy Wants',
   208: 'Slice',
   209: 'PrivateDevices SystemCallArchitectures SystemCallErrorNumber',
@@ -109,6 +110,11 @@ describe('the units', () => {
       expect(readFileSync(join(units, unit), 'utf8')).toMatch(/^Before=podman-restart.service$/m);
     },
   );
+
+  it("keep Podman's other containers running when one has not started at boot", () => {
+    const dropIn = readFileSync(join(units, 'podman-restart.service.d/skein.conf'), 'utf8');
+    expect(dropIn).toMatch(/^SuccessExitStatus=125$/m);
+  });
 
   it('use only directives of the oldest supported systemd', () => {
     const releases = new Map(

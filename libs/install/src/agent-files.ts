@@ -8,8 +8,10 @@ export const unitPath = '/etc/systemd/system/skein-agent.service';
 /** Unit of the Debian package. `skein.target` starts it at boot. */
 export const packagedUnitPath = '/lib/systemd/system/skein-agent.service';
 export const wantedPath = '/etc/systemd/system/multi-user.target.wants/skein-agent.service';
-/** An addition to Docker's unit. */
-export const dockerDropInPath = '/etc/systemd/system/docker.service.d/skein.conf';
+/** Additions to the units of Docker and Podman. */
+export const dropInPaths: readonly string[] = ['docker', 'podman-restart'].map(
+  (unit) => `/etc/systemd/system/${unit}.service.d/skein.conf`,
+);
 export const settingsPath = '/etc/skein/agent.env';
 /** The unit reads it first. */
 export const commonSettingsPath = '/etc/skein/common.env';
@@ -130,7 +132,7 @@ export function planInstall(
 
 /** Removes the unit of an earlier installation, because it would replace that of the Debian package. */
 export function planPackaged(manifest: Manifest, found: Found) {
-  const isUnit = (path: string): boolean => [unitPath, wantedPath, dockerDropInPath].includes(path);
+  const isUnit = (path: string): boolean => [unitPath, wantedPath, ...dropInPaths].includes(path);
   const entries = Object.entries(manifest);
   const units = Object.fromEntries(entries.filter(([path]) => isUnit(path)));
   const { remove, left } = planUninstall(units, found);

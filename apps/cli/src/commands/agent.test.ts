@@ -97,6 +97,7 @@ describe('agent install', () => {
       '/etc/skein/join.creds',
       '/etc/systemd/system/docker.service.d/skein.conf',
       '/etc/systemd/system/multi-user.target.wants/skein-agent.service',
+      '/etc/systemd/system/podman-restart.service.d/skein.conf',
       '/etc/systemd/system/skein-agent.service',
       '/var/lib/skein-agent/join-token',
     ]);
@@ -191,6 +192,7 @@ describe('agent install', () => {
       { path: '/etc/systemd/system/skein-agent.service', action: 'remove' },
       { path: '/etc/systemd/system/multi-user.target.wants/skein-agent.service', action: 'remove' },
       { path: '/etc/systemd/system/docker.service.d/skein.conf', action: 'remove' },
+      { path: '/etc/systemd/system/podman-restart.service.d/skein.conf', action: 'remove' },
     ]);
     expect(everything().filter((path) => path.includes('systemd'))).toEqual([
       '/lib/systemd/system/skein-agent.service',
@@ -218,7 +220,7 @@ describe('agent uninstall', () => {
   it('removes exactly what was installed', async () => {
     await installed();
     const { removed, left } = uninstalled();
-    expect(removed).toHaveLength(8);
+    expect(removed).toHaveLength(9);
     expect(left).toEqual([]);
     expect(everything()).toEqual([]);
     expect(existsSync(join(root, 'etc/skein'))).toBe(false);

@@ -25,7 +25,7 @@ import {
   authorityPath,
   commonSettingsPath,
   credsPath,
-  dockerDropInPath,
+  dropInPaths,
   joinTokenPath,
   manifestPath,
   packagedUnitPath,
@@ -159,7 +159,7 @@ export function uninstall({ home, json, dryRun, root, purge }: UninstallOptions)
     for (const command of after) run(command);
     // The Debian package's folder stays for the next configuration.
     const folders = found(packagedUnitPath) === null ? [stateDir, '/etc/skein'] : [stateDir];
-    for (const folder of [...folders, dirname(dockerDropInPath)]) removeEmpty(join(root, folder));
+    for (const folder of [...folders, ...dropInPaths.map(dirname)]) removeEmpty(join(root, folder));
   }
   const removed = [...remove, manifestPath, ...(purge ? [stateDir] : [])];
   const stays = [...left, ...(purge ? [] : leftBehind(root, remove)), ...inUse];
@@ -222,7 +222,7 @@ function unitFiles(home: string): InstalledFile[] {
   return [
     fileAt(unitPath),
     { path: wantedPath, mode: 0o777, link: unitPath, text: '' },
-    fileAt(dockerDropInPath),
+    ...dropInPaths.map(fileAt),
   ];
 }
 

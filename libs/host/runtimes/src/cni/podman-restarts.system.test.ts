@@ -1,38 +1,129 @@
 // Which containers the agent starts after an outage, with a simulated API.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it } from '@jest/globals';
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { Time } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
+import { eventually } from '@skein/waiting';
 import { PodmanRestarts } from './podman-restarts';
+
+interface Container {
+  readonly name: string;
+  readonly policy: string;
+  readonly state?: string;
+  readonly needs?: string;
+  readonly isStoppedByUser?: boolean;
+}
+
+const idOf = (name: string): string => Buffer.from(name).toString('hex').padEnd(64, '0');
+
+let stateDir: string;
+let api: Server;
+let containers: Container[];
+let started: string[];
+let pauses: number;
+/** Returns the status of Podman's answer. */
+let onCall: (method: string) => number;
+
+const isClusterUp = (): boolean => pauses >= 5;
+
+function newAgent(): PodmanRestarts {
+  const after: Time['after'] = (_, run) => {
+    pauses += 1;
+    const timer = setImmediate(run);
+    return () => clearImmediate(timer);
+  };
+  const [podmanSocket, time] = [join(stateDir, 'podman.sock'), { ...systemTime, after }];
+  return new PodmanRestarts({ podmanSocket, stateDir, isClusterUp, time, logger: silentLogger });
+}
+
+function answer(method: string, url: string): unknown {
+  const found = containers.find(({ name }) => url.includes(idOf(name)));
+  if (found === undefined)
+    return containers.map(({ name, state = 'exited' }) => ({ Id: idOf(name), State: state }));
+  if (method === 'POST') started.push(isClusterUp() ? found.name : 'too early');
+  return {
+    Id: idOf(found.name),
+    Name: found.name,
+    Dependencies: found.needs === undefined ? [] : [idOf(found.needs)],
+    State: { StoppedByUser: found.isStoppedByUser },
+    HostConfig: { RestartPolicy: { Name: found.policy } },
+  };
+}
+
+beforeEach(async () => {
+  stateDir = mkdtempSync(join(tmpdir(), 'skein-podman-'));
+  [containers, started, pauses, onCall] = [[{ name: 'db', policy: 'always' }], [], 0, () => 200];
+  api = createServer(({ method = '', url = '' }, response) => {
+    response.statusCode = onCall(method);
+    response.end(JSON.stringify(answer(method, url)));
+  });
+  await new Promise<void>((resolve) => api.listen(join(stateDir, 'podman.sock'), resolve));
+});
+
+afterEach(() => {
+  api.close();
+  rmSync(stateDir, { recursive: true });
+});
 
 it.each([
   ['always', 'exited', 1],
   ['unless-stopped', 'created', 1],
   ['always', 'running', 0],
   ['no', 'exited', 0],
-])('with the policy %s, starts a container that is %s %d times', async (Name, Status, starts) => {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-podman-'));
-  const podmanSocket = join(folder, 'podman.sock');
-  let pauses = 0;
-  const isClusterUp = (): boolean => pauses >= 5;
-  const started: object[] = [];
-  const api = createServer(({ method, url }, response) => {
-    if (method === 'POST') started.push({ url, isClusterUp: isClusterUp() });
-    const HostConfig = { RestartPolicy: { Name } };
-    response.end(JSON.stringify({ Name: 'db', State: { Status }, HostConfig }));
-  });
-  await new Promise<void>((resolve) => api.listen(podmanSocket, resolve));
-  const after: Time['after'] = (_, run) => ((pauses += 1), run(), () => undefined);
-  const time = { ...systemTime, after };
-  const restarts = new PodmanRestarts({ podmanSocket, isClusterUp, time, logger: silentLogger });
-  await Promise.all([restarts.failed('c1'), restarts.failed('c1')]);
-  api.close();
-  rmSync(folder, { recursive: true });
-  const start = { url: '/v4.0.0/libpod/containers/c1/start', isClusterUp: true };
-  expect(started).toEqual(Array(starts).fill(start));
+])('with the policy %s, starts a container that is %s %d times', async (policy, state, starts) => {
+  containers = [{ name: 'db', policy, state }];
+  const restarts = newAgent();
+  await Promise.all([restarts.failed(idOf('db')), restarts.failed(idOf('db'))]);
+  expect(started).toEqual(Array(starts).fill('db'));
+});
+
+it('starts the containers of a pod whose infra container was refused, and no others', async () => {
+  containers = [
+    { name: 'infra', policy: '' },
+    { name: 'web', policy: 'always', needs: 'infra', isStoppedByUser: true },
+    { name: 'cache', policy: 'unless-stopped', needs: 'infra' },
+    { name: 'stopped', policy: 'unless-stopped', needs: 'infra', isStoppedByUser: true },
+    { name: 'job', policy: 'no', needs: 'infra' },
+    { name: 'of-another-pod', policy: 'always', needs: 'other' },
+  ];
+  await newAgent().failed(idOf('infra'));
+  expect(started).toEqual(['web', 'cache']);
+});
+
+it('starts a container that was refused by an earlier agent, and then forgets it', async () => {
+  const earlier = newAgent();
+  const ended = earlier.failed(idOf('db'));
+  earlier.stop();
+  await ended;
+  expect(started).toEqual([]);
+  newAgent();
+  await eventually(() => expect(readdirSync(join(stateDir, 'podman-waiting'))).toEqual([]));
+  expect(started).toEqual(['db']);
+});
+
+it('repeats a start that was refused again', async () => {
+  const restarts = newAgent();
+  onCall = (method) => {
+    if (method !== 'POST' || started.length > 0) return 200;
+    void restarts.failed(idOf('db'));
+    return 500;
+  };
+  await restarts.failed(idOf('db'));
+  expect(started).toEqual(['db', 'db']);
+});
+
+it('keeps a container waiting while Podman cannot list it', async () => {
+  onCall = () => (pauses < 8 ? 500 : 200);
+  await newAgent().failed(idOf('db'));
+  expect(started).toEqual(['db']);
+});
+
+it('writes no file for the id of another runtime', async () => {
+  await newAgent().failed('../default-db');
+  expect(readdirSync(stateDir)).toEqual(['podman.sock']);
 });

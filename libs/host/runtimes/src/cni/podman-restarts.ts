@@ -1,7 +1,9 @@
-// Starts Podman's containers with a restart policy that got no interface because the cluster was away, as after a power cut.
-// `podman-restart.service` tries only once.
+// Starts Podman's containers with a restart policy that got no interface because the cluster was away, and those that depend on them, such
+// as the containers of a pod. `podman-restart.service` tries only once. Older releases of Podman do not keep the error with the container,
+// so the agent keeps an empty file for each container that waits.
 
-import { existsSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { elapsed, type Time } from '@skein/basics';
 import type { Logger } from '@skein/messaging';
 import { Client } from 'undici';
@@ -9,65 +11,126 @@ import * as z from 'zod';
 
 export interface PodmanRestartsOptions {
   readonly podmanSocket?: string | undefined;
+  readonly stateDir: string;
   readonly isClusterUp: () => boolean;
   readonly time: Time;
   readonly logger: Logger;
 }
 
+const listSchema = z.array(z.object({ Id: z.string(), State: z.string() }));
 const containerSchema = z.object({
+  Id: z.string(),
   Name: z.string(),
-  State: z.object({ Status: z.string() }),
+  /** The containers whose namespaces it shares. In a pod, that is the infra container. */
+  Dependencies: z.array(z.string()).nullish(),
+  State: z.object({ StoppedByUser: z.boolean().default(false) }),
   HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }) }),
 });
-const restartPolicies = ['always', 'unless-stopped'];
-const idleStates = ['configured', 'created', 'exited', 'stopped'];
+type Container = z.output<typeof containerSchema>;
+
+/** Other runtimes may have ids of any other form. */
+const podmanId = /^[0-9a-f]{64}$/;
+const idleStates = ['configured', 'created', 'exited', 'initialized', 'stopped'];
 const retryMs = 5_000;
 
 export class PodmanRestarts {
   readonly #options: PodmanRestartsOptions;
-  /** Ids of containers. */
-  readonly #waiting = new Set<string>();
+  readonly #folder: string;
+  /** Ids of the containers that were refused. */
+  readonly #waiting: Set<string>;
+  #retrying: Promise<void> | undefined;
   #isStopped = false;
 
+  /** Continues with the containers that waited when an earlier agent ended. */
   constructor(options: PodmanRestartsOptions) {
     this.#options = options;
+    this.#folder = join(options.stateDir, 'podman-waiting');
+    this.#waiting = new Set(existsSync(this.#folder) ? readdirSync(this.#folder) : []);
+    if (this.#waiting.size > 0) this.#retrying = this.#retry();
   }
 
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** To be called when an attach has failed for a reason that passes. If the start fails for that reason again, it is called again. */
+  /**
+   * To be called when an attach has failed for a reason that passes. If the start fails for that reason again, it is called again. Resolves
+   * when no container waits any more.
+   */
   async failed(containerId: string): Promise<void> {
-    const { podmanSocket, isClusterUp, time, logger } = this.#options;
-    if (podmanSocket === undefined || this.#waiting.has(containerId)) return;
+    const { podmanSocket, logger } = this.#options;
+    if (podmanSocket === undefined || !existsSync(podmanSocket) || !podmanId.test(containerId))
+      return;
     this.#waiting.add(containerId);
-    do await elapsed(time, retryMs);
-    while (!this.#isStopped && !isClusterUp());
-    this.#waiting.delete(containerId);
-    if (this.#isStopped || !existsSync(podmanSocket)) return;
-    const client = new Client('http://podman', { socketPath: podmanSocket });
     try {
-      await this.#start(client, containerId);
+      mkdirSync(this.#folder, { recursive: true });
+      writeFileSync(join(this.#folder, containerId), '');
     } catch (thrown) {
-      logger.warn({ container: containerId, fault: String(thrown) }, 'failed to start a container');
-    } finally {
-      await client.destroy();
+      const facts = { container: containerId, fault: String(thrown) };
+      logger.warn(facts, 'failed to save that a container waits for the cluster');
     }
+    await (this.#retrying ??= this.#retry());
   }
 
-  async #start(client: Client, containerId: string): Promise<void> {
-    const found = await call(client, 'GET', `${containerId}/json`);
-    if (found === undefined) return;
-    const { Name: container, State, HostConfig } = containerSchema.parse(JSON.parse(found));
-    if (!restartPolicies.includes(HostConfig.RestartPolicy.Name)) return;
-    if (!idleStates.includes(State.Status)) return;
-    await call(client, 'POST', `${containerId}/start`);
-    this.#options.logger.info({ container }, 'started a container that had waited for the cluster');
+  async #retry(): Promise<void> {
+    const { podmanSocket, isClusterUp, time, logger } = this.#options;
+    do {
+      await elapsed(time, retryMs);
+      if (this.#isStopped || podmanSocket === undefined) return;
+      if (!isClusterUp() || !existsSync(podmanSocket)) continue;
+      const client = new Client('http://podman', { socketPath: podmanSocket });
+      try {
+        await this.#startWaiting(client);
+      } catch (thrown) {
+        logger.warn({ fault: String(thrown) }, "failed to list Podman's containers");
+      } finally {
+        await client.destroy();
+      }
+    } while (this.#waiting.size > 0);
+    this.#retrying = undefined;
+  }
+
+  async #startWaiting(client: Client): Promise<void> {
+    const { logger } = this.#options;
+    const refused = [...this.#waiting];
+    const due = (await idleContainers(client)).filter((each) => isDue(each, refused));
+    // This comes before the starts, because one that is refused again adds its container again.
+    for (const id of refused) this.#waiting.delete(id);
+    for (const { Id, Name: container } of due) {
+      try {
+        // Podman first starts the containers that this one depends on.
+        await call(client, 'POST', `${Id}/start`);
+        logger.info({ container }, 'started a container that had waited for the cluster');
+      } catch (thrown) {
+        logger.warn({ container, fault: String(thrown) }, 'failed to start a container');
+      }
+    }
+    for (const id of refused.filter((each) => !this.#waiting.has(each)))
+      rmSync(join(this.#folder, id), { force: true });
   }
 }
 
-/** Undefined if the container has been removed, or is of another runtime. */
+function isDue(container: Container, refused: readonly string[]): boolean {
+  const { Id, Dependencies, State, HostConfig } = container;
+  const policy = HostConfig.RestartPolicy.Name;
+  if (!['always', 'unless-stopped'].includes(policy)) return false;
+  if (refused.includes(Id)) return true;
+  // A shutdown also marks the containers with `always` as stopped by a user.
+  if (policy === 'unless-stopped' && State.StoppedByUser) return false;
+  return (Dependencies ?? []).some((id) => refused.includes(id));
+}
+
+async function idleContainers(client: Client): Promise<Container[]> {
+  const listed = listSchema.parse(JSON.parse((await call(client, 'GET', 'json?all=true')) ?? ''));
+  const containers: Container[] = [];
+  for (const { Id } of listed.filter(({ State }) => idleStates.includes(State))) {
+    const found = await call(client, 'GET', `${Id}/json`);
+    if (found !== undefined) containers.push(containerSchema.parse(JSON.parse(found)));
+  }
+  return containers;
+}
+
+/** Undefined if the container has been removed. */
 async function call(client: Client, method: string, rest: string): Promise<string | undefined> {
   const path = `/v4.0.0/libpod/containers/${rest}`;
   const { statusCode, body } = await client.request({ method, path });

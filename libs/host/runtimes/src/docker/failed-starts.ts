@@ -1,10 +1,10 @@
-// Starts containers with a restart policy that got no address because the cluster was away. The engine tries such a start only once.
-// It keeps the error with the container, so the agent needs no list of its own.
+// Starts containers with a restart policy that got no address because the cluster was away, and then those that have waited for them. The
+// engine tries such a start only once. It keeps the error with the container, so the agent needs no list of its own.
 
 import { errorCodes } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { elapsed, type Time } from '@skein/basics';
-import { EngineApi, type LastStart } from './engine-api';
+import { EngineApi, type ContainerSummary, type LastStart } from './engine-api';
 
 export interface FailedStartsOptions {
   readonly socket: string;
@@ -18,6 +18,8 @@ const checkEveryMs = 2_000;
 const savedWithinMs = 30_000;
 /** As many as the client has connections. */
 const startsAtOnce = 4;
+/** A container whose first start has failed is still `created`. */
+const idleStates = ['created', 'exited'];
 
 export class FailedStarts {
   readonly #options: FailedStartsOptions;
@@ -61,29 +63,47 @@ export class FailedStarts {
     }
   }
 
-  /** Returns the number of containers that it has tried to start. */
+  /** Returns the number of refused containers that it has tried to start. */
   async #startFailed(): Promise<number> {
-    const waiting = (await this.#api.containers()).filter(({ State }) => State === 'exited');
+    const refused = await this.#startThose((_, last) => awaitsCluster(last));
+    for (let { started } = refused; started.length > 0;) {
+      const before = started;
+      ({ started } = await this.#startThose((container, last, all) =>
+        before.some((needed) => awaitsContainer(container, last, needed, all)),
+      ));
+    }
+    return refused.tried;
+  }
+
+  async #startThose(
+    isDue: (container: ContainerSummary, last: LastStart, all: ContainerSummary[]) => boolean,
+  ): Promise<{ tried: number; started: ContainerSummary[] }> {
+    const all = await this.#api.containers();
+    const idle = all.filter(({ State }) => idleStates.includes(State));
+    const started: ContainerSummary[] = [];
     let tried = 0;
     const lane = async (): Promise<void> => {
-      for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+      for (let next = idle.pop(); next !== undefined; next = idle.pop()) {
         const last = await this.#api.lastStart(next.Id);
-        if (last === null || !awaitsCluster(last)) continue;
+        if (last === null || !isDue(next, last, all)) continue;
         tried += 1;
-        await this.#start(next.Id, last.name);
+        if (await this.#start(next.Id, last.name)) started.push(next);
       }
     };
     await Promise.all(Array.from({ length: startsAtOnce }, lane));
-    return tried;
+    return { tried, started };
   }
 
-  async #start(id: string, container: string): Promise<void> {
+  /** Returns whether it has succeeded. */
+  async #start(id: string, container: string): Promise<boolean> {
     const { logger } = this.#options;
     try {
       await this.#api.startContainer(id);
       logger.info({ container }, 'started a container that had waited for the cluster');
+      return true;
     } catch (thrown) {
       logger.warn({ container, fault: String(thrown) }, 'failed to start a container');
+      return false;
     }
   }
 }
@@ -95,10 +115,48 @@ export const passingCodes: ReadonlySet<string> = new Set([
 ]);
 
 /** The engine's error contains the plugin's, which begins with its code. Otherwise the agent itself was away. */
-export function awaitsCluster({ status, error, restartPolicy }: LastStart): boolean {
-  if (status !== 'exited' || ['', 'no'].includes(restartPolicy)) return false;
+export function awaitsCluster(last: LastStart): boolean {
+  if (!isMeantToRun(last)) return false;
+  const { error } = last;
   const code = /\bremote: ([a-z_]+): /.exec(error)?.[1];
   return code === undefined
     ? /plugin "skein" not found|\bskein\.sock\b/.test(error)
     : passingCodes.has(code);
+}
+
+/** Whether the container does not run only because `needed` did not. `all` are the engine's containers now. */
+export function awaitsContainer(
+  container: ContainerSummary,
+  last: LastStart,
+  needed: ContainerSummary,
+  all: readonly ContainerSummary[],
+): boolean {
+  if (!isMeantToRun(last)) return false;
+  if (last.error.includes('cannot join network')) {
+    // Older engines give the id of the container whose network it shares, and newer ones its name.
+    const names = [needed.Id, ...(needed.Names ?? []).map((name) => name.slice(1))];
+    const [, other = ''] = /container: (?:container )?(\S+)/.exec(last.error) ?? [];
+    return names.includes(other);
+  }
+  // Compose creates all containers first, and does not try to start those whose dependencies have failed. Its label lists them as
+  // `SERVICE:CONDITION:RESTART`, and includes the service of `network_mode`.
+  if (last.status !== 'created' || last.error !== '') return false;
+  const isOfService = ({ Labels }: ContainerSummary, service: string | undefined): boolean =>
+    Labels['com.docker.compose.project'] === container.Labels['com.docker.compose.project'] &&
+    Labels['com.docker.compose.service'] === service;
+  const dependencies = (container.Labels['com.docker.compose.depends_on'] ?? '')
+    .split(',')
+    .map((dependency) => dependency.split(':'));
+  return (
+    dependencies.some(([service]) => isOfService(needed, service)) &&
+    dependencies.every(
+      ([service, condition]) =>
+        condition === 'service_started' &&
+        all.some((each) => each.State === 'running' && isOfService(each, service)),
+    )
+  );
+}
+
+function isMeantToRun({ status, restartPolicy }: LastStart): boolean {
+  return idleStates.includes(status) && !['', 'no'].includes(restartPolicy);
 }
