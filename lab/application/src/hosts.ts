@@ -32,6 +32,7 @@ export class Hosts {
   readonly #options: HostsOptions;
   readonly #script: string;
   readonly #guests = new Set<HostId>();
+  readonly #off = new Set<HostId>();
   #env: NodeJS.ProcessEnv = process.env;
   #world: ChildProcess | undefined;
   /** Runs a command in the world. */
@@ -104,6 +105,7 @@ export class Hosts {
         ? [privateAddressOf(host), '192.168.1.1', `lan-${host}`]
         : [addressOf(host), internetAddress];
     succeeded(await this.#inWorld(this.#script, 'boot', host, system, ...place));
+    this.#off.delete(host);
     if (!hasSites) return;
     await this.outside(
       'echo "nameserver $2" >"$world/$1/root/etc/resolv.conf"',
@@ -121,10 +123,17 @@ export class Hosts {
 
   async shutDown(host: HostId): Promise<void> {
     succeeded(await this.#inWorld(this.#script, 'shut_down', host));
+    this.#off.add(host);
   }
 
   async cutPower(...hosts: readonly HostId[]): Promise<void> {
     succeeded(await this.#inWorld(this.#script, 'cut_power', ...hosts));
+    for (const host of hosts) this.#off.add(host);
+  }
+
+  /** Boots those of the hosts that were shut down or have lost their power. */
+  async bootAgain(...hosts: readonly HostId[]): Promise<void> {
+    await Promise.all(hosts.filter((host) => this.#off.has(host)).map((host) => this.boot(host)));
   }
 
   /** Its disk is lost too, so the next boot is that of a new machine. */

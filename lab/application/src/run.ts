@@ -31,12 +31,14 @@ import {
   redeploy,
 } from './service-steps';
 import { newAddress, punchHole, relay, slowLinks } from './site-steps';
-import { Operator, type Step, type Variant } from './step';
+import { Operator, type Findings, type Step, type Variant } from './step';
 import { besideSwarm } from './swarm';
 import { demandMachine, provided, system, withPackage, type RunOptions } from './systems';
+import { withoutManagers } from './without-managers/step';
 
 /** Until `promote`, h1 is the only manager. The last one leaves no cluster. */
 const steps = [
+  withoutManagers,
   workerAddress,
   managerAddress,
   lostManagers,
@@ -152,12 +154,12 @@ export async function runSteps(
     for (const line of problems) detail(line);
     const isWanted = ({ name, isFor, isNeeded }: Step): boolean =>
       (isFor?.(variant) ?? true) && (isNeeded ?? only?.includes(name) ?? true);
-    for (const step of given.filter(isWanted)) {
+    const last = given.findLastIndex(({ name }) => only?.includes(name) ?? true);
+    for (const step of given.slice(0, last + 1).filter(isWanted)) {
       say(step.title);
-      const report = await runStep(step, operator);
+      const report = await runStep(step, operator, detail);
       signal.throwIfAborted();
-      for (const line of report.passed ? [] : [...report.problems, ...(await logsOf(operator))])
-        detail(line);
+      for (const line of report.passed ? [] : await logsOf(operator)) detail(line);
       reports.push(report);
       // The other steps need three managers.
       if ([promote, adopt, replaceFirst].includes(step) && report.seen.length === 0) break;
@@ -166,19 +168,33 @@ export async function runSteps(
   }).finally(() => hosts.stop());
 }
 
-async function runStep(step: Step, operator: Operator): Promise<StepReport> {
+async function runStep(
+  step: Step,
+  operator: Operator,
+  detail: (text: string) => void,
+): Promise<StepReport> {
   const { name, title, rate = rates.usual, prepare, run, tidy } = step;
   const { client } = operator;
+  const seen: string[] = [];
   const problems: string[] = [];
+  const findings: Findings = {
+    saw: (line) => {
+      seen.push(line);
+      detail(line);
+    },
+    failed: (problem) => {
+      problems.push(`failed: ${problem}`);
+      detail(`failed: ${problem}`);
+    },
+  };
   const note = (thrown: unknown): void =>
-    void problems.push(thrown instanceof Error ? thrown.message : String(thrown));
-  let seen: readonly string[] = [];
+    findings.failed(thrown instanceof Error ? thrown.message : String(thrown));
   let [from, startedAt] = [client.sent, performance.now()];
   try {
     await prepare?.(operator);
     client.setRate(rate);
     [from, startedAt] = [client.sent, performance.now()];
-    seen = await run(operator);
+    seen.push(...(await run(operator, findings)));
     if (step !== uninstall) await client.untilServed();
     client.setRate(rates.usual);
     if (step !== uninstall) {
@@ -194,7 +210,7 @@ async function runStep(step: Step, operator: Operator): Promise<StepReport> {
   client.setRate(rates.usual);
   const seconds = secondsSince(startedAt);
   const requests = await client.since(from);
-  problems.push(...problemsOf(requests, step));
+  for (const problem of problemsOf(requests, step)) findings.failed(problem);
   await tidy?.(operator).catch(note);
   return { name, title, passed: problems.length === 0, seconds, ...requests, seen, problems };
 }

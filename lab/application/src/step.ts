@@ -43,13 +43,19 @@ export interface Sources {
   readonly sshSystem: () => Promise<string>;
 }
 
+/** For a long step that reports each of its parts when that has ended, and goes on after one has failed. */
+export interface Findings {
+  readonly saw: (line: string) => void;
+  readonly failed: (problem: string) => void;
+}
+
 export interface Step {
   /** For `--only`. */
   readonly name: string;
   readonly title: string;
   /** Default: every variant. */
   readonly isFor?: (variant: Variant) => boolean;
-  /** The other steps build on it, so `--only` does not leave it out. */
+  /** The later steps build on it, so `--only` does not leave it out before one of them. */
   readonly isNeeded?: true;
   /** Requests a second. */
   readonly rate?: number;
@@ -58,7 +64,7 @@ export interface Step {
   /** Runs before requests are counted. */
   readonly prepare?: (operator: Operator) => Promise<void>;
   /** Throws if something is wrong. Returns what it has seen. */
-  readonly run: (operator: Operator) => Promise<readonly string[]>;
+  readonly run: (operator: Operator, findings: Findings) => Promise<readonly string[]>;
   /** Runs after requests were counted, also if the step has failed. */
   readonly tidy?: (operator: Operator) => Promise<void>;
 }
