@@ -10,7 +10,7 @@ import { busyboxArchive } from '../host-setup';
 import { addressOf, hostIds, type HostId, type Hosts } from '../hosts';
 import { createNetwork } from '../install';
 import { scale, untilServing } from '../service-steps';
-import { nameInSkein, networks, type Operator } from '../step';
+import { dockerPort, nameInSkein, networks, type Operator } from '../step';
 import { distributions } from '../systems';
 
 export const manager: HostId = 'h1';
@@ -26,6 +26,8 @@ const rules = [
   [front, '--from service=nginx --to service=web --port 8000'],
   [front, '--from label:role=probe --to service=web --port 8000'],
   [back, '--from service=web --to service=redis --port 6379'],
+  // Every step ends with this connection.
+  [back, `--from service=redis --to outside --port ${dockerPort}`],
   [sideNetwork, '--from label:role=probe --to any --port 80'],
   [sideNetwork, '--from outside --to name=site --port 80'],
 ] as const;
