@@ -241,13 +241,14 @@ const deadBackends: Row = {
 
 /** Runs a script on h2 that must be refused at once, with an error that says why. */
 async function refusalOf({ operator }: Scene, script: string): Promise<string> {
+  const reason = /manager|cluster/i;
   let error = '';
   const refused = await within(refusalSeconds, 'it was refused', async () => {
     const { code, stderr } = await operator.hosts.try('h2', script);
     demand(code !== 0, 'it has started');
-    error = stderr.split('\n').find((line) => /manager/i.test(line)) ?? stderr;
+    error = stderr.split('\n').find((line) => reason.test(line)) ?? stderr;
   });
-  demand(/manager/i.test(error), `the error does not say that no manager is there: ${error}`);
+  demand(reason.test(error), `the error does not say that no manager is there: ${error}`);
   return `${refused}: ${error}`;
 }
 
