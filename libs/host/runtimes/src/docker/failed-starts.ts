@@ -24,6 +24,8 @@ const idleStates = ['created', 'exited'];
 export class FailedStarts {
   readonly #options: FailedStartsOptions;
   readonly #api: EngineApi;
+  /** Containers that it has started. They stay here until a whole check has looked for those that depend on them. */
+  readonly #started = new Set<ContainerSummary>();
   /** Checks continue until one after this time has found nothing. */
   #dueUntil = 0;
   #state: 'new' | 'checking' | 'idle' | 'stopped' = 'new';
@@ -57,53 +59,42 @@ export class FailedStarts {
       const beganAt = time.monotonicMs();
       // An engine that does not answer may be starting.
       const found = isClusterUp() ? await this.#startFailed().catch(() => undefined) : undefined;
-      if (found === 0 && beganAt > this.#dueUntil && this.#state === 'checking')
-        this.#state = 'idle';
+      const isDone = found === 0 && this.#started.size === 0;
+      if (isDone && beganAt > this.#dueUntil && this.#state === 'checking') this.#state = 'idle';
       else await elapsed(time, checkEveryMs);
     }
   }
 
-  /** Returns the number of refused containers that it has tried to start. */
+  /** Returns the number of containers that it has tried to start. */
   async #startFailed(): Promise<number> {
-    const refused = await this.#startThose((_, last) => awaitsCluster(last));
-    for (let { started } = refused; started.length > 0;) {
-      const before = started;
-      ({ started } = await this.#startThose((container, last, all) =>
-        before.some((needed) => awaitsContainer(container, last, needed, all)),
-      ));
-    }
-    return refused.tried;
-  }
-
-  async #startThose(
-    isDue: (container: ContainerSummary, last: LastStart, all: ContainerSummary[]) => boolean,
-  ): Promise<{ tried: number; started: ContainerSummary[] }> {
+    const needed = [...this.#started];
     const all = await this.#api.containers();
     const idle = all.filter(({ State }) => idleStates.includes(State));
-    const started: ContainerSummary[] = [];
     let tried = 0;
     const lane = async (): Promise<void> => {
       for (let next = idle.pop(); next !== undefined; next = idle.pop()) {
-        const last = await this.#api.lastStart(next.Id);
-        if (last === null || !isDue(next, last, all)) continue;
+        const container = next;
+        const last = await this.#api.lastStart(container.Id);
+        if (last === null) continue;
+        const isDependent = needed.some((each) => awaitsContainer(container, last, each, all));
+        if (!isDependent && !awaitsCluster(last)) continue;
         tried += 1;
-        if (await this.#start(next.Id, last.name)) started.push(next);
+        await this.#start(container, last.name);
       }
     };
     await Promise.all(Array.from({ length: startsAtOnce }, lane));
-    return { tried, started };
+    for (const each of needed) this.#started.delete(each);
+    return tried;
   }
 
-  /** Returns whether it has succeeded. */
-  async #start(id: string, container: string): Promise<boolean> {
+  async #start(summary: ContainerSummary, container: string): Promise<void> {
     const { logger } = this.#options;
     try {
-      await this.#api.startContainer(id);
+      await this.#api.startContainer(summary.Id);
+      this.#started.add(summary);
       logger.info({ container }, 'started a container that had waited for the cluster');
-      return true;
     } catch (thrown) {
       logger.warn({ container, fault: String(thrown) }, 'failed to start a container');
-      return false;
     }
   }
 }
