@@ -1,10 +1,10 @@
-// Starts containers with a restart policy that got no address because the cluster was away. The engine tries such a start only once.
-// It keeps the error with the container, so the agent needs no list of its own.
+// Starts containers with a restart policy that got no address because the cluster was away, and then those that have waited for them. The
+// engine tries such a start only once. It keeps the error with the container, so the agent needs no list of its own.
 
 import { errorCodes } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { elapsed, type Time } from '@skein/basics';
-import { EngineApi, type LastStart } from './engine-api';
+import { EngineApi, type ContainerSummary, type LastStart } from './engine-api';
 
 export interface FailedStartsOptions {
   readonly socket: string;
@@ -18,10 +18,14 @@ const checkEveryMs = 2_000;
 const savedWithinMs = 30_000;
 /** As many as the client has connections. */
 const startsAtOnce = 4;
+/** A container whose first start has failed is still `created`. */
+const idleStates = ['created', 'exited'];
 
 export class FailedStarts {
   readonly #options: FailedStartsOptions;
   readonly #api: EngineApi;
+  /** Containers that it has started. They stay here until a whole check has looked for those that depend on them. */
+  readonly #started = new Set<ContainerSummary>();
   /** Checks continue until one after this time has found nothing. */
   #dueUntil = 0;
   #state: 'new' | 'checking' | 'idle' | 'stopped' = 'new';
@@ -55,32 +59,39 @@ export class FailedStarts {
       const beganAt = time.monotonicMs();
       // An engine that does not answer may be starting.
       const found = isClusterUp() ? await this.#startFailed().catch(() => undefined) : undefined;
-      if (found === 0 && beganAt > this.#dueUntil && this.#state === 'checking')
-        this.#state = 'idle';
+      const isDone = found === 0 && this.#started.size === 0;
+      if (isDone && beganAt > this.#dueUntil && this.#state === 'checking') this.#state = 'idle';
       else await elapsed(time, checkEveryMs);
     }
   }
 
   /** Returns the number of containers that it has tried to start. */
   async #startFailed(): Promise<number> {
-    const waiting = (await this.#api.containers()).filter(({ State }) => State === 'exited');
+    const needed = [...this.#started];
+    const all = await this.#api.containers();
+    const idle = all.filter(({ State }) => idleStates.includes(State));
     let tried = 0;
     const lane = async (): Promise<void> => {
-      for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-        const last = await this.#api.lastStart(next.Id);
-        if (last === null || !awaitsCluster(last)) continue;
+      for (let next = idle.pop(); next !== undefined; next = idle.pop()) {
+        const container = next;
+        const last = await this.#api.lastStart(container.Id);
+        if (last === null) continue;
+        const isDependent = needed.some((each) => awaitsContainer(container, last, each, all));
+        if (!isDependent && !awaitsCluster(last)) continue;
         tried += 1;
-        await this.#start(next.Id, last.name);
+        await this.#start(container, last.name);
       }
     };
     await Promise.all(Array.from({ length: startsAtOnce }, lane));
+    for (const each of needed) this.#started.delete(each);
     return tried;
   }
 
-  async #start(id: string, container: string): Promise<void> {
+  async #start(summary: ContainerSummary, container: string): Promise<void> {
     const { logger } = this.#options;
     try {
-      await this.#api.startContainer(id);
+      await this.#api.startContainer(summary.Id);
+      this.#started.add(summary);
       logger.info({ container }, 'started a container that had waited for the cluster');
     } catch (thrown) {
       logger.warn({ container, fault: String(thrown) }, 'failed to start a container');
@@ -95,10 +106,48 @@ export const passingCodes: ReadonlySet<string> = new Set([
 ]);
 
 /** The engine's error contains the plugin's, which begins with its code. Otherwise the agent itself was away. */
-export function awaitsCluster({ status, error, restartPolicy }: LastStart): boolean {
-  if (status !== 'exited' || ['', 'no'].includes(restartPolicy)) return false;
+export function awaitsCluster(last: LastStart): boolean {
+  if (!isMeantToRun(last)) return false;
+  const { error } = last;
   const code = /\bremote: ([a-z_]+): /.exec(error)?.[1];
   return code === undefined
     ? /plugin "skein" not found|\bskein\.sock\b/.test(error)
     : passingCodes.has(code);
+}
+
+/** Whether the container does not run only because `needed` did not. `all` are the engine's containers now. */
+export function awaitsContainer(
+  container: ContainerSummary,
+  last: LastStart,
+  needed: ContainerSummary,
+  all: readonly ContainerSummary[],
+): boolean {
+  if (!isMeantToRun(last)) return false;
+  if (last.error.includes('cannot join network')) {
+    // Older engines give the id of the container whose network it shares, and newer ones its name.
+    const names = [needed.Id, ...(needed.Names ?? []).map((name) => name.slice(1))];
+    const [, other = ''] = /container: (?:container )?(\S+)/.exec(last.error) ?? [];
+    return names.includes(other);
+  }
+  // Compose creates all containers first, and does not try to start those whose dependencies have failed. Its label lists them as
+  // `SERVICE:CONDITION:RESTART`, and includes the service of `network_mode`.
+  if (last.status !== 'created' || last.error !== '') return false;
+  const isOfService = ({ Labels }: ContainerSummary, service: string | undefined): boolean =>
+    Labels['com.docker.compose.project'] === container.Labels['com.docker.compose.project'] &&
+    Labels['com.docker.compose.service'] === service;
+  const dependencies = (container.Labels['com.docker.compose.depends_on'] ?? '')
+    .split(',')
+    .map((dependency) => dependency.split(':'));
+  return (
+    dependencies.some(([service]) => isOfService(needed, service)) &&
+    dependencies.every(
+      ([service, condition]) =>
+        condition === 'service_started' &&
+        all.some((each) => each.State === 'running' && isOfService(each, service)),
+    )
+  );
+}
+
+function isMeantToRun({ status, restartPolicy }: LastStart): boolean {
+  return idleStates.includes(status) && !['', 'no'].includes(restartPolicy);
 }
