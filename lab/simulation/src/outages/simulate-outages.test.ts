@@ -1,0 +1,29 @@
+// Some seeds of the simulation of outages for the fast tests. `skein simulate outages` runs more.
+
+import { expect, it } from '@jest/globals';
+import { simulateOutages } from './simulate-outages';
+
+/** Long enough for a busy machine. */
+const timeoutMs = 180_000;
+
+it(
+  'restarts containers without a manager, also after power cuts, and the other hosts follow',
+  async () => {
+    const faultKinds = ['managersOff', 'powerCutOfAll'] as const;
+    const { violations, withoutManager, pairs, backends } = await simulateOutages(1, {
+      faultKinds,
+      faultMs: 60_000,
+    });
+    expect(violations).toEqual([]);
+    expect(Math.min(withoutManager, pairs, backends)).toBeGreaterThan(0);
+  },
+  timeoutMs,
+);
+
+it(
+  'keeps every promise with all kinds of faults',
+  async () => {
+    expect((await simulateOutages(2, { faultMs: 45_000 })).violations).toEqual([]);
+  },
+  timeoutMs,
+);
