@@ -1,4 +1,4 @@
-// Upgrades a cluster of the first release one process at a time, and then goes back, as described in docs/runbooks/upgrade.md, while
+// Upgrades a cluster of an earlier release one process at a time, and then goes back, as described in docs/runbooks/upgrade.md, while
 // containers and clients are active. SKEIN_OLD_BUILD is the folder of the built release.
 // Runs alone: an old build's SQLite addon fits only the Node that started the tests.
 
@@ -28,6 +28,12 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
   let control: ControlClient;
   let traffic: Traffic;
   let runbook: Runbook;
+  /** What the hosts had in the earlier release. Undefined if its agents report no features. */
+  let oldFeatures: readonly string[] | undefined;
+
+  const listHosts = async (): Promise<HostView[]> =>
+    ((await cluster.rest('GET', '/v1/hosts')).body as { hosts?: HostView[] }).hosts ?? [];
+  const oldHasEncryption = (): boolean => oldFeatures?.includes('encryption') === true;
 
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'skein-rolling-'));
@@ -40,6 +46,8 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     traffic = new Traffic(cluster, control);
     runbook = new Runbook(cluster, control);
     await traffic.prepare();
+    const [host] = await listHosts();
+    oldFeatures = host?.areFeaturesAssumed ? undefined : host?.features;
   });
   afterAll(async () => {
     control?.close();
@@ -115,9 +123,7 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
   it('corrects the features of hosts, also if agents change under an older registry', async () => {
     const become = (state: 'assumed' | 'reported'): Promise<void> =>
       eventually(async () => {
-        const { hosts = [] } = (await cluster.rest('GET', '/v1/hosts')).body as {
-          hosts?: HostView[];
-        };
+        const hosts = await listHosts();
         const states = hosts.map((host) => (host.areFeaturesAssumed ? 'assumed' : 'reported'));
         expect(states).toEqual([state, state, state]);
       }, 60_000);
@@ -128,10 +134,16 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     await runbook.service('registry', old);
     await runbook.agents(old);
     await runbook.service('registry', root);
-    await become('assumed');
+    if (oldFeatures === undefined) return become('assumed');
+    await become('reported');
+    await eventually(async () =>
+      expect((await listHosts()).map(({ features }) => features)).toEqual(
+        Array(3).fill(oldFeatures),
+      ),
+    );
   });
 
-  it('attaches nothing to an encrypted network by an older registry that knows it as clear', async () => {
+  it('attaches nothing in clear by an older registry to a network that has become encrypted', async () => {
     await runbook.agents(root);
     await cluster.rest('POST', '/v1/networks', { name: 'later' });
     const attach = async (host: string): Promise<number> =>
@@ -148,7 +160,12 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     await eventually(async () =>
       expect((await cluster.rest('GET', '/v1/networks/later/endpoints')).status).toBe(200),
     );
-    expect(await attach('h2')).toBe(503);
+    if (oldHasEncryption()) {
+      await eventually(async () => expect(await attach('h2')).toBe(201));
+      const netns = `sk-h2-${changed.body.vni}`;
+      const { stdout } = await control.call('run', { netns, argv: ['ip', 'link'] });
+      expect(stdout.match(/vxlan\d/g)).toEqual(['vxlan1']);
+    } else expect(await attach('h2')).toBe(503);
     cluster.installation.use('registry', root);
     await control.call('start', { process: 'registry' });
     await runbook.restart('registry-2');
@@ -180,6 +197,6 @@ describeWherePossible(lacking, 'a rolling upgrade', () => {
     await runbook.agents(old);
     expect(await state()).toBe('true vxlan1');
     await runbook.service('registry', old);
-    expect(await state()).toBe('false null');
+    expect(await state()).toBe(oldHasEncryption() ? 'true vxlan1' : 'false null');
   });
 });
