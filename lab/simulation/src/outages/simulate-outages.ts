@@ -76,6 +76,7 @@ class Outages implements World<OutageFaultKind, Details> {
   private readonly runtimes = new Map<Host, Runtime>();
   /** The promises hold for these. The others act on a state that an operator has taken back, until a manager tells them. */
   private readonly informed = new Map<string, Host>();
+  private restoredAt = 0;
   private readonly keepsRunning: KeepsRunning;
   private readonly oneHolder: OneHolder;
   private readonly dataPlane: DataPlane;
@@ -234,7 +235,7 @@ class Outages implements World<OutageFaultKind, Details> {
         pushed: (_, push) => this.needToKnow.pushed(host, push),
         programmed: (_, push, reply) => {
           simulation.record(`${host.id} has programmed ${reply.programmed}`);
-          if (reply.programmed === push.revision) this.informed.set(host.id, host);
+          if (reply.programmed === push.revision && push.revision >= this.restoredAt) this.informed.set(host.id, host);
         },
         repaired: () => undefined,
         askedToRelease: () => keepsRunning.excuse(host),
@@ -277,9 +278,15 @@ class Outages implements World<OutageFaultKind, Details> {
     this.simulation.record(
       `commit ${revision.revision} ${events.map(({ kv, type }) => `${type} ${kv.key}`).join(', ')}`,
     );
-    // A restore sets the services back, and the hosts that were up then.
-    if (events.some(({ kv }) => kv.key === keys.restored))
-      for (const host of this.hosts.values()) this.keepsRunning.disturbed(host, 0);
+    // A restore takes changes back, and the hosts learn of that only when all have reported.
+    if (events.some(({ kv }) => kv.key === keys.restored)) {
+      this.restoredAt = revision.revision;
+      this.informed.clear();
+      for (const host of this.hosts.values()) {
+        this.keepsRunning.disturbed(host, 0);
+        this.policies.harmed(host.id);
+      }
+    }
     this.noClearFrames.took();
     this.policies.took(revision);
   }

@@ -205,6 +205,7 @@ export class Host implements KernelPlace {
       gsoMaxBytes: () => undefined,
       tunnelMtu: () => 1_440,
       isOfRuntime: ({ id }) => id.startsWith(runtimePrefix),
+      random: () => 0.5,
       hasSandbox: (path) => this.kernel.sandboxes.has(path),
       registration: () => ({
         name: `host-${this.id}`,

@@ -210,7 +210,7 @@ export class Auditor {
         const belief = beliefs[index];
         const network = state.networks.get(one.networkId);
         if (belief == null || network === undefined) silent.add(one.host);
-        else findings.push(...kernelFindings(network, belief));
+        else findings.push(...kernelFindings(network, belief, state.hosts.keys()));
       }
     }
     return { findings, count: asked.length, silent: [...silent] };

@@ -87,7 +87,7 @@ export interface KernelBelief {
 }
 
 /** Differences between a host's kernel and the store. The host's agent repairs them; here they are only reported. */
-export function kernelFindings(network: AuditedNetwork, belief: KernelBelief): Finding[] {
+export function kernelFindings(network: AuditedNetwork, belief: KernelBelief, hosts: Iterable<string> = []): Finding[] {
   const endpoints = [...network.endpoints.values()];
   if (!endpoints.some(({ record }) => record.host === belief.host)) return [];
   const known = endpoints.filter(({ modRevision }) => modRevision <= belief.programmed);
@@ -97,7 +97,7 @@ export function kernelFindings(network: AuditedNetwork, belief: KernelBelief): F
         ? localFindings(network, endpoint, belief)
         : remoteFindings(network, endpoint, belief),
     ),
-    ...strangers(network, endpoints, belief),
+    ...strangers(network, endpoints, belief, hosts),
   ];
 }
 
@@ -140,14 +140,14 @@ function strangers(
   { networkId }: AuditedNetwork,
   endpoints: readonly Row<EndpointRecord>[],
   { host, neighbors }: KernelBelief,
+  hosts: Iterable<string>,
 ): Finding[] {
-  const known = new Set(
-    endpoints.flatMap(({ record }) => [
-      ...addressesOf(record).map(formatAddress),
-      // Hosts in the same network probe each other in the overlay.
-      probeOf(record.host).address,
-    ]),
-  );
+  // Hosts probe each other in the overlay, also those that only publish ports or keep the addresses of stopped containers.
+  const probing = [...endpoints.map(({ record }) => record.host), ...hosts];
+  const known = new Set([
+    ...endpoints.flatMap(({ record }) => addressesOf(record).map(formatAddress)),
+    ...probing.map((each) => probeOf(each).address),
+  ]);
   return [...neighbors]
     .filter(([address]) => !known.has(address) && !isOfUplink(address))
     .map(([subject, mac]): Finding => {

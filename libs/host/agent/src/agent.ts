@@ -87,6 +87,8 @@ export interface AgentPorts extends Pick<HeartbeatLoopOptions, 'onEnrolment' | '
   readonly followers: readonly Follower[];
   readonly onRepair: (repair: Repair) => void;
   readonly onHandshakes?: (() => void) | undefined;
+  /** Returns a number in [0, 1). Default: `Math.random`. */
+  readonly random?: (() => number) | undefined;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -265,6 +267,7 @@ export function assembleAgent(ports: AgentPorts) {
     exchange,
     isShareKnown: () => committed.isKnown,
     savedStartMs: () => savedStart.withinMs,
+    random: ports.random,
     onDetach: (id) => ledger.release(id),
   });
   const savedStart: SavedStart = new SavedStart({

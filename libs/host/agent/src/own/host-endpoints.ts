@@ -82,6 +82,8 @@ export interface HostEndpointsOptions {
   readonly exchange: Pick<StatementExchange, 'told'>;
   /** Called before an endpoint is detached. */
   readonly onDetach: (endpointId: string) => void;
+  /** Spreads the repetitions of requests. Default: `Math.random`. */
+  readonly random?: (() => number) | undefined;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -92,6 +94,8 @@ const registryTimeoutMs = 7_500;
 const answerMs = 200;
 const sharePollMs = 200;
 const busyPauseMs = 200;
+/** With less time left, no request is begun. */
+const lastTryMs = 2 * (busyPauseMs + answerMs);
 const introduceWaitMs = 3_000;
 /** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
 const storeWaitMs = 1_500;
@@ -313,7 +317,7 @@ export class HostEndpoints {
       (known && own.at(keyOf(known))?.stored.id !== id && own.aheadKeys.has(keyOf(known)));
     if (isResumed === true) {
       try {
-        await this.#reachHosts(id, () => this.#waitForHosts(request, this.#whileUp(limit)));
+        await this.#reachHosts(id, limit, (whileUp) => this.#waitForHosts(request, whileUp));
       } finally {
         reports.starting.delete(id);
       }
@@ -329,7 +333,7 @@ export class HostEndpoints {
    * Waits until the other hosts have what this one has just noted about a container. `byRegistry` waits for them once the store has it. If
    * the store does not get it in time, they are told directly.
    */
-  async #reachHosts(id: string, byRegistry: () => Promise<unknown>): Promise<void> {
+  async #reachHosts(id: string, limit: TimeLimit, byRegistry: (limit: TimeLimit) => Promise<unknown>): Promise<void> {
     const { own, reports, programmer, exchange } = this.#options;
     const known = own.find(id);
     const isStored = (): boolean => known === undefined || !own.aheadKeys.has(keyOf(known));
@@ -341,18 +345,16 @@ export class HostEndpoints {
     if (known === undefined || own.find(id)?.state !== 'running')
       throw new SkeinError('unavailable', 'The store has taken the addresses from this host');
     if (isStored() && this.hasManager) {
+      const whileUp = { remainingMs: () => (this.hasManager ? limit.remainingMs() : 0) };
       try {
-        return void (await byRegistry());
+        return void (await byRegistry(whileUp));
       } catch (thrown) {
-        if (this.hasManager || !mayPass(SkeinError.from(thrown))) throw thrown;
+        // A manager that is lost or too slow does not keep the container from starting.
+        if (whileUp.remainingMs() >= lastTryMs || !mayPass(SkeinError.from(thrown))) throw thrown;
       }
     }
     await programmer.refresh();
     await exchange.told(known.networkId, peersWaitMs);
-  }
-
-  #whileUp(limit: TimeLimit): TimeLimit {
-    return { remainingMs: () => (this.hasManager ? limit.remainingMs() : 0) };
   }
 
   async #waitForHosts(request: AttachRequest, limit: TimeLimit): Promise<void> {
@@ -371,7 +373,7 @@ export class HostEndpoints {
         throw new SkeinError('unavailable', `This host cannot join the network: ${own.message}`);
       }
       // A busy host without faults only needs more time.
-      if (limit.remainingMs() < 2 * (busyPauseMs + answerMs)) {
+      if (limit.remainingMs() < lastTryMs) {
         throw new SkeinError('unavailable', 'This host has not created the interface in time');
       }
       await elapsed(this.#options.time, busyPauseMs);
@@ -396,7 +398,7 @@ export class HostEndpoints {
       const waitForHosts = ({ messenger }: ClusterSide, timeoutMs: number) =>
         messenger.request(describeOwnContract, { ...body, waitMs: introduceWaitMs }, { timeoutMs });
       await this.describe({ ...found, ...body });
-      await this.#reachHosts(endpointId, () => this.ask(waitForHosts, this.#whileUp(limit)));
+      await this.#reachHosts(endpointId, limit, (whileUp) => this.ask(waitForHosts, whileUp));
     } catch (thrown) {
       const facts = { endpoint: endpointId, fault: String(thrown) };
       logger.warn(facts, 'the labels of a container are not known before its start');
@@ -515,6 +517,7 @@ export class HostEndpoints {
       mayRepeat: (error) =>
         this.untilOutageMs > 0 && (asksForRetry(error) || error.code === 'host_not_up'),
       pause: (ms) => elapsed(this.#options.time, ms),
+      random: this.#options.random ?? Math.random,
       // A last attempt without time would hide the error of the others.
       remainingMs: () => remainingMs() - answerMs,
     });
