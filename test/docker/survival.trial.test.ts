@@ -172,10 +172,11 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'containers stay conne
     await control().call('kill', { process: 'nats' });
     await control().call('kill', { process: 'engine-h3' });
     await control().call('rebootHost', { host: 'h3' });
-    await control().call('start', { process: 'agent-h3' });
+    const agent = control().call('start', { process: 'agent-h3' });
     await control().call('start', { process: 'engine-h3' });
     await docker.engines.h3.run('run', '--rm', '--network', 'none', imageName, 'true');
     expect(await docker.unreached('h1', 'one', '10.84.0.33')).toEqual([]);
     await control().call('start', { process: 'nats' });
+    await agent;
   });
 });

@@ -32,26 +32,33 @@ describeWherePossible(lacking, 'while no manager answers', () => {
   const balancedTo = (...names: string[]): Promise<void> =>
     eventually(async () => expect(await outcomes('h1', 'front', 'api')).toEqual(names), 60_000);
   const backendAddresses = (): Promise<string[]> =>
-    Promise.all([docker.addressOf('h2', 'a', 'shop'), docker.addressOf('h3', 'b', 'shop')]);
+    Promise.all([docker.addressOf('h2', 'one', 'shop'), docker.addressOf('h3', 'two', 'shop')]);
   const cutPower = async (host: HostId): Promise<void> => {
     await control().call('kill', { process: `engine-${host}` });
     await control().call('rebootHost', { host });
   };
   const boot = async (host: HostId): Promise<void> => {
-    await control().call('start', { process: `agent-${host}` });
+    // It reports that it is ready only when it has reached NATS.
+    control()
+      .call('start', { process: `agent-${host}` })
+      .catch(() => undefined);
     await control().call('start', { process: `engine-${host}` });
   };
 
   beforeAll(async () => {
     docker = await DockerStack.start(path);
-    await docker.network('shop', '10.86.0.0/24', { encrypted: true, policy: 'deny', services: 'vip' });
+    await docker.network('shop', '10.86.0.0/24', {
+      encrypted: true,
+      policy: 'deny',
+      services: 'vip',
+    });
     const rules = [{ from: 'label:tier=front', to: 'label:tier=back', ports: [80] }];
     await docker.stack.call('POST', '/v1/networks/shop/policy', { rules });
     await docker.engines.h1.run(...runArgs('front', 'front'));
     await docker.engines.h1.run(...runArgs('job', 'front'));
-    await runBackend('h2', 'a');
-    await runBackend('h3', 'b');
-    await balancedTo('a', 'b');
+    await runBackend('h2', 'one');
+    await runBackend('h3', 'two');
+    await balancedTo('one', 'two');
     addresses = await backendAddresses();
     await control().call('kill', { process: 'nats' });
   });
@@ -59,56 +66,59 @@ describeWherePossible(lacking, 'while no manager answers', () => {
   afterAll(() => docker?.stop());
 
   it('a stopped backend gets no connections, and gets them again after its start', async () => {
-    await docker.engines.h2.run('stop', '--time=0', 'a');
-    await balancedTo('b');
-    await docker.engines.h2.run('start', 'a');
-    await balancedTo('a', 'b');
+    await docker.engines.h2.run('stop', '--time=0', 'one');
+    await balancedTo('two');
+    await docker.engines.h2.run('start', 'one');
+    await balancedTo('one', 'two');
     expect(await backendAddresses()).toEqual(addresses);
   });
 
   it('a container that crashes comes back with its name', async () => {
-    await docker.engines.h3.try('exec', 'b', 'killall', 'httpd');
-    const state = () => docker.engines.h3.run('inspect', '-f', '{{.RestartCount}} {{.State.Status}}', 'b');
+    await docker.engines.h3.try('exec', 'two', 'killall', 'httpd');
+    const state = () =>
+      docker.engines.h3.run('inspect', '-f', '{{.RestartCount}} {{.State.Status}}', 'two');
     await eventually(async () => expect(await state()).toBe('1 running'));
-    await eventually(async () => expect(await outcomes('h1', 'front', 'b')).toEqual(['b']));
+    await eventually(async () => expect(await outcomes('h1', 'front', 'two')).toEqual(['two']));
     expect(await backendAddresses()).toEqual(addresses);
   });
 
   it('a container that is created again has the rights of its new labels', async () => {
-    expect(await outcomes('h1', 'job', 'a')).toEqual(['a']);
+    expect(await outcomes('h1', 'job', 'one')).toEqual(['one']);
     await docker.engines.h1.run('rm', '--force', 'job');
     await docker.engines.h1.run(...runArgs('job', 'other'));
-    expect(await outcomes('h1', 'job', 'a')).toEqual(['failed']);
-    await docker.engines.h2.run('rm', '--force', 'a');
-    await runBackend('h2', 'a');
-    await balancedTo('a', 'b');
+    expect(await outcomes('h1', 'job', 'one')).toEqual(['failed']);
+    await docker.engines.h2.run('rm', '--force', 'one');
+    await runBackend('h2', 'one');
+    await balancedTo('one', 'two');
   });
 
   it('a new container is refused with the reason', async () => {
     const { code, stderr } = await docker.engines.h2.try(...runArgs('new', 'front'));
     expect(code).not.toBe(0);
-    expect(stderr).toContain('a container that this host has not run before needs an address from a manager');
+    expect(stderr).toContain(
+      'a container that this host has not run before needs an address from a manager',
+    );
   });
 
   it('all hosts lose power, and their containers serve again', async () => {
     await Promise.all(hostIds.map(cutPower));
     await Promise.all([boot('h1'), boot('h2')]);
-    await balancedTo('a');
+    await balancedTo('one');
     await boot('h3');
-    await balancedTo('a', 'b');
-    expect(await outcomes('h1', 'job', 'a')).toEqual(['failed']);
+    await balancedTo('one', 'two');
+    expect(await outcomes('h1', 'job', 'one')).toEqual(['failed']);
   });
 
   it('when a manager is back, the store agrees, and the refused container starts', async () => {
     const before = await backendAddresses();
     await control().call('start', { process: 'nats' });
     await eventually(async () => {
-      expect(await outcomes('h1', 'front', 'api')).toEqual(['a', 'b']);
+      expect(await outcomes('h1', 'front', 'api')).toEqual(['one', 'two']);
       const names = (await docker.endpoints('shop')).map(({ name }) => name);
-      expect(names.toSorted()).toEqual(['a', 'b', 'front', 'job', 'new']);
+      expect(names.toSorted()).toEqual(['front', 'job', 'new', 'one', 'two']);
     }, 60_000);
     expect(await backendAddresses()).toEqual(before);
-    expect(await outcomes('h2', 'new', 'b')).toEqual(['b']);
+    expect(await outcomes('h2', 'new', 'two')).toEqual(['two']);
     const { body } = await docker.stack.call('POST', '/v1/addresses:audit', {});
     expect(body.findings).toEqual([]);
   });
