@@ -88,6 +88,10 @@ export class Runtime {
     }
   }
 
+  describeAgain(): void {
+    for (const { run } of this.containers) if (run !== undefined) run.isToldHealthy = undefined;
+  }
+
   private changeSomething(): void {
     const { host, random, networks, observer } = this.options;
     const isFull = this.containers.length >= maxContainers;

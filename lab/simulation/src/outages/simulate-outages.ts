@@ -76,7 +76,11 @@ class Outages implements World<OutageFaultKind, Details> {
   private readonly runtimes = new Map<Host, Runtime>();
   /** The promises hold for these. The others act on a state that an operator has taken back, until a manager tells them. */
   private readonly informed = new Map<string, Host>();
+  /** Those of them that have had a share since the last restore. */
+  private readonly current = new Map<string, Host>();
   private restoredAt = 0;
+  /** A restore has changed a network's encryption at once. That interrupts its traffic until all hosts have followed. */
+  private skipsStages = false;
   private readonly keepsRunning: KeepsRunning;
   private readonly oneHolder: OneHolder;
   private readonly dataPlane: DataPlane;
@@ -139,7 +143,7 @@ class Outages implements World<OutageFaultKind, Details> {
       containers().find(({ run }) => run?.sandbox === sandbox && run.state === 'running');
     this.keepsRunning = new KeepsRunning({ violations, committed, informed, containers, nowMs });
     this.oneHolder = new OneHolder(violations, committed, () => informed.values());
-    this.noClearFrames = new NoClearFrames(violations, committed, informed);
+    this.noClearFrames = new NoClearFrames(violations, committed, this.current);
     this.needToKnow = new NeedToKnow(violations, committed);
     this.dataPlane = new DataPlane(
       violations,
@@ -150,7 +154,7 @@ class Outages implements World<OutageFaultKind, Details> {
     this.policies = new Policies(
       violations,
       committed,
-      informed,
+      this.current,
       () => false,
       ({ sandbox }) => {
         const { name: id = '', networkId, service, tier = '' } = runningIn(sandbox) ?? {};
@@ -230,18 +234,21 @@ class Outages implements World<OutageFaultKind, Details> {
         kernelChanged: (_, change) => {
           if (!this.informed.has(host.id)) return;
           this.oneHolder.kernelChanged(host, change);
-          this.noClearFrames.look(host);
+          if (this.current.has(host.id)) this.noClearFrames.look(host);
         },
         pushed: (_, push) => this.needToKnow.pushed(host, push),
         programmed: (_, push, reply) => {
           simulation.record(`${host.id} has programmed ${reply.programmed}`);
-          if (reply.programmed === push.revision && push.revision >= this.restoredAt) this.informed.set(host.id, host);
+          if (reply.programmed !== push.revision) return;
+          this.informed.set(host.id, host);
+          if (push.revision >= this.restoredAt) this.current.set(host.id, host);
         },
         repaired: () => undefined,
+        restored: () => runtime.describeAgain(),
         askedToRelease: () => keepsRunning.excuse(host),
       },
     });
-    const runtime = new Runtime({
+    const runtime: Runtime = new Runtime({
       host,
       networks: used,
       time: this.operator.place.time,
@@ -261,12 +268,12 @@ class Outages implements World<OutageFaultKind, Details> {
       },
     });
     this.hosts.set(host.id, host);
-    this.informed.set(host.id, host);
+    for (const hosts of [this.informed, this.current]) hosts.set(host.id, host);
     this.runtimes.set(host, runtime);
   }
 
   private misinformed(host: Host): void {
-    this.informed.delete(host.id);
+    for (const hosts of [this.informed, this.current]) hosts.delete(host.id);
     this.keepsRunning.excuse(host);
     this.dataPlane.harmed(host.id);
     this.policies.harmed(host.id);
@@ -274,6 +281,12 @@ class Outages implements World<OutageFaultKind, Details> {
 
   private took(revision: RevisionEvents): void {
     const { events } = revision;
+    const encryption = (): string =>
+      this.committed.state
+        .networks()
+        .map((each) => `${each.encrypted} ${each.encryptionStage}`)
+        .join();
+    const encryptionBefore = encryption();
     this.committed.take(revision);
     this.simulation.record(
       `commit ${revision.revision} ${events.map(({ kv, type }) => `${type} ${kv.key}`).join(', ')}`,
@@ -281,7 +294,8 @@ class Outages implements World<OutageFaultKind, Details> {
     // A restore takes changes back, and the hosts learn of that only when all have reported.
     if (events.some(({ kv }) => kv.key === keys.restored)) {
       this.restoredAt = revision.revision;
-      this.informed.clear();
+      this.current.clear();
+      this.skipsStages ||= encryption() !== encryptionBefore;
       for (const host of this.hosts.values()) {
         this.keepsRunning.disturbed(host, 0);
         this.policies.harmed(host.id);
@@ -312,6 +326,8 @@ class Outages implements World<OutageFaultKind, Details> {
 
   private lookForever(): void {
     this.simulation.queue.after(lookEveryMs, () => {
+      if (this.skipsStages) for (const id of this.hosts.keys()) this.dataPlane.harmed(id);
+      this.skipsStages &&= this.current.size < this.informed.size;
       for (const checker of [this.keepsRunning, this.dataPlane, this.policies]) checker.look();
       this.lookForever();
     });

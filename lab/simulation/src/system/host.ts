@@ -61,6 +61,8 @@ export interface HostObserver {
   pushed(host: Host, push: ProgramRequest): void;
   programmed(host: Host, push: ProgramRequest, reply: ProgramReply): void;
   repaired(host: Host, kind: string, count: number): void;
+  /** The store was restored, and may lack what the host has said. */
+  restored?(host: Host): void;
   /** The registry asks for the addresses of a stopped container. */
   askedToRelease?(host: Host, endpointId: string): void;
 }
@@ -215,7 +217,12 @@ export class Host implements KernelPlace {
         features,
       }),
       heartbeat: () => ({ features, opinions: this.opinions() }),
-      followers: [{ connect: (addresses = []) => this.join(addresses) }],
+      followers: [
+        {
+          connect: (addresses = []) => this.join(addresses),
+          restored: () => observer.restored?.(this),
+        },
+      ],
       onRepair: ({ kind, count }) => observer.repaired(this, kind, count),
     };
   }

@@ -23,7 +23,7 @@ import { ManagerLink } from './manager-link';
 import { EndpointLedger, type LedgerStorage } from './overlay/endpoint-ledger';
 import { LeaseGuard } from './overlay/lease-guard';
 import { HostEndpoints } from './own/host-endpoints';
-import { OwnEndpoints } from './own/own-endpoints';
+import { OwnRecords } from './own/own-records';
 import { OwnReports } from './own/own-reports';
 import { HeardStatements } from './peers/heard-statements';
 import { StatementExchange, type PeerLink, type Sealing } from './peers/statement-exchange';
@@ -115,7 +115,7 @@ export function assembleAgent(ports: AgentPorts) {
       aloneSince: link.aloneSince,
     }),
   });
-  const own: OwnEndpoints = new OwnEndpoints({
+  const own: OwnRecords = new OwnRecords({
     hostId,
     committed,
     saved: saved.loaded?.own ?? [],

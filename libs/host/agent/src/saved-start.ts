@@ -3,14 +3,14 @@
 
 import type { Time } from '@skein/basics';
 import type { Logger } from '@skein/messaging';
-import type { OwnEndpoints } from './own/own-endpoints';
+import type { OwnRecords } from './own/own-records';
 import type { LoadedState, SavedState } from './saved-state';
 import type { ShareIntake } from './share-intake';
 
 export interface SavedStartOptions {
   readonly saved: Pick<SavedState, 'loaded' | 'saveAll'>;
   readonly committed: ShareIntake;
-  readonly own: Pick<OwnEndpoints, 'endAll'>;
+  readonly own: Pick<OwnRecords, 'endAll'>;
   readonly waitsForManager: boolean;
   /** The endpoints that an agent of any release has programmed during this boot. */
   readonly programmedIds: readonly string[];

@@ -9,7 +9,7 @@ import { KeptShare } from '@skein/share';
 import * as z from 'zod';
 import type { CorrectionSource } from './current-share';
 import { ownEndpointSchema, type OwnEndpoint } from './own/own-endpoint';
-import { ended, keyOf } from './own/own-endpoints';
+import { ended, keyOf } from './own/own-records';
 import { heardSchema, keyOf as heardKeyOf, type Heard } from './peers/heard-statements';
 import type { Push, ShareChanges } from './share-intake';
 

@@ -5,7 +5,7 @@ import type { AgentFault, Share } from '@skein/contracts';
 import { silentLogger, type Messenger } from '@skein/messaging';
 import { ManagerLink } from '../src/manager-link';
 import { HostEndpoints } from '../src/own/host-endpoints';
-import { OwnEndpoints } from '../src/own/own-endpoints';
+import { OwnRecords } from '../src/own/own-records';
 import { OwnReports } from '../src/own/own-reports';
 import { ShareIntake } from '../src/share-intake';
 
@@ -36,7 +36,7 @@ export function withGivenRegistry(given: GivenRegistry): {
   });
   link.update();
   const committed = new ShareIntake((each) => each);
-  const own = new OwnEndpoints({
+  const own = new OwnRecords({
     ...common,
     ...callbacks,
     committed,

@@ -30,7 +30,7 @@ import type { StatementExchange } from '../peers/statement-exchange';
 import type { Programmer } from '../programmer';
 import { describeEndpoint, mayPass, type Description, type TakenName } from './describe-endpoint';
 import type { Container, OwnEndpoint } from './own-endpoint';
-import { keyOf, type OwnEndpoints } from './own-endpoints';
+import { keyOf, type OwnRecords } from './own-records';
 import { overdueMs, type OwnReports } from './own-reports';
 import { chooseKept, formerAddresses, isOfOne, type Starting } from './resumption';
 
@@ -77,7 +77,7 @@ export interface HostEndpointsOptions {
   /** How long the host may take to run from its saved state. */
   readonly savedStartMs: () => number;
   readonly link: Pick<ManagerLink, 'isUp' | 'untilOutageMs'>;
-  readonly own: OwnEndpoints;
+  readonly own: OwnRecords;
   readonly reports: OwnReports;
   readonly exchange: Pick<StatementExchange, 'told'>;
   /** Called before an endpoint is detached. */
@@ -333,7 +333,11 @@ export class HostEndpoints {
    * Waits until the other hosts have what this one has just noted about a container. `byRegistry` waits for them once the store has it. If
    * the store does not get it in time, they are told directly.
    */
-  async #reachHosts(id: string, limit: TimeLimit, byRegistry: (limit: TimeLimit) => Promise<unknown>): Promise<void> {
+  async #reachHosts(
+    id: string,
+    limit: TimeLimit,
+    byRegistry: (limit: TimeLimit) => Promise<unknown>,
+  ): Promise<void> {
     const { own, reports, programmer, exchange } = this.#options;
     const known = own.find(id);
     const isStored = (): boolean => known === undefined || !own.aheadKeys.has(keyOf(known));

@@ -12,12 +12,12 @@ import type { Logger, Messenger } from '@skein/messaging';
 import type { ManagerLink } from '../manager-link';
 import { describeEndpoint, mayPass, type TakenName } from './describe-endpoint';
 import { isAhead } from './own-endpoint';
-import { keyOf, type OwnEndpoints, type Stored } from './own-endpoints';
+import { keyOf, type OwnRecords, type Stored } from './own-records';
 
 export interface OwnReportsOptions {
   readonly hostId: string;
   readonly own: Pick<
-    OwnEndpoints,
+    OwnRecords,
     'aheadKeys' | 'at' | 'noteSent' | 'forgetDescription' | 'stop' | 'release'
   >;
   readonly link: Pick<ManagerLink, 'isUp' | 'check'>;

@@ -9,7 +9,7 @@ import type { Logger } from '@skein/messaging';
 import { hashText, hashToHex } from '@skein/share';
 import type { CurrentShare } from '../current-share';
 import type { ManagerLink } from '../manager-link';
-import { keyOf, type OwnEndpoints } from '../own/own-endpoints';
+import { keyOf, type OwnRecords } from '../own/own-records';
 import {
   decodeFrame,
   encodeFrame,
@@ -38,7 +38,7 @@ export interface Sealing {
 export interface StatementExchangeOptions {
   readonly hostId: string;
   readonly current: CurrentShare;
-  readonly own: Pick<OwnEndpoints, 'all' | 'aheadKeys'>;
+  readonly own: Pick<OwnRecords, 'all' | 'aheadKeys'>;
   readonly isOverdue: (key: string) => boolean;
   readonly heard: HeardStatements;
   readonly link: Pick<ManagerLink, 'aloneSince'>;

@@ -15,7 +15,7 @@ import {
   type OwnEndpoint,
 } from './own-endpoint';
 
-export interface OwnEndpointsOptions {
+export interface OwnRecordsOptions {
   readonly hostId: string;
   readonly committed: ShareIntake;
   /** From the agent's last run. */
@@ -42,8 +42,8 @@ const maxReleased = 1_000;
 export const keyOf = ({ networkId, addresses }: Pick<OwnEndpoint, 'networkId' | 'addresses'>) =>
   addressKey(networkId, addresses);
 
-export class OwnEndpoints implements CorrectionSource {
-  readonly #options: OwnEndpointsOptions;
+export class OwnRecords implements CorrectionSource {
+  readonly #options: OwnRecordsOptions;
   /** By key, the last to change last. */
   readonly #records = new Map<string, OwnEndpoint>();
   /** By key: this host's attached and kept endpoints in the committed share. */
@@ -54,7 +54,7 @@ export class OwnEndpoints implements CorrectionSource {
   #corrected: ReadonlySet<string> = new Set();
   #isFollowing = false;
 
-  constructor(options: OwnEndpointsOptions) {
+  constructor(options: OwnRecordsOptions) {
     this.#options = options;
     for (const own of options.saved) this.#records.set(keyOf(own), own);
   }
