@@ -165,6 +165,10 @@ function backups(group: SkeinCommand): void {
     )
     .option('--preview', 'verify the file and show the result without changing anything')
     .option(
+      '--reopen',
+      'give networks the options, rules and ports of the backup, even those that have been closed since',
+    )
+    .option(
       '--bump <n>',
       'how much to increase the revision, so that no revision is used twice',
       count,
@@ -192,6 +196,12 @@ function backups(group: SkeinCommand): void {
       const home = homeFolder();
       await restore(json === true, home, file, options as unknown as RestoreOptions);
     });
+  group
+    .command('confirm-restore')
+    .description('end the warnings about what a restore or a recovery may have opened again')
+    .yesOption()
+    .examples('skein cluster confirm-restore')
+    .runs(() => import('./setup/confirm-restore'), 'confirmRestore');
   group
     .command('recover <replica>')
     .description(

@@ -5,7 +5,7 @@ import { createHash, randomInt } from 'node:crypto';
 import { Inject, Injectable } from '@nestjs/common';
 import {
   asksForRetry,
-  restoredMark,
+  recoveryMark,
   SkeinError,
   withRetry,
   type recoverContract,
@@ -90,7 +90,7 @@ export class Recovery {
     const { core } = this.replica;
     const endMs = systemTime.monotonicMs() + leaderWithinMs;
     // The replica becomes the leader when its vote is on disk.
-    await withRetry(() => answerOf((answer) => core.submit(restoredMark, answer)), {
+    await withRetry(() => answerOf((answer) => core.submit(recoveryMark, answer)), {
       mayRepeat: asksForRetry,
       pauses: { from: 1, to: 1 },
       pause: (ms) => elapsed(systemTime, ms),

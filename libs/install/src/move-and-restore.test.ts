@@ -107,7 +107,14 @@ const restore: Run = async (machine) => {
   const place = { hostId: 'h1', address, ports: described.ports };
   const setup =
     readSetup(machine.root) ??
-    (await install.restoredHost({ host: described, ...cluster }, list, place, Date.now())).setup;
+    (
+      await install.restoredHost(
+        { host: described, ...cluster },
+        { managers: list },
+        place,
+        Date.now(),
+      )
+    ).setup;
   const restoreStore = async (): Promise<void> => {
     // An earlier attempt must have left nothing, or a host that the workers may use.
     expect(machine.has(storePath)).toBe(false);

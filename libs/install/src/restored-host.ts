@@ -1,6 +1,6 @@
 // The first manager of a cluster that `skein init --restore` brings back on a bare machine.
 
-import { keys, type ManagerEntry, type Operation } from '@skein/contracts';
+import { keys, type ManagerEntry, type ManagerList, type Operation } from '@skein/contracts';
 import { certifiedAs, listedAddressOf, type HostDescription } from './host-description';
 import type { HostSetup } from './host-files';
 import { managerCertificate } from './manager-certificate';
@@ -8,6 +8,7 @@ import { joinTokenOf } from './manager-files';
 import { movedTo, type Move } from './move-host';
 import type { BackupKeys } from './recovery-key';
 import { renewed } from './renewal';
+import { isInterrupted } from './rollout';
 
 type Write = Extract<Operation, { type: 'put' | 'delete' }>;
 
@@ -19,11 +20,17 @@ export type RestoredPlace = Move &
  * which returns follows the restored store.
  */
 export async function restoredHost(
-  { host: writer, access, secrets }: BackupKeys,
-  list: readonly ManagerEntry[],
+  { host: writer, ...backup }: BackupKeys,
+  { managers: list, rollout: before }: Omit<ManagerList, 'revision'>,
   { hostId, address, ports, restoredFrom, ...move }: RestoredPlace,
   nowMs: number,
 ): Promise<{ readonly setup: HostSetup; readonly writes: Write[] }> {
+  // Invariant (P13): the last stage of a replacement refuses the old secrets. The hosts have probably reached it since.
+  const secrets = backup.secrets.upcoming?.at(-1) ?? backup.secrets;
+  const { access = backup.access, generation = 0 } = secrets;
+  // A manager that returns may still accept the old ones.
+  const isFinished = !isInterrupted(backup.secrets, before);
+  const rollout = before || !isFinished ? { generation, waiting: [], isFinished } : undefined;
   const others = list.filter(({ id }) => id !== hostId);
   const routed = others.filter(({ state }) => state !== 'joining');
   const { isBehindNat: _, isVoter: __, hasRoutePings: ___, link: ____, ...ofCluster } = writer;
@@ -46,7 +53,11 @@ export async function restoredHost(
     // The backup may be of an earlier release, whose services had other permissions.
     setup: await renewed({ host, access, manager: { secrets, certificate } }, nowMs),
     writes: [
-      { type: 'put', key: keys.managers, value: JSON.stringify({ managers: [own, ...others] }) },
+      {
+        type: 'put',
+        key: keys.managers,
+        value: JSON.stringify({ managers: [own, ...others], rollout }),
+      },
       // The new agent joins with this token, which a lost manager with the same id may have used up.
       { type: 'delete', key: keys.joinToken(token.id) },
     ],

@@ -128,7 +128,19 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const stages = new EncryptionStages({ store, view, feeds, handshakes, fence, time, logger });
   const hostKeys = new HostKeys({ store, view, time, fence });
   const { tunnelKeyMaxAgeMs: maxKeyAgeMs = defaultMaxKeyAgeMs } = config;
+  const removal = new HostRemoval({
+    managers,
+    store,
+    view,
+    registry,
+    roster,
+    release,
+    fencing,
+    time,
+    fence,
+  });
   const restore = new RestoreMerge({
+    removal,
     hostKeys,
     stages,
     onReplaced: parts.onReplaced,
@@ -179,17 +191,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     registry,
     pace,
     fencing,
-    removal: new HostRemoval({
-      managers,
-      store,
-      view,
-      registry,
-      roster,
-      release,
-      fencing,
-      time,
-      fence,
-    }),
+    removal,
     attachments,
     allowances,
     detachments: new Detachments({

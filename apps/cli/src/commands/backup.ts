@@ -1,22 +1,17 @@
-// skein cluster backup: writes the whole store to a temporary file, and renames it after verification. On a manager, it adds the
-// cluster's keys. Also its schedule.
+// skein cluster backup: writes the whole store to a temporary file, and renames it after verification. Also its schedule.
 
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
-import { backupEnding, backupFrameHead, backupOpening, type SealedKeys } from '@skein/contracts';
+import { backupEnding, backupFrameHead, backupOpening } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import type { HttpReply } from '@skein/gateway-client';
-import { backupFolder, readSetup, sealKeys } from '@skein/install';
+import { backupFolder } from '@skein/install';
 import { stdout } from '@skein/machine';
 import { formatBytes, formatDuration, parseDuration } from '@skein/cli-output';
-import { managerFile } from '../client/address';
-import type { Api } from '../client/api';
 import { BackupReader, type Backup } from '../client/backup-reader';
 import type { Session } from '../session';
-import { demandOwnBackups, storedRecoveryKey } from './recovery-key';
+import { demandOwnBackups } from './recovery-key';
 
 const stallLimitMs = 60_000;
-
-type Seal = (checksum: string) => SealedKeys | undefined;
 
 export async function backup(
   session: Session,
@@ -24,22 +19,19 @@ export async function backup(
   options: { replica?: string },
 ) {
   const { api, out } = session;
-  const seal = await sealFor(api, options.replica);
   const control = new AbortController();
   const query = { replica: options.replica };
   const reply = await api.open('/v1/cluster/backup', query, control.signal, '*/*');
   process.once('SIGINT', () => control.abort(new SkeinError('unavailable', 'Canceled')));
   if (file === '-') {
-    await receive(session, reply.parts, control, seal, (bytes) => stdout.data(bytes));
+    await receive(session, reply.parts, control, (bytes) => stdout.data(bytes));
     return;
   }
   const path = file ?? nameOf(reply);
   const partial = `${path}.partial`;
   try {
     const target = await opened(partial);
-    const taken = await receive(session, reply.parts, control, seal, (bytes) =>
-      target.writeFile(bytes),
-    )
+    const taken = await receive(session, reply.parts, control, (bytes) => target.writeFile(bytes))
       .then(async (whole) => {
         await target.sync();
         return whole;
@@ -71,15 +63,6 @@ export async function schedule({ api, out }: Session, options: { every?: string;
   );
 }
 
-/** Only root on a manager has the keys, and only its own gateway is certainly of the same cluster. */
-async function sealFor(api: Api, replica: string | undefined): Promise<Seal> {
-  const setup = api.address.source === managerFile ? readSetup() : undefined;
-  if (setup?.manager === undefined) return () => undefined;
-  const keys = { host: setup.host, access: setup.access, secrets: setup.manager.secrets };
-  const publicKey = await storedRecoveryKey(api, replica);
-  return (checksum) => (publicKey === undefined ? undefined : sealKeys(keys, publicKey, checksum));
-}
-
 async function opened(path: string): Promise<FileHandle> {
   try {
     return await open(path, 'w', 0o600);
@@ -94,7 +77,6 @@ async function receive(
   { out }: Session,
   body: AsyncIterable<Uint8Array>,
   control: AbortController,
-  seal: Seal,
   write: (bytes: Uint8Array) => Promise<void>,
 ): Promise<Backup> {
   const frames: Uint8Array[] = [];
@@ -114,8 +96,7 @@ async function receive(
       for (const piece of frames.splice(0)) await write(piece);
       bar.at(0, 0, formatBytes(reader.size));
     }
-    const { header, trailer: received } = reader.finish();
-    const trailer = { ...received, sealedKeys: seal(received.sha256) };
+    const { header, trailer } = reader.finish();
     await write(backupEnding(trailer));
     return { header, trailer };
   } catch (thrown) {

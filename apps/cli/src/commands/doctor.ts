@@ -23,6 +23,7 @@ import { sentence } from './host-matrix';
 import { backupFindings, managerFindings, rolloutFindings } from './manager-checks';
 import { natsFindings } from './nats-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from './recovery-key';
+import { reopenedFindings } from '../setup/confirm-restore';
 import { spoofingRemedy } from '@skein/errors';
 import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 import { versionFindings } from './version-checks';
@@ -58,7 +59,17 @@ export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding
       (await checkManagers()) ?? [finding('gateway', 'warning', detail)];
     return [...(await examined('managers', ofManagers)), ...ofAgent];
   }
-  for (const examine of [readiness, cluster, ipam, registry, hosts, backups, networks, overlay]) {
+  for (const examine of [
+    readiness,
+    cluster,
+    ipam,
+    registry,
+    hosts,
+    backups,
+    restore,
+    networks,
+    overlay,
+  ]) {
     findings.push(...(await examine(api)));
   }
   return [...findings, ...ofAgent];
@@ -180,6 +191,8 @@ async function backups(api: Api): Promise<Finding[]> {
     ...((await storedRecoveryKey(api)) ? [] : [finding('backups', 'warning', withoutRecoveryKey)]),
   ]);
 }
+
+const restore = (api: Api): Promise<Finding[]> => examined('restore', () => reopenedFindings(api));
 
 /** None with a release that keeps no list of them. */
 const managersOf = (api: Api) =>

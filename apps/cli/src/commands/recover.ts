@@ -115,8 +115,10 @@ function previewText(out: Session['out'], chosen: Preview, rivals: Rival[]): str
         ]
       : [each.replicaId, undefined, undefined, undefined, each.error.code],
   );
+  const warning =
+    'What was revoked, removed or closed last is open again if only the lost replicas had that change.';
   const head = ['other', 'last term', 'last index', 'revision', 'log'];
-  return `${facts}\n\n${out.table(head, rows, 'no other members')}`;
+  return `${facts}\n\n${out.table(head, rows, 'no other members')}\n\n${warning}`;
 }
 
 function undecidedText({ lastIndex, commitIndex }: Preview): string {

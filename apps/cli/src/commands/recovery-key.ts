@@ -10,10 +10,9 @@ const key = keys.recoveryKey;
 export const withoutRecoveryKey =
   'the cluster has no recovery key, so no backup can bring it back after the loss of all managers: skein cluster recovery-key --new';
 
-/** Its public half. `replica`: read from this one, which needs no leader. */
-export async function storedRecoveryKey(api: Api, replica?: string): Promise<string | undefined> {
-  const from = replica === undefined ? {} : { replica, consistency: 'stale' };
-  return (await api.get('/v1/kv', { key, ...from })).kvs[0]?.value;
+/** Its public half. */
+export async function storedRecoveryKey(api: Api): Promise<string | undefined> {
+  return (await api.get('/v1/kv', { key })).kvs[0]?.value;
 }
 
 export async function replaceRecoveryKey(api: Api): Promise<RecoveryKey> {
@@ -42,8 +41,7 @@ export async function recoveryKey({ api, out }: Session, options: { new?: true; 
   const question = `Replace recovery key ${id}? Earlier backups will still need it.`;
   if (id !== undefined && !(await demandConsent(question, options.yes))) return;
   const made = await replaceRecoveryKey(api);
-  const next =
-    'It opens only new backups. To write one now, run on a manager: skein cluster backup';
+  const next = 'It opens only new backups. To write one now, run: skein cluster backup';
   out.show({ id: made.id, recoveryKey: made.text }, () =>
     [...recoveryKeyLines(made), next].join('\n'),
   );

@@ -7,6 +7,8 @@ import { keyFrom } from './recover';
 export interface RestoreOptions {
   readonly preview?: boolean;
   readonly yes?: boolean;
+  /** Networks get the options, rules and ports of the backup, even if they have been closed since. */
+  readonly reopen?: boolean;
   /** How much the revision is increased. */
   readonly bump: number;
   readonly epoch?: number;

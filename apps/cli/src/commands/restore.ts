@@ -10,6 +10,8 @@ import { isAlive, listRuns, runsDir, type LocalLayout } from '@skein/local-clust
 import { fields, formatBytes, time, Output } from '@skein/cli-output';
 import { localName } from '../local/cluster';
 import { loadBackup, markRestored, type LoadedBackup } from '../local/restore-directory';
+import { planProtections, protectionsText } from '../setup/restore-protections';
+import { recordsOfBackup } from '../setup/restore-records';
 import { demandConsent } from '../session';
 import { demandRootAndSystemd } from '../setup/machine-checks';
 import {
@@ -42,6 +44,12 @@ export async function restore(json: boolean, home: string, file: string, options
       ? localTarget(home)
       : replicaTarget(options.dataDir, options, loaded);
   const epoch = await epochFor(target, loaded, options.epoch);
+  // Each replica is restored by itself, and all must get the same state. So only the backup counts.
+  const { writes, reopened } = planProtections(
+    loaded.header,
+    recordsOfBackup(loaded.store),
+    undefined,
+  );
   const plan = {
     file,
     takenAt: loaded.header.takenAt,
@@ -54,13 +62,14 @@ export async function restore(json: boolean, home: string, file: string, options
     revision: loaded.store.status.revision,
     keys: loaded.store.status.keys,
     bytes: loaded.trailer.size,
+    reopened,
   };
   if (options.preview === true) return out.show({ ...plan, restored: false }, planText);
   out.note(planText(plan));
   const question = `Replace the current data with the backup of revision ${plan.backupRevision}?`;
   if (!(await demandConsent(question, options.yes))) return;
   const key = options.keyFile === undefined ? undefined : keyBytes(options.keyFile);
-  if (!markRestored(loaded.store)) {
+  if (!markRestored(loaded.store, writes)) {
     out.note(
       'The store of the backup is full, so containers that started after it lose their addresses.',
     );
@@ -79,22 +88,25 @@ type Plan = Record<string, unknown> & {
   keys: number;
   bytes: number;
   takenAt: number;
+  reopened: readonly string[];
 };
 
 function planText(plan: Plan): string {
-  return fields([
-    ['backup', `${plan['file']}, ${formatBytes(plan.bytes)}, checksum verified`],
-    [
-      'taken',
-      `${time(plan.takenAt)} from ${plan['fromCluster']} at revision ${plan.backupRevision}`,
-    ],
-    ['keys', plan.keys],
-    ['cluster', plan['clusterId'] as string],
-    ['members', plan.members.join(', ')],
-    ['epoch', plan.epoch],
-    ['revision', `${plan.revision} after the restore, so that revisions never decrease`],
-    ['directories', plan.directories.join('\n             ')],
-  ]);
+  return (
+    fields([
+      ['backup', `${plan['file']}, ${formatBytes(plan.bytes)}, checksum verified`],
+      [
+        'taken',
+        `${time(plan.takenAt)} from ${plan['fromCluster']} at revision ${plan.backupRevision}`,
+      ],
+      ['keys', plan.keys],
+      ['cluster', plan['clusterId'] as string],
+      ['members', plan.members.join(', ')],
+      ['epoch', plan.epoch],
+      ['revision', `${plan.revision} after the restore, so that revisions never decrease`],
+      ['directories', plan.directories.join('\n             ')],
+    ]) + protectionsText({ kept: [], reopened: plan.reopened })
+  );
 }
 
 function doneText(plan: Plan, isSingle: boolean): string {

@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net';
 import type { CertificateAndKey } from '@skein/authority';
 import { portProbeText, type ClusterToken } from '@skein/contracts';
 import { createCluster, managerCertificate } from '@skein/install';
-import { contactCluster, demandDatagrams, demandReachable } from './gateway-contact';
+import { contactCluster, demandDatagrams, demandReachable, managerAt } from './gateway-contact';
 
 const address = '127.0.0.1';
 let ours: CertificateAndKey & { ca: string };
@@ -99,4 +99,12 @@ describe('a joining machine', () => {
       sender.close();
     }
   });
+});
+
+it('takes a manager for running even if its secrets have been replaced since the backup', async () => {
+  const { port } = await serve(theirs);
+  expect(await managerAt({ id: 'h1', address }, port, theirs.ca)).toBe('verified');
+  expect(await managerAt({ id: 'h1', address }, port, ours.ca)).toBe('unverified');
+  expect(await managerAt({ id: 'h2', address }, port, theirs.ca)).toBeUndefined();
+  expect(await managerAt({ id: 'h1', address: '127.0.0.2' }, port, ours.ca)).toBeUndefined();
 });

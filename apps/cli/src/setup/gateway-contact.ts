@@ -10,6 +10,7 @@ import {
   checkServerIdentity,
   connect,
   type DetailedPeerCertificate,
+  type PeerCertificate,
   type TLSSocket,
 } from 'node:tls';
 import { portProbeText, type ClusterToken } from '@skein/contracts';
@@ -153,18 +154,25 @@ export function connectionFault(
   }).finally(() => socket.destroy());
 }
 
-/** Whether a gateway at this address has the certificate of this manager. */
-export function isManagerAt({ id, address }: Manager, port: number, ca: string): Promise<boolean> {
-  const socket = connect({
-    host: address,
-    port,
-    ca,
-    timeout: lostManagerMs,
-    checkServerIdentity: (_, certificate) => checkServerIdentity(id, certificate),
-  });
-  return new Promise<boolean>((resolve) => {
-    socket.on('secureConnect', () => resolve(true));
-    socket.on('timeout', () => resolve(false)).on('error', () => resolve(false));
+/**
+ * Whether a gateway at this address has a certificate for this manager. `unverified`: it has expired, or another authority has signed it,
+ * which may be a later one of the same cluster.
+ */
+export function managerAt(
+  { id, address }: Manager,
+  port: number,
+  ca: string,
+): Promise<'verified' | 'unverified' | undefined> {
+  const checkName = (_: string, certificate: PeerCertificate) =>
+    checkServerIdentity(id, certificate);
+  const options = { ca, rejectUnauthorized: false, checkServerIdentity: checkName };
+  const socket = connect({ host: address, port, timeout: lostManagerMs, ...options });
+  return new Promise<'verified' | 'unverified' | undefined>((resolve) => {
+    socket.on('secureConnect', () => {
+      const hasName = checkName(address, socket.getPeerCertificate()) === undefined;
+      resolve(socket.authorized ? 'verified' : hasName ? 'unverified' : undefined);
+    });
+    socket.on('timeout', () => resolve(undefined)).on('error', () => resolve(undefined));
   }).finally(() => socket.destroy());
 }
 

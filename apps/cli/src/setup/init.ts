@@ -202,7 +202,7 @@ async function planNew(steps: Steps, options: InitOptions, docker?: Docker): Pro
   const found = await check(steps, options, backup.keys.host.ports, docker);
   await steps.out.progress('looking for managers', restore.demandLost(backup, found));
   // A manager keeps its name, so that workers need no command.
-  const listed = backup.managers.find(({ id }) => id === found.hostId)?.address;
+  const listed = backup.list.managers.find(({ id }) => id === found.hostId)?.address;
   const kept = options.dnsName === undefined ? dnsNameSchema.safeParse(listed).data : undefined;
   const place = { ...found, dnsName: found.dnsName ?? kept };
   await checkDnsName(steps, { ...place, managers: [], isBehindNat: true }, false);

@@ -24,7 +24,7 @@ import {
   ownAddresses,
   type HostOptions,
 } from './choices';
-import { isManagerAt } from './gateway-contact';
+import { managerAt } from './gateway-contact';
 import { checkFailed } from './machine-checks';
 import type { Steps } from './steps';
 import { untilAnswered } from './until-answered';
@@ -61,7 +61,7 @@ export async function checkMove(
     demandFreePort(moved.address, port, 'A manager needs this port: stop that program.');
   // Two machines would vote as one member.
   const old = { id: host.hostId, address: host.address };
-  if (kept.length === 0 && (await isManagerAt(old, gateway, access.ca))) {
+  if (kept.length === 0 && (await managerAt(old, gateway, access.ca)) === 'verified') {
     throw checkFailed(
       `Manager ${old.id} still runs at ${old.address}, so this machine is a clone`,
       "Run 'skein leave --force' here, and join with another --host-id.",

@@ -18,9 +18,15 @@ import {
 import { homeFolder, readValue } from '@skein/machine';
 import { managerGateway } from '../client/address';
 import { Api } from '../client/api';
-import { storedRecoveryKey } from '../commands/recovery-key';
 import { epochFor, keyBytes, writeTarget, type RestoreOptions } from '../commands/restore-target';
 import { markRestored, type LoadedBackup } from '../local/restore-directory';
+import {
+  planProtections,
+  protectionsText,
+  type Protections,
+  type Today,
+} from './restore-protections';
+import { recordsOfBackup, recordsOfCluster } from './restore-records';
 import { demandConsent } from '../session';
 import { consensusFolder, consensusUnit } from '../upkeep/store-tasks';
 import { savedList } from '../upkeep/upkeep';
@@ -52,6 +58,11 @@ export async function restoreCluster(
   const { hostId } = setup.host;
   const { managers, newer } = managersAfter(setup, loaded);
   const others = managers.filter(({ id, state }) => id !== hostId && state === 'active');
+  const backup = recordsOfBackup(loaded.store);
+  const protectionsFor = (today: Today | undefined): Protections =>
+    planProtections(loaded.header, backup, today, options);
+  const today = await out.progress('reading what is closed now', readToday(hostId));
+  const { kept, reopened } = protectionsFor(today);
   const plan = {
     takenAt: loaded.header.takenAt,
     backupRevision: loaded.revision,
@@ -59,14 +70,17 @@ export async function restoreCluster(
     keys: loaded.store.status.keys,
     members: [hostId, ...others.map(({ id }) => id)],
     newer,
+    kept,
+    reopened,
   };
   const advice = `${newer.join(', ')} joined after the backup: run 'skein leave --force' there, and join again`;
-  const text = fields([
-    ['taken', `${time(plan.takenAt)} at revision ${plan.backupRevision}, checksum verified`],
-    ['keys', plan.keys],
-    ['managers', plan.members.join(', ')],
-    ...(newer.length === 0 ? [] : [['left out', advice] as [string, string]]),
-  ]);
+  const text =
+    fields([
+      ['taken', `${time(plan.takenAt)} at revision ${plan.backupRevision}, checksum verified`],
+      ['keys', plan.keys],
+      ['managers', plan.members.join(', ')],
+      ...(newer.length === 0 ? [] : [['left out', advice] as [string, string]]),
+    ]) + protectionsText(plan);
   if (options.preview === true) return out.show({ ...plan, restored: false }, () => text);
   const key = options.keyFile === undefined ? undefined : keyBytes(options.keyFile);
   out.note(text);
@@ -74,14 +88,21 @@ export async function restoreCluster(
   if (!(await demandConsent(question, options.yes))) return;
 
   const steps = new Steps(out);
-  const list = { type: 'put', key: keys.managers, value: JSON.stringify({ managers }) } as const;
-  // The backup may have a recovery key that was replaced because it was lost or stolen.
-  const value = await storedRecoveryKey(new Api(managerGateway(), 1)).catch(() => undefined);
-  const kept = value === undefined ? [] : [{ type: 'put', key: keys.recoveryKey, value } as const];
-  if (!markRestored(loaded.store, [list, ...kept]))
+  // The question may have stayed open for long.
+  const final = protectionsFor((await readToday(hostId)) ?? today);
+  // The cluster keeps its secrets, so it keeps what is known about their replacement.
+  const value = JSON.stringify({ managers, rollout: savedList().rollout });
+  const list = { type: 'put', key: keys.managers, value } as const;
+  if (!markRestored(loaded.store, [list, ...final.writes])) {
+    if (final.kept.length > 0) {
+      const message =
+        'The store of this backup is full, so it cannot keep closed what is closed now';
+      throw new SkeinError('no_space', message, { facts: { hint: 'Use an earlier backup.' } });
+    }
     steps.warn(
       'The store is full, so containers that started after the backup lose their addresses',
     );
+  }
   const replaced = replaceStore(setup, loaded, options.epoch, key);
   const epoch = await steps.run(
     'restoring the store',
@@ -97,6 +118,17 @@ export async function restoreCluster(
     { ...plan, restored: true, missing, warnings: steps.warnings },
     () => 'The cluster is restored.',
   );
+}
+
+/** Undefined if not even the store of this manager answers. */
+async function readToday(hostId: string): Promise<Today | undefined> {
+  const read = async (replica?: string): Promise<Today> => ({
+    records: await recordsOfCluster(new Api(managerGateway()), replica),
+    mayBeBehind: replica !== undefined,
+  });
+  return read()
+    .catch(() => read(hostId))
+    .catch(() => undefined);
 }
 
 /** The managers of today, since the backup may name former ones. Those that it does not know as hosts could not register. */

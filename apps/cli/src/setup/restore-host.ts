@@ -2,8 +2,8 @@
 
 import { mkdirSync } from 'node:fs';
 import { time } from '@skein/cli-output';
-import { hostRecordSchema, keys, managersRecordSchema, SkeinError } from '@skein/contracts';
-import type { BackupHeader, ManagerEntry } from '@skein/contracts';
+import { keys, managersRecordSchema, SkeinError } from '@skein/contracts';
+import type { BackupHeader, HostRecord, ManagerList } from '@skein/contracts';
 import {
   openKeys,
   restoredHost,
@@ -16,8 +16,10 @@ import { readText, stderr } from '@skein/machine';
 import { writeTarget } from '../commands/restore-target';
 import { invalidField } from '../invalid-field';
 import { loadBackup, markRestored, type LoadedBackup } from '../local/restore-directory';
+import { planProtections } from './restore-protections';
+import { recordsOfBackup, valueAt, valuesBelow, type Records, type Write } from './restore-records';
 import { consensusFolder } from '../upkeep/store-tasks';
-import { isManagerAt } from './gateway-contact';
+import { managerAt } from './gateway-contact';
 import { hostNeeds } from './host-needs';
 import { checkFailed } from './machine-checks';
 import { unknownEpochs } from './restore-cluster';
@@ -31,7 +33,10 @@ export interface RestoreHostOptions {
 export interface OpenedBackup {
   readonly loaded: LoadedBackup;
   readonly keys: BackupKeys;
-  readonly managers: readonly ManagerEntry[];
+  readonly records: Records;
+  readonly list: Omit<ManagerList, 'revision'>;
+  /** For protections that the restore can't keep. */
+  readonly writes: readonly Write[];
 }
 
 /**
@@ -69,15 +74,20 @@ export async function openBackup(
   const { sealedKeys, sha256 } = loaded.trailer;
   if (sealedKeys === undefined) {
     const hint =
-      "Only backups that a manager has written since the cluster got a recovery key have them. Restore this one with 'skein cluster restore' on a manager.";
+      "Backups have them only if the cluster had a recovery key. Restore this one with 'skein cluster restore' on a manager.";
     const message = 'This backup does not contain the keys of its cluster';
     throw new SkeinError('invalid_request', message, { field: 'restore', facts: { hint } });
   }
+  const records = recordsOfBackup(loaded.store);
+  const { writes, reopened } = planProtections(loaded.header, records, undefined, {
+    hasOldSecrets: true,
+  });
+  for (const text of reopened) steps.warn(text);
   const given = await recoveryKeyText(recoveryKeyFile, sealedKeys.recoveryKeyId);
   const opened = openKeys(sealedKeys, given, sha256);
   steps.done(`Decrypted the keys of cluster ${opened.host.clusterId}`);
-  const [list = { managers: [] }] = recordsIn(loaded, keys.managers);
-  return { loaded, keys: opened, managers: managersRecordSchema.parse(list).managers };
+  const list = managersRecordSchema.parse(valueAt(records, keys.managers) ?? { managers: [] });
+  return { loaded, keys: opened, records, list, writes };
 }
 
 async function recoveryKeyText(file: string | undefined, id: string): Promise<string> {
@@ -86,29 +96,29 @@ async function recoveryKeyText(file: string | undefined, id: string): Promise<st
   throw invalidField('recovery-key-file', `required without a terminal; it must have key ${id}`);
 }
 
-function recordsIn({ store }: LoadedBackup, key: string, prefix = false): unknown[] {
-  const found = store.range({ key, prefix });
-  return found.ok ? found.reply.kvs.map(({ value }): unknown => JSON.parse(value)) : [];
-}
-
 /** Throws if the restored cluster would disturb a running one, or refuse this host. */
 export async function demandLost(
-  { loaded, keys: { host, access }, managers }: OpenedBackup,
+  { records, keys: { host, access }, list: { managers } }: OpenedBackup,
   { hostId, address }: Pick<HostDescription, 'hostId' | 'address'>,
 ): Promise<void> {
-  const answers = managers.map((each) => isManagerAt(each, host.ports.gateway, access.ca));
-  const running = managers[(await Promise.all(answers)).indexOf(true)];
+  const answers = await Promise.all(
+    managers.map((each) => managerAt(each, host.ports.gateway, access.ca)),
+  );
+  const at = answers.findIndex((answer) => answer !== undefined);
+  const running = managers[at];
   if (running !== undefined) {
+    const { id, address } = running;
     throw checkFailed(
-      `Manager ${running.id} of this cluster still runs at ${running.address}`,
+      answers[at] === 'verified'
+        ? `Manager ${id} of this cluster still runs at ${address}`
+        : `A manager ${id} runs at ${address} with another certificate, as it does after the secrets were replaced`,
       "Run 'skein cluster recover' or 'skein cluster restore' there, or turn it off.",
     );
   }
   const isManager = (id: string): boolean => managers.some((each) => each.id === id);
-  if (!isManager(hostId) && recordsIn(loaded, keys.host(hostId)).length > 0)
+  if (!isManager(hostId) && records.has(keys.host(hostId)))
     throw invalidField('host-id', `${hostId} is a worker in the backup; choose another id`);
-  for (const record of recordsIn(loaded, keys.hosts, true)) {
-    const { id, vtep } = hostRecordSchema.parse(record);
+  for (const { id, vtep } of valuesBelow<HostRecord>(records, keys.hosts)) {
     if (id === hostId || vtep !== address) continue;
     const remedy = isManager(id) ? `add --host-id ${id}` : 'choose another address';
     throw invalidField('address', `host ${id} has ${address} in the backup; ${remedy}`);
@@ -117,13 +127,13 @@ export async function demandLost(
 
 export async function restoreHost(
   steps: Steps,
-  { loaded, keys: opened, managers }: OpenedBackup,
+  { loaded, keys: opened, list, writes: ofProtections }: OpenedBackup,
   place: RestoredPlace,
 ): Promise<void> {
   const { header, trailer, store } = loaded;
   const own = { ...place, restoredFrom: trailer.sha256 };
-  const { setup, writes } = await restoredHost(opened, managers, own, Date.now());
-  if (!markRestored(store, writes)) {
+  const { setup, writes } = await restoredHost(opened, list, own, Date.now());
+  if (!markRestored(store, [...ofProtections, ...writes])) {
     const message = 'The store of this backup is full, so it cannot take a new manager';
     throw new SkeinError('no_space', message, { facts: { hint: 'Use an earlier backup.' } });
   }

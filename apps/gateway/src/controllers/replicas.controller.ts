@@ -13,8 +13,12 @@ import {
   unlockContract,
   backupContentType,
 } from '@skein/contracts';
+import { CONFIG } from '@skein/service-boot';
 import * as z from 'zod';
+import type { GatewayConfig } from '../gateway.config';
+import { sealFor } from '../http/backup-seal';
 import { streamBackup } from '../http/backup-stream';
+import { EnrolmentFile } from '../http/enrolment-file';
 import type { Body, Params, Query, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
 import { Streams } from '../http/streams';
@@ -32,7 +36,11 @@ const backupQuery = z.strictObject({
 @Controller()
 @Tag('cluster')
 export class ReplicasController {
-  constructor(@Inject(Streams) private readonly streams: Streams) {}
+  constructor(
+    @Inject(Streams) private readonly streams: Streams,
+    @Inject(CONFIG) private readonly config: GatewayConfig,
+    @Inject(EnrolmentFile) private readonly enrolment: EnrolmentFile,
+  ) {}
 
   @Route('GET', '/v1/cluster/replicas/{replica}', {
     summary: 'Returns the status of a replica, as reported by itself. Works without a leader.',
@@ -161,7 +169,8 @@ export class ReplicasController {
     summary: 'Downloads a backup of the store.',
     description:
       'Downloads a consistent backup of the store: one line of JSON, the state in frames (four bytes length, then content), one line of ' +
-      'JSON with size and SHA-256. A file without that last line is incomplete. The backup is read from the leader unless `replica` names ' +
+      'JSON with size, SHA-256 and, if the cluster has a recovery key, its secrets encrypted to that key. ' +
+      'A file without that last line is incomplete. The backup is read from the leader unless `replica` names ' +
       'another replica, which also works without a leader.',
     role: 'operator',
     query: backupQuery,
@@ -173,10 +182,10 @@ export class ReplicasController {
   })
   takeBackup({ query: { replica } }: Query<typeof backupQuery>, context: RouteContext) {
     return this.streams.open(context, async (stream) => {
-      if (replica !== undefined) return streamBackup(replica, stream);
       const options = { timeoutMs: statusTimeoutMs };
-      const { replicaId } = await context.ask(clusterStatusContract, {}, options);
-      return streamBackup(replicaId, stream);
+      const id = replica ?? (await context.ask(clusterStatusContract, {}, options)).replicaId;
+      const seal = await sealFor(id, this.config.managerSecretsFile, this.enrolment, context.ask);
+      return streamBackup(id, stream, seal);
     });
   }
 }

@@ -5,14 +5,18 @@
 import type { ServerResponse } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { backupContentType, backupContract, SkeinError, withRetry } from '@skein/contracts';
-import { backupFile } from '@skein/store-client';
+import { backupFile, type Seal } from '@skein/store-client';
 import type { StreamContext } from './streams';
 
 /** A client that reads nothing for this long is disconnected. */
 const stallLimitMs = 30_000;
 const attempts = 3;
 
-export async function streamBackup(replica: string, context: StreamContext): Promise<void> {
+export async function streamBackup(
+  replica: string,
+  context: StreamContext,
+  seal?: Seal,
+): Promise<void> {
   const { response } = context;
   const first = await fetchPart(context, replica, undefined, 0);
   context.takeOver();
@@ -23,7 +27,7 @@ export async function streamBackup(replica: string, context: StreamContext): Pro
     'x-request-id': context.requestId,
   });
   const next = (backup: string, offset: number) => fetchPart(context, replica, backup, offset);
-  for await (const bytes of backupFile(first, next)) await write(response, bytes);
+  for await (const bytes of backupFile(first, next, seal)) await write(response, bytes);
   response.end();
 }
 

@@ -46,7 +46,7 @@ export const backupTrailerSchema = z.object({
   size: z.int(),
   /** In hexadecimal. */
   sha256: z.string().regex(/^[0-9a-f]{64}$/),
-  /** Added by the command line of a manager. Older releases ignore it. */
+  /** Added by the gateway. Older releases ignore it. */
   sealedKeys: sealedKeysSchema.optional(),
 });
 export type BackupTrailer = z.output<typeof backupTrailerSchema>;

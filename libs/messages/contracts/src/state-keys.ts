@@ -58,6 +58,11 @@ export const keys = {
   accessUses: `${stateRoot}token-use/`,
   /** Exists from a restore or a recovery until the store has the endpoints of all hosts. Its value is not read. */
   restored: `${stateRoot}restored`,
+  /** Exists for as long as `restored`, for endpoints that have changed since the backup. */
+  vouched: (endpointId: string) => `${stateRoot}vouched/${endpointId}`,
+  allVouched: `${stateRoot}vouched/`,
+  /** Exists from a restore or a recovery that may have opened something until an operator confirms it. */
+  reopened: `${stateRoot}reopened`,
   managers: `${stateRoot}managers`,
   backupSchedule: `${stateRoot}backup-schedule`,
   /** The public half, to which managers encrypt the cluster's keys in backups. */
@@ -67,7 +72,9 @@ export const keys = {
     `${stateRoot}used-networks/${hostId}${engine === undefined ? '' : `/${engine}`}`,
   allUsedNetworks: `${stateRoot}used-networks/`,
   hostIdentity: (hostId: string) => `${stateRoot}host-identity/${hostId}`,
+  hostIdentities: `${stateRoot}host-identity/`,
   removedHost: (hostId: string) => `${stateRoot}removed-host/${hostId}`,
+  removedHosts: `${stateRoot}removed-host/`,
 } as const;
 
 /**

@@ -13,7 +13,7 @@ import {
   type removeHostContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
+import { readAll, type Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import type { Managers } from '../managers/managers';
 import type { Fence } from '../ports';
@@ -58,9 +58,29 @@ export class HostRemoval {
     context: RequestContext,
     ifRevisions?: readonly number[],
   ): Promise<Removed> {
-    const { view, store, roster, release, fencing, fence } = this.#options;
-    const host = await view.findHost(reference, context.deadline);
+    const host = await this.#options.view.findHost(reference, context.deadline);
     demandRevision(host.revision, ifRevisions);
+    return this.#remove(host, this.#tombstone(host, context), context);
+  }
+
+  /** Invariant (P13): a restore brings back the records of hosts that were removed after the backup, but it keeps their tombstones. */
+  async removeAgain(context: RequestContext): Promise<void> {
+    const { view, store, registry } = this.#options;
+    const { kvs } = await readAll(store, { prefix: keys.removedHosts }, { context });
+    for (const { record } of kvs.map(tombstoneOf)) {
+      if (view.state.host(record.id)?.state === 'up')
+        await registry.takeDown([{ host: record.id, reason: 'it was removed' }]);
+      const host = view.state.host(record.id);
+      if (host !== undefined) await this.#remove(host, record, context);
+    }
+  }
+
+  async #remove(
+    host: HostEntry,
+    tombstone: RemovedHostRecord,
+    context: RequestContext,
+  ): Promise<Removed> {
+    const { view, store, roster, release, fencing, fence } = this.#options;
     if (host.state !== 'down') throw hostInUse(host);
     await this.#options.managers?.forget(host.id);
     const isFenced = release
@@ -74,7 +94,7 @@ export class HostRemoval {
         compare: [fence(), unchanged(host)],
         // Without its identity, the host gets no new credential.
         success: [
-          { type: 'put', ...this.#tombstone(host, context) },
+          { type: 'put', key: keys.removedHost(host.id), value: JSON.stringify(tombstone) },
           { type: 'delete', key: keys.host(host.id) },
           { type: 'delete', key: keys.hostIdentity(host.id) },
           { type: 'delete', key: keys.usedNetworks(host.id) },
@@ -144,9 +164,9 @@ export class HostRemoval {
     return { revision };
   }
 
-  #tombstone(host: HostEntry, { requestId }: RequestContext): { key: string; value: string } {
+  #tombstone(host: HostEntry, { requestId }: RequestContext): RemovedHostRecord {
     const { id, name, bootId, epoch, formerBoots } = host;
-    const record: RemovedHostRecord = {
+    return {
       id,
       name,
       bootId,
@@ -154,7 +174,6 @@ export class HostRemoval {
       ...(formerBoots === undefined ? {} : { formerBoots }),
       removed: { request: requestId, at: this.#options.time.wallMs() },
     };
-    return { key: keys.removedHost(id), value: JSON.stringify(record) };
   }
 }
 

@@ -32,10 +32,7 @@ export function planMerge(
   reports: ReadonlyMap<string, HostReport>,
   services: readonly Pick<ReportedService, 'networkId' | 'addresses'>[],
 ): MergePlan {
-  const reported = [...reports].flatMap(([hostId, { endpoints = [] }]) =>
-    // A host speaks only for itself.
-    endpoints.filter(({ host }) => host === hostId),
-  );
+  const reported = [...reports.values()].flatMap(({ endpoints = [] }) => endpoints);
   const storedIds = new Set(stored.map(({ id }) => id));
   const permitted = new Map(
     reported.map(({ id, allowedAddresses = [] }) => [id, allowedAddresses]),

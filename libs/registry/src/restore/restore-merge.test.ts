@@ -45,6 +45,12 @@ async function takeBackup(): Promise<void> {
 async function restore(): Promise<void> {
   await settled();
   const before = world;
+  const vouched = [...before.view.state.endpoints()].flatMap(
+    ({ id, host, networkId, allowedAddresses }) =>
+      allowedAddresses
+        ? { key: keys.vouched(id), value: JSON.stringify({ host, networkId, allowedAddresses }) }
+        : [],
+  );
   await before.close();
   world = await World.open();
   const ledgers = new Map<string, EndpointLedger>();
@@ -72,7 +78,7 @@ async function restore(): Promise<void> {
     if (contract === agentStatusContract) return { bootId: world.agent(instance).bootId };
     return (contract === reportServicesContract ? services : ledgers).get(instance)?.report(body);
   }) as World['askAgent'];
-  const puts = backup
+  const puts = [...backup, ...vouched]
     .filter(({ key }) => !key.startsWith(keys.actors))
     .map(({ key, value }) => ({ type: 'put' as const, key, value }));
   await world.store.txn({ success: [...puts, ...restoredMark.failure] });

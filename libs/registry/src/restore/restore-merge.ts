@@ -10,21 +10,24 @@ import {
   keys,
   maxBatch,
   SkeinError,
+  vouchedRecordSchema,
   type AgentFault,
   type EndpointRecord,
   type ShareEndpoint,
 } from '@skein/contracts';
 import { Deadline, type Logger, type Messenger, type RequestContext } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
+import { readAll, type Store } from '@skein/store-client';
 import { atMost, elapsed, type Time } from '@skein/basics';
 import { isRefusal, waitOf } from '../endpoints/attachments';
 import { generatedName } from '../endpoints/described-record';
+import type { HostRemoval } from '../hosts/host-removal';
 import { batchesOf, type SendCommand } from '../network-commands';
 import type { Fence } from '../ports';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { EncryptionStages } from '../tunnel/encryption-stages';
 import type { HostKeys } from '../tunnel/host-keys';
+import { believedReports } from './believed-reports';
 import { askHost } from './host-reports';
 import { planMerge, type HostReport } from './merge-plan';
 import { planServices, type PlannedService } from './service-plan';
@@ -36,6 +39,7 @@ export interface RestoreMergeOptions {
   readonly send: SendCommand;
   readonly hostKeys: HostKeys;
   readonly stages: EncryptionStages;
+  readonly removal: Pick<HostRemoval, 'removeAgain'>;
   readonly fence: Fence;
   /** Ends the activation. */
   readonly onReplaced: ((reason: string) => void) | undefined;
@@ -45,6 +49,8 @@ export interface RestoreMergeOptions {
 
 const retryMs = 300;
 const catchUpMs = 2_000;
+/** A host with a fenced network is removed only when its lease has expired. */
+const removalMs = 30_000;
 /** How long an attach waits for the merge. */
 const attachWaitMs = 2_000;
 const maxNamedHosts = 10;
@@ -119,6 +125,8 @@ export class RestoreMerge {
     if (!(await store.txn({ compare: [fence()] })).succeeded) {
       return onReplaced?.('the store was restored');
     }
+    const deadline = Deadline.after(removalMs);
+    await this.#options.removal.removeAgain({ requestId: 'restore', subject: 'restore', deadline });
     await Promise.allSettled(
       this.#awaited().map(async ({ id }) => this.#reports.set(id, await askHost(messenger, id))),
     );
@@ -127,11 +135,12 @@ export class RestoreMerge {
     if ((await store.get(keys.restored)) === undefined) return;
     await view.refresh(keys.allEndpoints, Deadline.after(catchUpMs));
     await view.refresh(keys.allServices, Deadline.after(catchUpMs));
+    const reports = await this.#believedReports();
     const stored = view.state.services().flatMap(({ record }) => record ?? []);
-    const { trimmed, moved } = planServices(stored, this.#reports);
+    const { trimmed, moved } = planServices(stored, reports);
     const { ended, missing, narrowed, widened } = planMerge(
       [...view.state.endpoints()],
-      this.#reports,
+      reports,
       moved,
     );
     // First, because running containers may have their addresses and names.
@@ -150,12 +159,28 @@ export class RestoreMerge {
     await this.#restoreTunnels();
     const { succeeded, revision } = await store.txn({
       compare: [fence()],
-      success: [{ type: 'delete', key: keys.restored }],
+      success: [
+        { type: 'delete', key: keys.restored },
+        { type: 'delete', key: keys.allVouched, prefix: true },
+      ],
     });
     if (!succeeded) return;
     const counts = { ended: ended.length, missing: missing.length, services: moved.length };
     logger.info(counts, 'the store has the endpoints of all hosts');
     await view.reached(revision, catchUpMs);
+  }
+
+  async #believedReports(): Promise<ReadonlyMap<string, HostReport>> {
+    const { store, view, logger } = this.#options;
+    const { kvs } = await readAll(store, { prefix: keys.allVouched });
+    const vouched = kvs.map(
+      ({ key, value }) =>
+        [key.slice(keys.allVouched.length), vouchedRecordSchema.parse(JSON.parse(value))] as const,
+    );
+    const { believed, refusals } = believedReports(this.#reports, view.state, new Map(vouched));
+    for (const refusal of refusals)
+      logger.error({ ...refusal }, 'a host has reported what it is not known to have been given');
+    return believed;
   }
 
   /** Hosts without a report of their registered boot. */

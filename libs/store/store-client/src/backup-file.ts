@@ -9,14 +9,18 @@ import {
   SkeinError,
   type backupContract,
   type ReplyOf,
+  type SealedKeys,
 } from '@skein/contracts';
 
 export type BackupPart = ReplyOf<typeof backupContract>;
+/** Returns the cluster's secrets for the last line, bound to the checksum of the state. */
+export type Seal = (checksum: string) => SealedKeys;
 
 /** `next`: fetches the part at this offset, which is called only when the earlier ones were taken. */
 export async function* backupFile(
   first: BackupPart,
   next: (backup: string, offset: number) => Promise<BackupPart>,
+  seal?: Seal,
 ): AsyncGenerator<Uint8Array, void> {
   const sha256 = createHash('sha256');
   yield backupOpening(first.header);
@@ -36,7 +40,7 @@ export async function* backupFile(
       if (part.size !== offset || part.sha256 !== digest) {
         throw new SkeinError('internal', 'a backup has a wrong checksum');
       }
-      yield backupEnding({ size: offset, sha256: digest });
+      yield backupEnding({ size: offset, sha256: digest, sealedKeys: seal?.(digest) });
       return;
     }
     if (data.length === 0) throw new SkeinError('internal', 'a backup made no progress');

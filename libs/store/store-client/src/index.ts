@@ -8,4 +8,4 @@ export { WatchReader, type WatchUpdate } from './watch-reader';
 export { parseValue, readAll } from './read-all';
 export { callWithRetry, LeaderSignal } from './retry';
 export { readResults } from './lost-results';
-export { backupFile, type BackupPart } from './backup-file';
+export { backupFile, type BackupPart, type Seal } from './backup-file';

@@ -1,0 +1,101 @@
+// Takes from a backup the tokens, hosts and trusted labels that the cluster has withdrawn since (P13). Pure.
+
+import {
+  keys,
+  type AccessRecord,
+  type EndpointRecord,
+  type HostIdentityRecord,
+  type HostRecord,
+  type JoinTokenRecord,
+  type RemovedHostRecord,
+  type VouchedRecord,
+} from '@skein/contracts';
+import {
+  put,
+  remove,
+  valueAt,
+  valuesBelow,
+  type Correction,
+  type Records,
+} from './restore-records';
+
+export function keptAccess(backup: Records, today: Records): Correction[] {
+  const parts = [tokens, joinTokens, identities, removedHosts, trustedLabels, vouchedEndpoints];
+  return parts.flatMap((part) => part(backup, today));
+}
+
+function tokens(backup: Records, today: Records): Correction[] {
+  return valuesBelow<AccessRecord>(backup, keys.accessTokens)
+    .filter(({ id }) => !today.has(keys.accessToken(id)))
+    .flatMap(({ id, name }) => [
+      { write: remove(keys.accessToken(id)), texts: [`token ${name} (${id})`] },
+      { write: remove(keys.accessUse(id)) },
+    ]);
+}
+
+/** A token of the configuration is usable while the store has no record of it, so none is deleted. */
+function joinTokens(backup: Records, today: Records): Correction[] {
+  const ended = valuesBelow<JoinTokenRecord>(backup, keys.joinTokens).flatMap((before) => {
+    const key = keys.joinToken(before.id);
+    const isStanding = before.created.request === 'configuration';
+    const now = valueAt<JoinTokenRecord>(today, key);
+    if (now === undefined && isStanding) return [];
+    const after = now ?? { ...before, isRevoked: true };
+    if (after.isRevoked === before.isRevoked && after.usesLeft >= before.usesLeft) return [];
+    const lease = isStanding && after.isRevoked ? undefined : backup.get(key)?.lease;
+    const isNews = now?.isRevoked === true && before.isRevoked !== true;
+    const texts = isNews ? [`join token ${before.id}`] : [];
+    return { write: { ...put(key, after), ...(lease !== undefined && { lease }) }, texts };
+  });
+  const revoked = valuesBelow<JoinTokenRecord>(today, keys.joinTokens)
+    .filter(({ created, isRevoked }) => created.request === 'configuration' && isRevoked)
+    .filter(({ id }) => !backup.has(keys.joinToken(id)));
+  return [...ended, ...revoked.map((each) => ({ write: put(keys.joinToken(each.id), each) }))];
+}
+
+/** Today's record has the host's current key, and lacks the rights that the host has used up. */
+function identities(backup: Records, today: Records): Correction[] {
+  return valuesBelow<HostIdentityRecord>(backup, keys.hostIdentities).flatMap(({ host }) => {
+    const key = keys.hostIdentity(host);
+    const now = today.get(key)?.value;
+    const isRemoved = today.has(keys.removedHost(host));
+    if (now !== undefined && !isRemoved)
+      return now === backup.get(key)?.value ? [] : { write: { type: 'put', key, value: now } };
+    // Nobody has removed a registered host that is just missing: an earlier restore has gone back further.
+    return isRemoved || !backup.has(keys.host(host)) ? { write: remove(key) } : [];
+  });
+}
+
+/** The registry removes a host again that has both a record and a tombstone. */
+function removedHosts(backup: Records, today: Records): Correction[] {
+  return valuesBelow<RemovedHostRecord>(today, keys.removedHosts).map((record) => ({
+    write: put(keys.removedHost(record.id), record),
+    texts: backup.has(keys.host(record.id)) ? [`host ${record.id}`] : [],
+  }));
+}
+
+function trustedLabels(backup: Records, today: Records): Correction[] {
+  return valuesBelow<HostRecord>(backup, keys.hosts).flatMap((host) => {
+    const now = valueAt<HostRecord>(today, keys.host(host.id));
+    const labels = Object.entries(host.trustedLabels ?? {});
+    const lost = labels.filter(([name, value]) => now && now.trustedLabels?.[name] !== value);
+    if (lost.length === 0) return [];
+    const kept = labels.filter((label) => !lost.includes(label));
+    const trustedLabels = kept.length === 0 ? undefined : Object.fromEntries(kept);
+    return {
+      write: put(keys.host(host.id), { ...host, trustedLabels }),
+      texts: lost.map(([name]) => `trusted label ${name} of host ${host.id}`),
+    };
+  });
+}
+
+/** Lets the registry tell what an operator has attached or allowed since the backup from what a host only claims. */
+function vouchedEndpoints(backup: Records, today: Records): Correction[] {
+  const all = valuesBelow<EndpointRecord>(today, keys.allEndpoints);
+  return all.flatMap(({ id, host, networkId, allowedAddresses = [] }) => {
+    const before = valueAt<EndpointRecord>(backup, keys.endpoint(networkId, id));
+    if (before && (before.allowedAddresses ?? []).join() === allowedAddresses.join()) return [];
+    const record: VouchedRecord = { host, networkId, allowedAddresses };
+    return { write: put(keys.vouched(id), record) };
+  });
+}

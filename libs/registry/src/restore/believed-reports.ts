@@ -1,0 +1,53 @@
+// Leaves out of the hosts' reports what a host could not have got by asking (P5, P13). Root on a worker can report anything. Pure.
+
+import { isChosen, type ShareEndpoint, type VouchedRecord } from '@skein/contracts';
+import type { EntryState } from '../state/entries';
+import type { HostReport } from './merge-plan';
+
+export interface Refusal {
+  readonly host: string;
+  readonly endpoint: string;
+  /** Absent: the whole endpoint is refused. */
+  readonly address?: string;
+}
+
+/** `vouched`: by the id of the endpoint. */
+export function believedReports(
+  reports: ReadonlyMap<string, HostReport>,
+  state: EntryState,
+  vouched: ReadonlyMap<string, VouchedRecord>,
+): { readonly believed: Map<string, HostReport>; readonly refusals: Refusal[] } {
+  const believed = new Map<string, HostReport>();
+  const refusals: Refusal[] = [];
+  for (const [hostId, report] of reports) {
+    const host = state.host(hostId);
+    if (host === undefined) continue;
+    // The host has the state and the keys of such a network anyway.
+    const mayUse = (networkId: string): boolean => {
+      const network = state.network(networkId);
+      const isEnrolled = network?.attachable === true && isChosen(network, host);
+      return isEnrolled || state.participantsOf(networkId).has(hostId);
+    };
+    const believe = (endpoint: ShareEndpoint): ShareEndpoint[] => {
+      const { id, name, networkId, allowedAddresses: claimed = [] } = endpoint;
+      const known = vouched.get(id) ?? state.endpoint(id);
+      const isItsOwn = known
+        ? known.host === hostId && known.networkId === networkId
+        : mayUse(networkId);
+      if (!isItsOwn || endpoint.host !== hostId) {
+        refusals.push({ host: hostId, endpoint: name });
+        return [];
+      }
+      if (state.network(networkId)?.allowsAddressLabels === true) return [endpoint];
+      const allowedAddresses = claimed.filter((each) => known?.allowedAddresses?.includes(each));
+      for (const address of claimed.filter((each) => !allowedAddresses.includes(each)))
+        refusals.push({ host: hostId, endpoint: name, address });
+      return [{ ...endpoint, allowedAddresses }];
+    };
+    const endpoints = report.endpoints?.flatMap(believe);
+    const used = new Set(endpoints?.map(({ networkId }) => networkId));
+    const services = report.services.filter(({ networkId: id }) => used.has(id) || mayUse(id));
+    believed.set(hostId, { ...report, endpoints, services });
+  }
+  return { believed, refusals };
+}

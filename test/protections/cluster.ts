@@ -1,0 +1,185 @@
+// A cluster in one process, for the table of protections: the registry's domain, ipam, the gateway's tokens and the command line's plan
+// for a restore, on a store in memory. The agents are simulated, and report the shares that they have got.
+
+import { createHash, randomBytes } from 'node:crypto';
+import { NetworkCatalog } from '@skein/address-service';
+import {
+  agentStatusContract,
+  createNetworkContract,
+  deleteNetworkContract,
+  keys,
+  networkSpecSchema,
+  reportEndpointsContract,
+  reportServicesContract,
+  SkeinError,
+  stateRoot,
+  type KeyValue,
+  type NetworkChange,
+  type NetworkRecord,
+  type ShareEndpoint,
+} from '@skein/contracts';
+import { defaultPools } from '@skein/ipam';
+import { systemTime } from '@skein/machine';
+import { silentLogger } from '@skein/messaging';
+import { JoinService, Managers } from '@skein/registry';
+import { newestProtocol, Store } from '@skein/store';
+import { readAll } from '@skein/store-client';
+import { eventually } from '@skein/waiting';
+import { reopenedFindings } from '../../apps/cli/src/setup/confirm-restore';
+import { recordsOfCluster, type Records } from '../../apps/cli/src/setup/restore-records';
+import { TokenCache } from '../../apps/gateway/src/http/token-cache';
+import { settled } from '../../libs/registry/test/records';
+import { context, World } from '../../libs/registry/test/world';
+
+export const features = [
+  'services',
+  'routing',
+  'ports',
+  'policy',
+  'outbound',
+  'host-access',
+  'encryption',
+];
+/** As Compose declares it on h1. */
+const shop = { name: 'shop', labels: { 'skein.docker-network': 'shop' } };
+const newId = (): string => randomBytes(10).toString('hex');
+const fence = () => ({ key: '/fence', target: 'version', operator: '=', value: 0 }) as const;
+
+export class Cluster {
+  /** By host: what it reports besides its share. */
+  readonly claims = new Map<string, ShareEndpoint[]>();
+  /** What a row has to remember, such as a token. */
+  noted = '';
+  world!: World;
+  tokens!: TokenCache;
+  joins!: JoinService;
+  managers!: Managers;
+
+  static async open(): Promise<Cluster> {
+    const cluster = new Cluster();
+    await cluster.#start();
+    for (const id of ['h1', 'h2']) await cluster.addHost(id);
+    await cluster.managers.record([{ id: 'h1', address: '192.0.2.1' }]);
+    await cluster.composeUp();
+    return cluster;
+  }
+
+  async close(): Promise<void> {
+    this.tokens.close();
+    await this.world.close();
+  }
+
+  get shop(): NetworkRecord {
+    return this.world.view.network('shop')!;
+  }
+
+  async joinToken(): Promise<{ id: string; token: string }> {
+    return this.joins.create({ ttlMs: 3_600_000, uses: 5, declares: true }, context());
+  }
+
+  async join(host: string): Promise<void> {
+    const { token } = await this.joinToken();
+    await this.joins.join({ token, host, publicKey: `key of ${host}` }, context());
+    await settled();
+  }
+
+  async addHost(id: string): Promise<void> {
+    await this.join(id);
+    await this.world.host(id, { features });
+  }
+
+  async composeUp(more: object = {}): Promise<void> {
+    const network = networkSpecSchema.parse({ ...shop, ...more });
+    await this.world.domain.declaredNetworks.declare({ host: 'h1', network }, context());
+  }
+
+  async change(change: NetworkChange): Promise<void> {
+    await this.world.ipam.catalog.update({ network: 'shop', change }, context());
+    await settled();
+  }
+
+  /** A store as a backup of this moment loads it. */
+  async backUp(): Promise<Store> {
+    const { kvs } = await readAll(this.world.store, { prefix: stateRoot });
+    const store = Store.create({ protocolVersion: newestProtocol });
+    const leases = new Set(kvs.flatMap(({ lease }) => lease ?? []));
+    const requests = [
+      ...[...leases].map((lease) => ({ type: 'grantLease', lease, ttlMs: 60_000 }) as const),
+      ...kvs.map(putOf),
+    ];
+    store.apply(1, { at: 0, requests });
+    return store;
+  }
+
+  today(): Promise<Records> {
+    const list = async (_route: string, _field: string, { prefix }: { prefix: string }) =>
+      (await readAll(this.world.store, { prefix })).kvs;
+    return recordsOfCluster({ list } as never);
+  }
+
+  /** All services start again on this store, and the agents keep what they have. Returns when the registry has merged their reports. */
+  async continueOn(store: Store): Promise<void> {
+    await settled();
+    const { agents, now } = this.world;
+    await this.close();
+    await this.#start();
+    this.world.now = now;
+    for (const [id, agent] of agents) this.world.agents.set(id, agent);
+    for (const { lease, ttlMs } of store.leases())
+      await this.world.store.grantLease({ lease, ttlMs });
+    const found = store.range({ key: stateRoot, prefix: true });
+    const kvs = found.ok ? found.reply.kvs.filter(({ key }) => !key.startsWith(keys.actors)) : [];
+    await this.world.store.txn({ success: kvs.map(putOf) });
+    await settled();
+    await eventually(async () => {
+      if (this.world.view.isRestored) throw new Error('The merge has not ended');
+    });
+    await settled();
+  }
+
+  /** What `skein doctor` says about restores. */
+  async warnings(): Promise<string> {
+    const get = (_route: string, { key }: { key: string }) => this.world.store.range({ key });
+    return (await reopenedFindings({ get } as never)).map(({ detail }) => detail).join('\n');
+  }
+
+  async #start(): Promise<void> {
+    const world = (this.world = await World.open());
+    const { store, view } = world;
+    const time = { ...systemTime, wallMs: () => world.now };
+    const signer = {
+      newSecret: newId,
+      digest: (secret: string) => createHash('sha256').update(secret).digest('hex'),
+      sign: async () => ({ jwt: 'signed', ttlMs: 3_600_000 }),
+    };
+    this.joins = new JoinService({ store, fence, time, ids: { id: newId }, signer });
+    this.managers = new Managers({
+      store,
+      view,
+      consensus: undefined,
+      fence,
+      time,
+      logger: silentLogger,
+    });
+    this.tokens = new TokenCache({ store, warn: () => undefined });
+    this.tokens.start();
+    world.admit = (host, asked) => this.joins.admit(host, asked);
+    const catalog = new NetworkCatalog(store, defaultPools, systemTime, newId);
+    world.askAgent = (async (contract: unknown, body: never, { instance = '' } = {}) => {
+      if (contract === createNetworkContract) return catalog.create(body, context());
+      if (contract === deleteNetworkContract) return catalog.delete(body, context());
+      const { bootId, kept } = world.agent(instance);
+      if (contract === agentStatusContract) return { bootId };
+      if (contract === reportServicesContract) return { services: [] };
+      if (contract !== reportEndpointsContract) throw new SkeinError('unavailable', 'No receiver');
+      const own = kept.toShare().endpoints.filter(({ host }) => host === instance);
+      const claimed = this.claims.get(instance) ?? [];
+      const others = own.filter(({ id }) => !claimed.some((each) => each.id === id));
+      return { endpoints: [...others, ...claimed] };
+    }) as World['askAgent'];
+    await settled();
+  }
+}
+
+const putOf = ({ key, value, lease }: KeyValue) =>
+  ({ type: 'put', key, value, ...(lease !== undefined && { lease }) }) as const;

@@ -1,0 +1,158 @@
+// The rows of the table: what an operator can close, and how to see whether it is open.
+
+import { keys, SkeinError, type NetworkChange, type NetworkRecord } from '@skein/contracts';
+import { context } from '../../libs/registry/test/world';
+import type { Cluster } from './cluster';
+
+export interface Protection {
+  /** A backup is taken afterwards. */
+  open?(cluster: Cluster): Promise<unknown>;
+  close(cluster: Cluster): Promise<unknown>;
+  isOpen(cluster: Cluster): Promise<boolean> | boolean;
+  /** What `doctor` says after a restore that could not keep it. Absent: every restore keeps it. */
+  readonly warning?: RegExp;
+}
+
+/** False only for the expected refusals, so that a mistake in a row does not look like a protection. */
+async function isAccepted(work: () => unknown, ...refusals: string[]): Promise<boolean> {
+  try {
+    await work();
+    return true;
+  } catch (thrown) {
+    if (refusals.includes(SkeinError.from(thrown).code)) return false;
+    throw thrown;
+  }
+}
+
+const ofNetworks = /Networks have the policies, rules and options of the backup/;
+
+const option = (
+  open: NetworkChange,
+  closed: NetworkChange,
+  isOpen: (network: NetworkRecord) => boolean,
+): Protection => ({
+  open: (cluster) => cluster.change(open),
+  close: (cluster) => cluster.change(closed),
+  isOpen: ({ shop }) => isOpen(shop),
+  warning: ofNetworks,
+});
+
+const mayRenew = ({ joins }: Cluster, host: string): Promise<boolean> =>
+  isAccepted(
+    () => joins.renew({ host, publicKey: `key of ${host}` }, context()),
+    'host_not_joined',
+  );
+
+const setZone = ({ world }: Cluster, zone: string | null, host = 'h2'): Promise<unknown> =>
+  world.domain.registry.update({ host, change: { trustedLabels: { zone } } }, context());
+
+const setRules = ({ world }: Cluster, ...rules: { from: string; to: string }[]): Promise<unknown> =>
+  world.domain.policies.change({ network: 'shop', rules, waitMs: 0 }, context());
+
+const hasEndpoint = ({ world }: Cluster, id: string): boolean =>
+  world.view.state.endpoint(id) !== undefined;
+
+export const protections: Readonly<Record<string, Protection>> = {
+  'a revoked token': {
+    open: async (cluster) => {
+      const by = { name: 'root', requestId: 'r' };
+      cluster.noted = (await cluster.tokens.create({ name: 'stolen', role: 'admin' }, by)).token;
+    },
+    close: ({ tokens, noted }) => tokens.revoke(noted.split('-')[1]!),
+    isOpen: ({ tokens, noted }) => isAccepted(() => tokens.find(noted), 'unauthenticated'),
+    warning: /These tokens work.*: stolen/,
+  },
+  'a revoked join token': {
+    open: async (cluster) => (cluster.noted = (await cluster.joinToken()).token),
+    close: ({ joins, noted }) => joins.revoke({ id: noted.split('-')[2]! }, context()),
+    isOpen: ({ joins, noted: token }) =>
+      isAccepted(
+        () => joins.check({ token, host: 'h9', vtep: '192.0.2.9' }, context()),
+        'join_token_revoked',
+      ),
+  },
+  'a removed host': {
+    open: async (cluster) => {
+      await cluster.addHost('h3');
+      await cluster.world.domain.ownEndpoints.attach(
+        { host: 'h3', network: 'shop', endpointId: 'of-h3', waitMs: 300 },
+        context(),
+      );
+    },
+    close: async ({ world: { domain } }) => {
+      await domain.registry.takeDown([{ host: 'h3', reason: 'it is off' }]);
+      await domain.removal.remove('h3', context());
+    },
+    isOpen: async (cluster) =>
+      (await mayRenew(cluster, 'h3')) ||
+      cluster.world.view.host('h3') !== undefined ||
+      hasEndpoint(cluster, 'of-h3'),
+    warning: /These hosts have their keys.*h3/,
+  },
+  'the replaced key of a host': {
+    close: async ({ joins }) => {
+      const request = { host: 'h2', ttlMs: 60_000, uses: 1, declares: false };
+      const { token } = await joins.create(request, context());
+      await joins.join({ token, host: 'h2', publicKey: 'another key' }, context());
+    },
+    isOpen: (cluster) => mayRenew(cluster, 'h2'),
+    warning: /These hosts have their keys.*h2/,
+  },
+  'a trusted label that was taken from a host': {
+    open: (cluster) => setZone(cluster, 'a'),
+    close: (cluster) => setZone(cluster, null),
+    isOpen: ({ world }) => world.view.host('h2')?.trustedLabels !== undefined,
+    warning: /trusted labels.*h2/,
+  },
+  'a network that demands a trusted label': {
+    open: (cluster) => setZone(cluster, 'a', 'h1'),
+    close: (cluster) => cluster.change({ labels: { hosts: 'trusted:zone=a' } }),
+    isOpen: ({ world }) =>
+      isAccepted(
+        () => world.domain.enrolments.one('h2', 'shop', context().deadline),
+        'host_not_enrolled',
+      ),
+    warning: ofNetworks,
+  },
+  'the policy deny': option({}, { policy: 'deny' }, ({ policy }) => policy !== 'deny'),
+  encryption: option({}, { encrypted: true }, ({ encrypted }) => !encrypted),
+  'no outbound traffic': option({ outbound: true }, { outbound: false }, (it) => !!it.outbound),
+  'no host access': option({ hostAccess: true }, { hostAccess: false }, (it) => !!it.hostAccess),
+  'no discovery': option({ discovery: true }, { discovery: false }, (it) => !!it.discovery),
+  'a deleted rule': {
+    open: async (cluster) => {
+      await cluster.change({ policy: 'deny' });
+      await setRules(cluster, { from: 'any', to: 'service=db' });
+    },
+    close: (cluster) => setRules(cluster),
+    isOpen: ({ world, shop }) =>
+      shop.policy !== 'deny' || (world.view.state.policyOf(shop.id)?.rules.length ?? 0) > 0,
+    warning: ofNetworks,
+  },
+  internal: {
+    close: async (cluster) => {
+      await cluster.world.domain.declaredNetworks.use({ host: 'h1', networks: [] }, context());
+      await cluster.composeUp({ internal: true });
+      await cluster.change({ labels: { team: 'shop' } });
+    },
+    isOpen: ({ shop }) => !shop.internal,
+    warning: ofNetworks,
+  },
+  'an unpublished port': {
+    open: async ({ world: { domain } }) => {
+      await domain.services.declare({ network: 'shop', name: 'db', labels: {} }, context());
+      await domain.ports.publish(
+        { network: 'shop', service: 'db', ports: ['5432'], waitMs: 0 },
+        context(),
+      );
+    },
+    close: ({ world }) =>
+      world.domain.ports.unpublish(
+        { network: 'shop', service: 'db', ports: 'all', waitMs: 0 },
+        context(),
+      ),
+    isOpen: async ({ world }) =>
+      (await world.store.range({ key: keys.allPorts, prefix: true })).count > 0,
+    warning: /These ports are published.*5432/,
+  },
+};
