@@ -6,6 +6,7 @@ import {
   createAuthorityKeys,
   createHostKey,
   hostInboxPrefix,
+  hostPermissions,
   hostSigningOf,
   inboxPrefixOf,
   serverConfiguration,
@@ -229,6 +230,20 @@ describe('the credential of a viewer', () => {
     expect(sent.filter(mayChange).map(nameOf)).toEqual([]);
   });
 
+  it('reaches no host, which could publish on a reply subject of the viewer’s choice', async () => {
+    const ofHost = hostPermissions.subscribe?.allow ?? [];
+    const verbs = requestContracts.filter(({ service }) => service === 'host-agent');
+    const subjects = [
+      ...ofHost.map((each) => each.replace('{{name()}}', 'h1').replace(/[*>]/, 'x')),
+      ...verbs.map((contract) => contract.subject('h1')),
+    ];
+    expect(subjects).toEqual(
+      expect.arrayContaining(['$SRV.PING', 'skein.v1.host-agent.h1.status']),
+    );
+    for (const subject of subjects)
+      expect([subject, await viewer.canPublish(subject)]).toEqual([subject, false]);
+  });
+
   it('receives events, and can’t send them or receive the replies of others', async () => {
     for (const { subject } of events) {
       expect(await viewer.canSubscribe(subject)).toBe(true);
@@ -250,7 +265,7 @@ describe('the credential of a viewer', () => {
     try {
       registry.serve(contracts.listHostsContract, () => ({ hosts: [], revision: 7 }));
       await registry.flush();
-      expect(await viewer.ask('$SRV.INFO', {})).toMatchObject({ name: 'registry' });
+      expect(await viewer.ask('$SRV.INFO.registry', {})).toMatchObject({ name: 'registry' });
       expect(await viewer.ask('skein.v1.registry.list-hosts', {})).toMatchObject({ revision: 7 });
       expect(await viewer.canSubscribe('skein.v1.event.>')).toBe(true);
       registry.publishBytes('skein.v1.event.host.up', new TextEncoder().encode('{"hostId":"h7"}'));

@@ -3,6 +3,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { spawnSync } from 'node:child_process';
 import {
+  chmodSync,
   chownSync,
   cpSync,
   existsSync,
@@ -12,10 +13,12 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createCluster, managerCertificate } from '@skein/install';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 
@@ -135,35 +138,84 @@ describe('the units', () => {
       ['skein@nats.service.d/server.conf'],
       ['ca.pem', 'nats-authority.conf', 'nats.conf', 'nats.key', 'nats.pem'],
     ],
-  ])('give %s its keys, readable only by its own user', (service, unitFiles, files) => {
-    const folder = mkdtempSync(join(tmpdir(), 'skein-keys-'));
-    const [etc, run] = [join(folder, 'etc'), join(folder, 'run')];
-    const user = process.getuid?.() === 0 ? 61_234 : (process.getuid?.() ?? 0);
-    const lines = unitFiles.map((file) => readFileSync(join(units, file), 'utf8')).join('\n');
-    const commands = [...lines.matchAll(/^ExecStartPre=\+sh -c '(.*)'$/gm)].map(([, line = '']) =>
-      line
-        .replaceAll('$$', '$')
-        .replaceAll('%i', service)
-        .replaceAll('/etc/skein', etc)
-        .replaceAll(`/run/skein-${service}`, run),
-    );
-    try {
-      for (const path of [etc, run]) mkdirSync(path);
-      chownSync(run, user, -1);
-      for (const file of files) writeFileSync(join(etc, file), `the key in ${file}`);
-      const env = {
-        PATH: process.env['PATH'],
-        SKEIN_STORE_KEY: 'store.key',
-        SKEIN_STORE_CA: '/elsewhere/ca.pem',
-      };
-      for (const line of commands) expect(spawnSync('sh', ['-c', line], { env }).status).toBe(0);
-      expect(readdirSync(run).sort()).toEqual(files);
-      for (const file of files) {
-        const { uid, mode } = statSync(join(run, file));
-        expect({ uid, mode: mode & 0o777 }).toEqual({ uid: user, mode: 0o400 });
+    [
+      'gateway',
+      ['skein@gateway.service.d/enrolment.conf'],
+      ['enrolment.json', 'manager-secrets.json'],
+    ],
+  ])(
+    'give %s its keys, readable only by its own user, and follows none of its links',
+    (service, unitFiles, files) => {
+      const folder = mkdtempSync(join(tmpdir(), 'skein-keys-'));
+      const [etc, run] = [join(folder, 'etc'), join(folder, 'run')];
+      const user = process.getuid?.() === 0 ? 61_234 : (process.getuid?.() ?? 0);
+      const lines = unitFiles.map((file) => readFileSync(join(units, file), 'utf8')).join('\n');
+      const commands = [...lines.matchAll(/^Exec(?:StartPre|Reload)=\+(?!.*kill)(.+)$/gm)].map(
+        ([, line = '']) =>
+          line
+            .replaceAll('/opt/skein', home)
+            .replaceAll('$$', '$')
+            .replaceAll('%i', service)
+            .replaceAll('/etc/skein', etc)
+            .replaceAll(`/run/skein-${service}`, run),
+      );
+      try {
+        for (const path of [etc, run]) mkdirSync(path);
+        chmodSync(folder, 0o755);
+        chownSync(run, user, -1);
+        const victim = join(folder, 'victim');
+        writeFileSync(victim, 'of root');
+        const before = statSync(victim);
+        for (const name of ['link', `${files[0]}`, `${files[1]}.new`])
+          symlinkSync(victim, join(run, name));
+        for (const file of files) writeFileSync(join(etc, file), `the key in ${file}`);
+        const env = {
+          PATH: process.env['PATH'],
+          SKEIN_STORE_KEY: 'store.key',
+          SKEIN_STORE_CA: '/elsewhere/ca.pem',
+        };
+        for (const line of commands) expect(spawnSync('sh', ['-c', line], { env }).status).toBe(0);
+        expect(readdirSync(run).sort()).toEqual([...files, 'link'].sort());
+        expect(statSync(victim)).toMatchObject({
+          uid: before.uid,
+          mode: before.mode,
+          size: before.size,
+        });
+        for (const file of files) {
+          const { uid, mode } = statSync(join(run, file));
+          expect(readFileSync(join(run, file), 'utf8')).toBe(`the key in ${file}`);
+          expect({ uid, mode: mode & 0o777 }).toEqual({ uid: user, mode: 0o400 });
+        }
+      } finally {
+        rmSync(folder, { recursive: true, force: true });
       }
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
-    }
-  });
+    },
+  );
+
+  it.each([
+    [400, true],
+    [1, false],
+  ])(
+    'with a certificate from %d days ago, ask for the upkeep at the start: %s',
+    async (days, isAsked) => {
+      const folder = mkdtempSync(join(tmpdir(), 'skein-expired-'));
+      try {
+        const madeMs = Date.now() - days * 86_400_000;
+        const { secrets, access } = await createCluster(madeMs);
+        const made = await managerCertificate(
+          secrets,
+          access.ca,
+          { id: 'h1', address: '192.0.2.1' },
+          madeMs,
+        );
+        writeFileSync(join(folder, 'nats.pem'), made.certificate);
+        const [, code = ''] = /^ExecStartPre=-\+node -e "(.*)"$/m.exec(text) ?? [];
+        const here = code.replaceAll(/\/etc\/skein|\/var\/lib\/skein-agent/g, folder);
+        expect(spawnSync(process.execPath, ['-e', here]).status).toBe(0);
+        expect(existsSync(join(folder, 'upkeep-wanted'))).toBe(isAsked);
+      } finally {
+        rmSync(folder, { recursive: true });
+      }
+    },
+  );
 });

@@ -89,6 +89,12 @@ export const protections: Readonly<Record<string, Protection>> = {
       hasEndpoint(cluster, 'of-h3'),
     warning: /These hosts have their keys.*h3/,
   },
+  'a removed host that had never registered': {
+    open: (cluster) => cluster.join('h3'),
+    close: ({ world }) => world.domain.removal.remove('h3', context()),
+    isOpen: (cluster) => mayRenew(cluster, 'h3'),
+    warning: /These hosts have their keys.*h3/,
+  },
   'the replaced key of a host': {
     close: async ({ joins }) => {
       const request = { host: 'h2', ttlMs: 60_000, uses: 1, declares: false };

@@ -57,6 +57,16 @@ function cluster(program: SkeinCommand): void {
       (await import('./setup/rotate-secrets')).rotateSecrets(options),
     );
   group
+    .command('renew-authority')
+    .description(
+      'bring a manager back after the certificate authority has expired; run it on each manager',
+    )
+    .outputOptions()
+    .examples('skein cluster renew-authority')
+    .action(async (options: { json?: boolean }) =>
+      (await import('./setup/renew-authority')).renewAuthority(options),
+    );
+  group
     .command('adopt <folder>')
     .description(
       "let a cluster of 'skein authority create --manager' look after itself; run it on a manager, with that folder",

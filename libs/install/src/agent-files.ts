@@ -82,7 +82,7 @@ export function unitText(
   }
   return template
     .replaceAll('/opt/skein/', `${home}/`)
-    .replace(/^(ExecStart=(?:env \S+ )?)node /gm, `$1${node} `)
+    .replace(/^(ExecStart=(?:env \S+ )?|ExecStartPre=-\+)node /gm, `$1${node} `)
     .replace(/^ExecStart=nats-server /m, `ExecStart=${natsServer} `);
 }
 

@@ -4,7 +4,7 @@ import { createCluster } from './cluster-keys';
 import { managerCertificate } from './manager-certificate';
 import { defaultPorts } from './host-description';
 import type { HostSetup } from './host-files';
-import { renewed } from './renewal';
+import { renewed, withRenewedAuthority } from './renewal';
 
 const nowMs = 1_800_000_000_000;
 const dayMs = 86_400_000;
@@ -40,5 +40,25 @@ describe('the renewal of a manager', () => {
     const fresh = Object.entries((await renewed(outdated, nowMs)).manager!.secrets.signed);
     const changed = fresh.filter(([name, text]) => text !== signed[name as 'registry.creds']);
     expect(changed.map(([name]) => name)).toEqual(['registry.creds']);
+  });
+});
+
+describe('the renewal of the authority', () => {
+  it('is refused before the authority has expired', async () => {
+    await expect(withRenewedAuthority(setup, nowMs + 3_600 * dayMs)).rejects.toThrow(
+      'has not expired',
+    );
+  });
+
+  it('can be repeated, and the upkeep keeps it', async () => {
+    const atMs = nowMs + 3_700 * dayMs;
+    const first = await withRenewedAuthority(setup, atMs);
+    expect(Date.parse(new X509Certificate(first.access.ca).validTo)).toBeGreaterThan(
+      atMs + 3_000 * dayMs,
+    );
+    expect(await renewed(first, atMs)).toEqual(first);
+    expect(
+      (await withRenewedAuthority({ ...first, manager: first.manager! }, atMs)).access,
+    ).toEqual(first.access);
   });
 });

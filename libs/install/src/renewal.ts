@@ -1,7 +1,8 @@
 // Renews what a manager can sign without the root keys: its certificate, and the credentials of its services.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { userCredentials, userNames } from '@skein/authority';
+import { signIssuerItself, userCredentials, userNames } from '@skein/authority';
+import { SkeinError } from '@skein/errors';
 import type { ManagerSecrets } from './cluster-keys';
 import { certifiedAs } from './host-description';
 import type { HostSetup } from './host-files';
@@ -29,6 +30,31 @@ export async function renewed(setup: HostSetup, nowMs: number): Promise<HostSetu
   const certificate = isRight
     ? manager.certificate
     : await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);
+  return { host, access, manager: { secrets, certificate } };
+}
+
+/**
+ * For a cluster whose authority has expired. The root keys may be gone, and no manager reaches another, but all have the issuer's key. Only
+ * a command calls this: a clock that is wrong must not lock the workers out.
+ */
+export async function withRenewedAuthority(
+  setup: HostSetup & { readonly manager: NonNullable<HostSetup['manager']> },
+  nowMs: number,
+): Promise<HostSetup> {
+  const { host, manager } = setup;
+  const { access: before = setup.access, issuer: former } = manager.secrets;
+  const isExpired = expiryOf(before.ca) <= nowMs;
+  // A run that was interrupted has left the issuer as the root.
+  if (!isExpired && before.ca !== former.certificate) {
+    const hint = 'To replace it, run: skein cluster rotate-secrets --all';
+    throw new SkeinError('invalid_request', 'The certificate authority has not expired', {
+      facts: { hint },
+    });
+  }
+  const issuer = isExpired ? await signIssuerItself(former, nowMs) : former;
+  const access = { ...before, ca: issuer.certificate };
+  const secrets = { ...manager.secrets, issuer, access };
+  const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);
   return { host, access, manager: { secrets, certificate } };
 }
 

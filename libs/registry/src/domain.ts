@@ -28,6 +28,7 @@ import { HostRelease } from './hosts/host-release';
 import { LivenessLoop } from './hosts/liveness-loop';
 import { defaultLivenessLimits } from './hosts/liveness-rule';
 import { Roster } from './hosts/roster';
+import { UnregisteredHosts } from './hosts/unregistered-hosts';
 import type { SendCommand } from './network-commands';
 import { DeclaredNetworks, type DeclaredNetworksOptions } from './networks/declared-networks';
 import { NetworkUpdates } from './networks/network-updates';
@@ -128,7 +129,9 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const stages = new EncryptionStages({ store, view, feeds, handshakes, fence, time, logger });
   const hostKeys = new HostKeys({ store, view, time, fence });
   const { tunnelKeyMaxAgeMs: maxKeyAgeMs = defaultMaxKeyAgeMs } = config;
+  const unregistered = new UnregisteredHosts({ store, view, fence, time, logger });
   const removal = new HostRemoval({
+    unregistered,
     managers,
     store,
     view,
@@ -192,6 +195,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     pace,
     fencing,
     removal,
+    unregistered,
     attachments,
     allowances,
     detachments: new Detachments({
@@ -274,6 +278,7 @@ export function startDomain({
   keyRotation,
   flows,
   clusterTests,
+  unregistered,
 }: Domain): () => void {
   feeds.start();
   const stopFlows = flows.start();
@@ -290,6 +295,7 @@ export function startDomain({
   stages.start();
   keyRotation.start();
   clusterTests.start();
+  unregistered.start();
   return () => {
     restore.stop();
     fencing.stop();
@@ -304,6 +310,7 @@ export function startDomain({
     stages.stop();
     keyRotation.stop();
     clusterTests.stop();
+    unregistered.stop();
     stopFlows();
     commands.stop();
     feeds.stop();

@@ -9,12 +9,12 @@ import { sendWithNode } from './send-http';
 export class Api extends GatewayClient {
   readonly address: GatewayAddress;
 
-  /** `attempts` is how many times a repeatable request is sent. */
-  constructor(address: GatewayAddress, attempts?: number) {
+  /** `attempts` is how many times a repeatable request is sent. `name` begins the ids of its requests. */
+  constructor(address: GatewayAddress, attempts?: number, name = 'cli') {
     super({
       url: address.url,
       token: address.token,
-      name: 'cli',
+      name,
       attempts,
       send: sendToReady(address.urls ?? [address.url], (url, request) =>
         sendWithNode(url, request, address),

@@ -1,7 +1,7 @@
 // Writes a store to a backup file, as managers do.
 
 import { createHash } from 'node:crypto';
-import { open, rename } from 'node:fs/promises';
+import { open, rename, rm } from 'node:fs/promises';
 import {
   backupEnding,
   backupFrameHead,
@@ -27,7 +27,9 @@ export async function writeBackup(path: string, store: Store, clusterId: string)
     learners: [],
   };
   const partial = `${path}.partial`;
-  const file = await open(partial, 'w', 0o600);
+  // Another user may have put a link or a file of their own there.
+  await rm(partial, { force: true });
+  const file = await open(partial, 'wx', 0o600);
   try {
     await file.writeFile(backupOpening(header));
     const source = store.beginSnapshot();

@@ -65,7 +65,9 @@ export async function schedule({ api, out }: Session, options: { every?: string;
 
 async function opened(path: string): Promise<FileHandle> {
   try {
-    return await open(path, 'w', 0o600);
+    // Another user may have put a link or a file of their own there.
+    await rm(path, { force: true });
+    return await open(path, 'wx', 0o600);
   } catch (cause) {
     const message = `Cannot write the backup: ${(cause as Error).message}`;
     throw new SkeinError('invalid_request', message, { field: 'file', cause });

@@ -20,7 +20,13 @@ import { checkEngines } from './engine-checks';
 import { isProgrammingError, stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
-import { backupFindings, managerFindings, rolloutFindings } from './manager-checks';
+import {
+  authorityFindings,
+  backupFindings,
+  managerFindings,
+  rolloutFindings,
+  unregisteredFindings,
+} from './manager-checks';
 import { natsFindings } from './nats-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from './recovery-key';
 import { reopenedFindings } from '../setup/confirm-restore';
@@ -50,7 +56,7 @@ export async function doctor(session: Session) {
 
 export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding[]> {
   const ofAgent = await examined('agent', () => checkAgent(places));
-  const findings = await gateway(api);
+  const findings = [...authorityFindings(api.address.ca, Date.now()), ...(await gateway(api))];
   if (findings.some(({ state }) => state === 'broken')) {
     if (api.address.source !== 'default' || !isWorker(places)) return [...findings, ...ofAgent];
     const detail =
@@ -142,10 +148,13 @@ async function ipam(api: Api): Promise<Finding[]> {
 
 async function registry(api: Api): Promise<Finding[]> {
   return examined('registry', async () => {
-    const { historyFault } = await api.get('/v1/hosts', { limit: 1 });
-    if (historyFault === undefined)
-      return [finding('registry', 'ok', 'answers, and records history')];
-    return [finding('registry', 'broken', `cannot record history: ${historyFault}`)];
+    const { historyFault, unregistered = [] } = await api.get('/v1/hosts', { limit: 1 });
+    return [
+      historyFault === undefined
+        ? finding('registry', 'ok', 'answers, and records history')
+        : finding('registry', 'broken', `cannot record history: ${historyFault}`),
+      ...unregisteredFindings(unregistered, Date.now()),
+    ];
   });
 }
 

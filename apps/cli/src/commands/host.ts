@@ -10,7 +10,8 @@ import { demandConsent, type Session } from '../session';
 
 export async function list({ api, out }: Session) {
   const hosts = await api.list('/v1/hosts', 'hosts');
-  out.show({ hosts }, () =>
+  const { unregistered = [] } = await api.get('/v1/hosts', { limit: 1 });
+  out.show({ hosts, ...(unregistered.length > 0 && { unregistered }) }, () =>
     out.table(
       [
         'name',
@@ -23,17 +24,30 @@ export async function list({ api, out }: Session) {
         'since',
         'version',
       ],
-      hosts.map((each) => [
-        each.name,
-        stateText(each),
-        each.vtep,
-        each.networks,
-        each.endpoints,
-        each.programmed,
-        each.repairs,
-        time(each.since),
-        versionOf(each),
-      ]),
+      [
+        ...hosts.map((each) => [
+          each.name,
+          stateText(each),
+          each.vtep,
+          each.networks,
+          each.endpoints,
+          each.programmed,
+          each.repairs,
+          time(each.since),
+          versionOf(each),
+        ]),
+        ...unregistered.map(({ id, joinedAt }) => [
+          id,
+          'not registered',
+          undefined,
+          0,
+          0,
+          0,
+          0,
+          time(joinedAt),
+          undefined,
+        ]),
+      ],
       'no hosts; a host registers when its agent starts',
     ),
   );

@@ -1,6 +1,12 @@
 import { describe, expect, it } from '@jest/globals';
 import type { ManagerView } from '@skein/contracts';
-import { backupFindings, managerFindings } from './manager-checks';
+import { createCertificateAuthority } from '@skein/authority';
+import {
+  authorityFindings,
+  unregisteredFindings,
+  backupFindings,
+  managerFindings,
+} from './manager-checks';
 
 const hostsOf = (count: number) =>
   Array.from({ length: count }, (_, at) => ({ id: `h${at + 1}`, state: 'up' as const }));
@@ -46,4 +52,21 @@ it.each([
   });
   const [found] = backupFindings(managers, { everyMs: every * dayMs, keep }, 100 * dayMs);
   expect(/for \d+ days/.exec(found?.detail ?? '')?.[0] ?? '').toBe(expected);
+});
+
+it.each([
+  [3_280, []],
+  [3_290, [{ state: 'warning', detail: expect.stringContaining('rotate-secrets --all') }]],
+  [3_651, [{ state: 'broken', detail: expect.stringContaining('renew-authority') }]],
+])('tells of an authority that is %d days old', async (days, findings) => {
+  const { certificate } = await createCertificateAuthority(1_800_000_000_000);
+  const nowMs = 1_800_000_000_000 + days * 86_400_000;
+  expect(authorityFindings(certificate, nowMs)).toMatchObject(findings);
+  const { certificate: next } = await createCertificateAuthority(nowMs);
+  expect(authorityFindings(certificate + next, nowMs)).toEqual([]);
+});
+
+it('names a host that has not registered five minutes after its join', () => {
+  const hosts = [0, 200_000].map((joinedAt, at) => ({ id: `h${at}`, joinedAt, joinToken: 't' }));
+  expect(unregisteredFindings(hosts, 400_000)).toMatchObject([{ check: 'host h0' }]);
 });

@@ -1,6 +1,14 @@
-// What `skein doctor` says about the hosts that are managers. Pure.
+// What `skein doctor` says about the managers, their secrets, and hosts that have not finished their join. Pure.
 
-import type { BackupSchedule, HostView, ManagerView, Rollout } from '@skein/contracts';
+import { X509Certificate } from 'node:crypto';
+import { time } from '@skein/cli-output';
+import type {
+  BackupSchedule,
+  HostView,
+  ManagerView,
+  Rollout,
+  UnregisteredHost,
+} from '@skein/contracts';
 import type { Finding } from './finding';
 
 export const advice = {
@@ -38,6 +46,36 @@ export function rolloutFindings(rollout: Rollout | undefined): Finding[] {
 }
 
 const dayMs = 86_400_000;
+
+/** `ca`: the certificates that the command line trusts. There are two while the secrets are replaced. */
+export function authorityFindings(ca: string | undefined, nowMs: number): Finding[] {
+  const certificates =
+    ca?.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  const endMs = Math.max(
+    ...certificates.map((each) => Date.parse(new X509Certificate(each).validTo)),
+  );
+  if (certificates.length === 0 || endMs - nowMs > 365 * dayMs) return [];
+  const check = 'certificate authority';
+  if (endMs > nowMs) {
+    const detail = `expires at ${time(endMs)}, and no command works after that: skein cluster rotate-secrets --all`;
+    return [{ check, state: 'warning', detail }];
+  }
+  const detail = `expired at ${time(endMs)}: on each manager, run skein cluster renew-authority`;
+  return [{ check, state: 'broken', detail }];
+}
+
+/** As long as `skein join` waits for its agent. */
+const registerWithinMs = 300_000;
+
+export function unregisteredFindings(hosts: readonly UnregisteredHost[], nowMs: number): Finding[] {
+  return hosts
+    .filter(({ joinedAt }) => nowMs - joinedAt > registerWithinMs)
+    .map(({ id, joinedAt, joinToken }) => ({
+      check: `host ${id}`,
+      state: 'warning',
+      detail: `joined at ${time(joinedAt)} with token ${joinToken}, but has never registered; if it is not yours: skein host remove ${id}`,
+    }));
+}
 
 /** Warns after two days without a backup, or one day after a rarer one was due. A manager that does not tell may have one. */
 export function backupFindings(

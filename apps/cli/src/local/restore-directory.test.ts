@@ -1,9 +1,17 @@
-import { chownSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import {
+  chownSync,
+  lchownSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from '@jest/globals';
 import { Store } from '@skein/store';
-import { writeReplica } from './restore-directory';
+import { epochOf, writeReplica } from './restore-directory';
 
 it('sets the owner of the files to that of the folder', () => {
   const directory = mkdtempSync(join(tmpdir(), 'skein-restored-'));
@@ -17,6 +25,30 @@ it('sets the owner of the files to that of the folder', () => {
     const owners = readdirSync(directory).map((name) => statSync(join(directory, name)).uid);
     expect(owners.length).toBeGreaterThan(0);
     expect(new Set(owners)).toEqual(new Set([user]));
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+});
+
+const asRoot = process.getuid?.() === 0 ? it : it.skip;
+
+asRoot('follows no link that the owner of the folder has put there', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'skein-restored-'));
+  try {
+    chownSync(directory, 61_234, -1);
+    symlinkSync(join(directory, 'of-root'), join(directory, 'raft-log.sqlite'));
+    lchownSync(join(directory, 'raft-log.sqlite'), 61_234, -1);
+    const location = { clusterId: 'c1', replicaId: 'm1', directory };
+    const content = {
+      header: { term: 1 } as never,
+      store: Store.create(),
+      members: ['m1'],
+      epoch: 2,
+      key: undefined,
+    };
+    await expect(epochOf(location)).rejects.toThrow('is a link');
+    expect(() => writeReplica(location, content)).toThrow('is a link');
+    expect(readdirSync(directory)).toEqual(['raft-log.sqlite']);
   } finally {
     rmSync(directory, { recursive: true });
   }

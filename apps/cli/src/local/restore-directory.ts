@@ -1,7 +1,7 @@
 // Creates the data directories of replicas from a backup while the replicas are stopped. All directories of a restore contain the same
 // data, revision and epoch, so that the replicas agree from the start.
 
-import { existsSync, lchownSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, lchownSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { restoredMark, type BackupHeader } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
@@ -69,6 +69,7 @@ export function markRestored(store: Store, further: StoreCommand['requests'] = [
 /** The epoch of the log in a directory, or undefined without a log. Throws `replica_running`. */
 export async function epochOf(location: LogLocation): Promise<number | undefined> {
   const { directory } = location;
+  demandNoLinks(directory);
   if (!existsSync(join(directory, logFileName))) return undefined;
   try {
     const log = await openRaftLog({
@@ -103,6 +104,7 @@ export function writeReplica(location: LogLocation, content: DirectoryContent): 
   const { header, store, members, epoch, key } = content;
   const [index, term] = [store.appliedIndex, header.term];
   const configuration = { incoming: [...members].sort(), outgoing: [], learners: [] };
+  demandNoLinks(location.directory);
   try {
     createReplicaDirectory(location, {
       header: { index, term, configuration },
@@ -117,11 +119,24 @@ export function writeReplica(location: LogLocation, content: DirectoryContent): 
   }
 }
 
+/** The service that owns the folder could lead root to any file with a link. It is stopped, so it can't add one afterwards. */
+function demandNoLinks(directory: string): void {
+  if (!existsSync(directory) || statSync(directory).uid === process.getuid?.()) return;
+  for (const name of readdirSync(directory)) {
+    const found = lstatSync(join(directory, name));
+    const isLink = found.isSymbolicLink() ? found.uid !== 0 : found.isFile() && found.nlink > 1;
+    if (!isLink) continue;
+    const message = `${join(directory, name)} is a link, which Skein has not made: remove it`;
+    throw new SkeinError('invalid_request', message, { facts: { directory } });
+  }
+}
+
 /** The files were written by root, but are read by a service that runs as the owner of the folder. */
 function giveToOwner(directory: string): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(directory);
-  for (const name of readdirSync(directory)) lchownSync(join(directory, name), uid, gid);
+  for (const entry of readdirSync(directory, { withFileTypes: true }))
+    if (!entry.isSymbolicLink()) lchownSync(join(directory, entry.name), uid, gid);
 }
 
 function* slicesOf(store: Store): Generator<Uint8Array> {

@@ -8,7 +8,7 @@ import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { CertificateAndKey } from '@skein/authority';
 import { portProbeText, type ClusterToken } from '@skein/contracts';
-import { createCluster, managerCertificate } from '@skein/install';
+import { createCluster, managerCertificate, withRenewedAuthority } from '@skein/install';
 import { contactCluster, demandDatagrams, demandReachable, managerAt } from './gateway-contact';
 
 const address = '127.0.0.1';
@@ -107,4 +107,21 @@ it('takes a manager for running even if its secrets have been replaced since the
   expect(await managerAt({ id: 'h1', address }, port, ours.ca)).toBe('unverified');
   expect(await managerAt({ id: 'h2', address }, port, theirs.ca)).toBeUndefined();
   expect(await managerAt({ id: 'h1', address: '127.0.0.2' }, port, ours.ca)).toBeUndefined();
+});
+
+it('lets managers reach each other that have each renewed an expired authority', async () => {
+  const { secrets, access } = await createCluster(Date.now() - 3_700 * 86_400_000);
+  const renew = (hostId: string) => {
+    const setup = { host: { hostId, address, managers: [] }, access, manager: { secrets } };
+    return withRenewedAuthority(setup as never, Date.now());
+  };
+  const [h1, h2] = [await renew('h1'), await renew('h2')];
+  const token = await serve(h1.manager!.certificate);
+  expect(await managerAt({ id: 'h1', address }, token.port, access.ca)).toBe('unverified');
+  expect(await managerAt({ id: 'h1', address }, token.port, h2.access.ca)).toBe('verified');
+  const fingerprint = createHash('sha256')
+    .update(new X509Certificate(h1.access.ca).raw)
+    .digest('hex');
+  await enrol({ ...token, fingerprint });
+  expect(paths).toContain('/v1/enrolments');
 });

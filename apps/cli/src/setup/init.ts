@@ -1,5 +1,5 @@
 // skein init: creates a cluster with this machine as its first manager. It can also restore one from a backup. If it is repeated, it
-// moves the manager to the given address, starts what is missing, and prints a new token.
+// moves the manager to the given address, starts what is missing, and replaces its token.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -41,6 +41,7 @@ import {
   hostIdOf,
   type HostOptions,
 } from './choices';
+import { firstToken, firstTokenClient, replaceFirstToken } from './first-token';
 import { hostNeeds } from './host-needs';
 import {
   checkClock,
@@ -70,8 +71,6 @@ export interface InitOptions extends HostOptions, RestoreHostOptions {
   readonly publicAddress?: string | undefined;
 }
 
-/** Enough for the first day of a cluster. */
-const firstToken = { uses: 100, ttlMs: 86_400_000 };
 /**
  * Room for 1,024 networks. Clouds put their subnets at the start of 10.0.0.0/8 or above 10.100.0.0, and a host often routes only its own.
  * Podman begins at 10.88.0.0.
@@ -119,7 +118,11 @@ export async function init(given: InitOptions): Promise<void> {
   await untilAnswered(() => api.post('/v1/managers', { managers: host.managers }));
   await untilListed(steps, api, host, existing !== undefined && hasMoved(existing.host, host));
   const runtimes = await connectRuntimes(steps, docker);
-  const { clusterToken: token, id, expiresAt } = await api.post('/v1/join-tokens', firstToken);
+  const {
+    clusterToken: token,
+    id,
+    expiresAt,
+  } = await replaceFirstToken(firstTokenClient(managerGateway()));
   const awaited = (await api.list('/v1/hosts', 'hosts'))
     .filter(
       (each) => each.id !== hostId && each.faults?.some(({ code }) => code === 'report_missing'),
@@ -135,7 +138,7 @@ export async function init(given: InitOptions): Promise<void> {
       '',
       `  ${colors.bold(`skein join ${token}`)}`,
       '',
-      `The token is valid for 24 hours and ${firstToken.uses} hosts. For another: skein host token create`,
+      `The token is valid for 24 hours and ${firstToken.uses} hosts${isNew ? '' : ', and replaces the one that init printed before'}. For another: skein host token create`,
       ...(awaited.length > 0 ? awaitedLines(awaited) : nextLines(host, plan.setsDefaults)),
       ...(recoveryKey === undefined ? [] : ['', ...recoveryKeyLines(recoveryKey)]),
       ...keepLines(host, recoveryKey === undefined),

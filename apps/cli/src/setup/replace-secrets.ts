@@ -37,6 +37,8 @@ export async function replaceAllSecrets(steps: Steps, without: readonly string[]
   const { managers, rollout } = await gateway().get('/v1/managers');
   const others = managers.map(({ id }) => id).filter((id) => id !== hostId);
   await demandAllHosts(managers, without);
+  // Before the new secrets exist, and again afterwards: a thief may join while the old ones still work.
+  let revoked = await endJoining(steps);
   await replaceSecrets([hostId, ...others], rollout, {
     readSecrets: () => ownSetup().manager.secrets,
     async plan() {
@@ -52,7 +54,7 @@ export async function replaceAllSecrets(steps: Steps, without: readonly string[]
       ),
     done: (text) => steps.done(text),
   });
-  const revoked = await revokeJoinTokens();
+  revoked += await endJoining(steps);
   if (revoked > 0) steps.done(`Revoked ${counted(revoked, 'join token')}`);
   for (const id of without) steps.warn(`${id} is locked out until you run 'skein join' there`);
   const result = { generation: generationOf(ownSetup()), revoked, warnings: steps.warnings };
@@ -124,10 +126,20 @@ async function patiently(work: () => Promise<unknown>): Promise<void> {
   }
 }
 
-/** They name the old certificate, so `skein join` refuses them anyway. */
-async function revokeJoinTokens(): Promise<number> {
-  const tokens = await gateway().list('/v1/join-tokens', 'tokens');
+/** Revokes the join tokens and returns their number. Removes hosts that have joined but never registered: they could fetch the new secrets. */
+export async function endJoining(
+  steps: Pick<Steps, 'done'>,
+  api: Pick<Api, 'get' | 'list' | 'delete'> = gateway(),
+): Promise<number> {
+  const tokens = await api.list('/v1/join-tokens', 'tokens');
   const usable = tokens.filter(({ state }) => state === 'usable');
-  for (const { id } of usable) await gateway().delete('/v1/join-tokens/{token}', { token: id });
-  return usable.length;
+  for (const { id } of usable) await api.delete('/v1/join-tokens/{token}', { token: id });
+  for (;;) {
+    const { unregistered = [] } = await api.get('/v1/hosts', { limit: 1 });
+    if (unregistered.length === 0) return usable.length;
+    for (const { id } of unregistered) {
+      await api.delete('/v1/hosts/{host}', { host: id });
+      steps.done(`Removed ${id}, which had joined but never registered`);
+    }
+  }
 }

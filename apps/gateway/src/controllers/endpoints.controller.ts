@@ -19,6 +19,7 @@ import {
   revisionSchema,
   SkeinError,
   updateEndpointContract,
+  withHiddenLabels,
   type EndpointSpec,
   type ErrorCode,
   type RequestOf,
@@ -43,6 +44,7 @@ import {
   type InNetwork,
   type Paged,
 } from '../http/shapes';
+import { readsSecrets } from '../http/tokens';
 
 const endpointParams = networkParams.extend({
   endpoint: referenceSchema.meta({ description: 'Name or id of an endpoint.', example: 'a' }),
@@ -131,8 +133,11 @@ export class EndpointsController {
     example: { endpoints: [endpointExample], revision: 20 },
     errors: ['network_not_found'],
   })
-  listEndpoints({ params, query }: InNetwork & Paged, { ask }: RouteContext) {
-    return ask(listEndpointsContract, { ...params, ...query });
+  async listEndpoints({ params, query }: InNetwork & Paged, { ask, caller }: RouteContext) {
+    const page = await ask(listEndpointsContract, { ...params, ...query });
+    return readsSecrets(caller)
+      ? page
+      : { ...page, endpoints: page.endpoints.map(withHiddenLabels) };
   }
 
   @Route('POST', '/v1/networks/{network}/endpoints', {
@@ -224,8 +229,9 @@ export class EndpointsController {
     hasEtag: true,
     errors: ['network_not_found', 'endpoint_not_found'],
   })
-  getEndpoint({ params }: Params<typeof endpointParams>, { ask }: RouteContext) {
-    return ask(getEndpointContract, params);
+  async getEndpoint({ params }: Params<typeof endpointParams>, { ask, caller }: RouteContext) {
+    const endpoint = await ask(getEndpointContract, params);
+    return readsSecrets(caller) ? endpoint : withHiddenLabels(endpoint);
   }
 
   @Route('PATCH', '/v1/networks/{network}/endpoints/{endpoint}', {

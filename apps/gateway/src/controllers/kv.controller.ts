@@ -15,6 +15,8 @@ import {
   transactionContract,
   transactionReplySchema,
   transactionRequestSchema,
+  withHiddenValue,
+  withHiddenValues,
 } from '@skein/contracts';
 import { STORE } from '@skein/service-boot';
 import { prefixEnd } from '@skein/store';
@@ -25,6 +27,7 @@ import type { Body, Query, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
 import { maxRevision, queryFlag, queryInteger } from '../http/shapes';
 import { resumeRevision, Streams } from '../http/streams';
+import { readsSecrets } from '../http/tokens';
 import { streamWatch } from '../http/watch-feed';
 import { wholeHistory } from './whole-history';
 
@@ -152,7 +155,7 @@ export class KvController {
       'member_not_found',
     ],
   })
-  async readKeys({ query }: Query<typeof rangeQuery>, { ask }: RouteContext) {
+  async readKeys({ query }: Query<typeof rangeQuery>, { ask, caller }: RouteContext) {
     const { key, prefix, limit = 1_000, sort, order, cursor, replica, ...rest } = query;
     const isByKey = (sort ?? 'key') === 'key' && (order ?? 'ascending') === 'ascending';
     const asked = {
@@ -169,7 +172,8 @@ export class KvController {
         : await ask(replicaRangeContract, asked, { instance: replica });
     const last = reply.kvs.at(-1);
     const hasNextPage = reply.more && isByKey && last !== undefined;
-    return { ...reply, ...(hasNextPage ? { cursor: last.key } : {}) };
+    const kvs = readsSecrets(caller) ? reply.kvs : reply.kvs.map(withHiddenValue);
+    return { ...reply, kvs, ...(hasNextPage ? { cursor: last.key } : {}) };
   }
 
   @Route('POST', '/v1/kv/txn', {
@@ -227,10 +231,13 @@ export class KvController {
     },
     errors: ['no_leader', 'revision_compacted', 'revision_future', 'key_invalid'],
   })
-  keyHistory({ query }: Query<typeof historyQuery>, { ask }: RouteContext) {
+  async keyHistory({ query }: Query<typeof historyQuery>, { ask, caller }: RouteContext) {
     const { key, prefix, from: fromRevision, ...rest } = query;
     const asked = { ...spanOf({ key, prefix }), fromRevision, ...rest };
-    return wholeHistory((request) => ask(historyContract, request), asked);
+    const reply = await wholeHistory((request) => ask(historyContract, request), asked);
+    return readsSecrets(caller)
+      ? reply
+      : { ...reply, revisions: withHiddenValues(reply.revisions) };
   }
 
   @Route('GET', '/v1/kv/watch', {
@@ -253,7 +260,8 @@ export class KvController {
       spanOf(rest);
       const fromRevision = resumeRevision(context) ?? from;
       const filters = filter === undefined ? undefined : [filter];
-      return streamWatch(this.store, { ...rest, fromRevision, filters }, stream);
+      const hides = !readsSecrets(context.caller);
+      return streamWatch(this.store, { ...rest, fromRevision, filters, hides }, stream);
     });
   }
 }

@@ -74,3 +74,6 @@ export function authorize(caller: Caller, required: Role): void {
     },
   );
 }
+
+/** Whether the caller gets the labels and variables of containers. */
+export const readsSecrets = ({ role }: Caller): boolean => role !== 'viewer';

@@ -3,7 +3,7 @@
 // is disconnected and can resume.
 
 import type { ServerResponse } from 'node:http';
-import { SkeinError, type RevisionEvents } from '@skein/contracts';
+import { SkeinError, withHiddenValues, type RevisionEvents } from '@skein/contracts';
 import type { Store, Watch } from '@skein/store-client';
 import { cutOff, tooSlow } from './cut-off';
 import { beginEvents, type StreamContext } from './streams';
@@ -22,6 +22,8 @@ export interface WatchFeedRequest {
   readonly fromRevision?: number | undefined;
   readonly previous?: boolean | undefined;
   readonly filters?: ('noput' | 'nodelete')[] | undefined;
+  /** Leave out what a viewer may not read. */
+  readonly hides?: boolean | undefined;
   /** Send `progress` too. */
   readonly progress?: boolean | undefined;
 }
@@ -68,7 +70,7 @@ class WatchFeed {
   }
 
   async run(store: Pick<Store, 'watch'>): Promise<void> {
-    const { key, prefix, fromRevision, previous, filters, progress } = this.asked;
+    const { key, prefix, fromRevision, previous, filters, progress, hides } = this.asked;
     this.#response.once('close', () => this.end());
     const { tokenEnd } = this.context;
     tokenEnd.addEventListener('abort', () => this.#cutOff(SkeinError.from(tokenEnd.reason)));
@@ -78,7 +80,8 @@ class WatchFeed {
       fromRevision,
       previous,
       filters,
-      onEvents: (revisions) => this.#write(formatRevisions(revisions)),
+      onEvents: (revisions) =>
+        this.#write(formatRevisions(hides ? withHiddenValues(revisions) : revisions)),
       onProgress: (revision) => {
         if (progress === true) this.#write(message('progress', { revision }, revision));
       },

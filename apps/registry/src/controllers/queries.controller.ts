@@ -14,6 +14,7 @@ import {
   listJoinTokensContract,
   listNetworksContract,
   listServicesContract,
+  maxListedUnregistered,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
@@ -68,7 +69,13 @@ export class QueriesController {
 
   @Serve(listHostsContract, { role: 'active' })
   hosts(request: ParsedRequestOf<typeof listHostsContract>) {
-    return { ...this.current.domain.queries.hosts(request), historyFault: this.state.historyFault };
+    const { queries, unregistered } = this.current.domain;
+    const waiting = request.cursor === undefined ? unregistered.list() : [];
+    return {
+      ...queries.hosts(request),
+      ...(waiting.length > 0 && { unregistered: waiting.slice(0, maxListedUnregistered) }),
+      historyFault: this.state.historyFault,
+    };
   }
 
   @Serve(getHostContract, { role: 'active' })

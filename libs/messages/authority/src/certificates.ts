@@ -24,3 +24,11 @@ export async function createServerCertificate(
 ): Promise<CertificateAndKey> {
   return (await import('./x509')).createServerCertificate(authority, options);
 }
+
+/** The issuer as a root of its own, with the same name and key. Managers that each make one accept each other's certificates. */
+export async function signIssuerItself(
+  issuer: CertificateAndKey,
+  nowMs: number,
+): Promise<CertificateAndKey> {
+  return (await import('./x509')).signIssuerItself(issuer, nowMs);
+}

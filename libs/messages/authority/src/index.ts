@@ -5,6 +5,7 @@ export {
   createCertificateAuthority,
   createIssuer,
   createServerCertificate,
+  signIssuerItself,
   type CertificateAndKey,
 } from './certificates';
 export { NativeKeyPair } from './key-pair';
@@ -21,6 +22,7 @@ export {
   hostPermissions,
   userNames,
   userPermissions,
+  viewerPermissions,
   type Permissions,
   type UserName,
 } from './permissions';

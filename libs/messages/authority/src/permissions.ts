@@ -167,11 +167,13 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
   },
 };
 
-/** Requests that change nothing, whatever their body. `*` is a host or a manager. */
+/**
+ * Requests that change nothing, whatever their body, and whose answers have no labels of containers. `*` is a manager.
+ * Invariant: no host receives one. A host may publish on the reply subject of a request, which could be that of any other request.
+ */
 const readingRequests = {
-  consensus: ['cluster-status', '*.hash', '*.metrics', '*.range', '*.status'],
+  consensus: ['cluster-status', '*.hash', '*.metrics', '*.status'],
   gateway: ['*.metrics'],
-  'host-agent': ['*.metrics', '*.status', '*.traffic'],
   ipam: ['*.metrics', 'list-exclusions', 'usage'],
   registry: [
     '*.replica.metrics',
@@ -179,13 +181,11 @@ const readingRequests = {
     'events',
     'explain',
     'flows',
-    'get-endpoint',
     'get-host',
     'get-network',
     'get-service',
     'get-test',
     'host-networks',
-    'list-endpoints',
     'list-host-keys',
     'list-hosts',
     'list-join-tokens',
@@ -197,14 +197,17 @@ const readingRequests = {
     'suggest-policy',
     'traffic',
   ],
-  store: ['alarms', 'history', 'lease-time-to-live', 'leases', 'range', 'settings'],
+  store: ['alarms', 'lease-time-to-live', 'leases', 'settings'],
 };
 
-/** For a person with the NATS CLI, who may read what the role `viewer` of the gateway may. */
+/** For a person with the NATS CLI, who may read most of what the role `viewer` of the gateway may. */
 export const viewerPermissions: Permissions = {
   publish: {
     allow: [
-      '$SRV.>',
+      ...Object.keys(readingRequests).flatMap((service) => [
+        `$SRV.*.${service}`,
+        `$SRV.*.${service}.*`,
+      ]),
       ...Object.entries(readingRequests).flatMap(([service, verbs]) =>
         verbs.map((verb) => `${subjectPrefix}.${service}.${verb}`),
       ),

@@ -57,12 +57,34 @@ export async function createCertificateAuthority(nowMs: number): Promise<Certifi
   return { certificate: `${certificate.toString('pem')}\n`, key: await pemOf(keys.privateKey) };
 }
 
+const issuerExtensions = (): Extension[] => [
+  new BasicConstraintsExtension(true, 0, true),
+  new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
+];
+
 export function createIssuer(root: CertificateAndKey, nowMs: number): Promise<CertificateAndKey> {
-  return issue(root, 'skein issuer', validity(nowMs, authorityDays), [
-    new BasicConstraintsExtension(true, 0, true),
-    new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
-  ]);
+  return issue(root, 'skein issuer', validity(nowMs, authorityDays), issuerExtensions());
 }
+
+export async function signIssuerItself(
+  issuer: CertificateAndKey,
+  nowMs: number,
+): Promise<CertificateAndKey> {
+  const { subject, publicKey } = new X509Certificate(issuer.certificate);
+  const certificate = await X509CertificateGenerator.create({
+    subject,
+    issuer: subject,
+    ...validity(nowMs, authorityDays),
+    signingAlgorithm: algorithm,
+    publicKey,
+    signingKey: await signingKeyOf(issuer),
+    extensions: issuerExtensions(),
+  });
+  return { certificate: `${certificate.toString('pem')}\n`, key: issuer.key };
+}
+
+const signingKeyOf = ({ key }: CertificateAndKey): Promise<webcrypto.CryptoKey> =>
+  webcrypto.subtle.importKey('pkcs8', PemConverter.decodeFirst(key), algorithm, false, ['sign']);
 
 export function createServerCertificate(
   authority: CertificateAndKey,
@@ -84,13 +106,7 @@ async function issue(
   extensions: Extension[],
 ): Promise<CertificateAndKey> {
   const issuer = new X509Certificate(authority.certificate);
-  const signingKey = await webcrypto.subtle.importKey(
-    'pkcs8',
-    PemConverter.decodeFirst(authority.key),
-    algorithm,
-    false,
-    ['sign'],
-  );
+  const signingKey = await signingKeyOf(authority);
   const keys = await newKeys();
   const certificate = await X509CertificateGenerator.create({
     subject: `CN=${name}`,

@@ -13,6 +13,7 @@ import {
   referenceSchema,
   revisionSchema,
   trustedLabelSchema,
+  timeSchema,
 } from './names';
 import { page, pageReply } from './page';
 import { ifRevisionsSchema } from './precondition';
@@ -175,6 +176,16 @@ export const sendHeartbeatContract = defineContract({
   idempotent: true,
   perInstance: true,
 });
+/** A host that has joined with a token, but whose agent has never registered. */
+export const unregisteredHostSchema = z.object({
+  id: idSchema,
+  joinedAt: timeSchema,
+  joinToken: idSchema,
+});
+export type UnregisteredHost = z.output<typeof unregisteredHostSchema>;
+/** As many as one join token admits. They fit into an answer beside a page of hosts. */
+export const maxListedUnregistered = 1_000;
+
 export const listHostsContract = defineContract({
   service,
   verb: 'list-hosts',
@@ -182,6 +193,8 @@ export const listHostsContract = defineContract({
   request: z.strictObject(page),
   reply: z.object({
     hosts: z.array(hostViewSchema),
+    /** Only on the first page. Absent: none. */
+    unregistered: z.array(unregisteredHostSchema).optional(),
     /** Why the active replica of the registry can't record history. Absent: it can. */
     historyFault: z.string().optional(),
     ...pageReply,

@@ -33,6 +33,7 @@ export * from './ipam';
 export * from './network-commands';
 export * from './share';
 export * from './faults';
+export * from './hidden-values';
 export * from './host-agent';
 export * from './reachability';
 export type { LocalStatus } from './local-status';

@@ -21,10 +21,11 @@ import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { holdingsOf } from '../views/holdings';
 import type { FenceReclaim } from './fence-reclaim';
-import { absent, unchanged } from './host-record';
+import { unchanged } from './host-record';
 import { tombstoneOf, type HostRegistry } from './host-registry';
 import type { HostRelease } from './host-release';
 import type { Roster } from './roster';
+import type { UnregisteredHosts } from './unregistered-hosts';
 
 export interface HostRemovalOptions {
   readonly store: Store;
@@ -32,6 +33,7 @@ export interface HostRemovalOptions {
   readonly registry: Pick<HostRegistry, 'takeDown'>;
   readonly managers?: Pick<Managers, 'forget' | 'demandWorker'> | undefined;
   readonly roster: Roster;
+  readonly unregistered: UnregisteredHosts;
   readonly release: HostRelease;
   readonly fencing: FenceReclaim;
   readonly time: Pick<Time, 'wallMs'>;
@@ -49,7 +51,9 @@ export class HostRemoval {
 
   /** Returns the endpoints that `remove` would release now. Changes nothing, and also works for a host that is up. */
   async preview(reference: string, context: RequestContext): Promise<HostHoldings> {
-    const { view } = this.#options;
+    const { view, unregistered } = this.#options;
+    if (unregistered.has(reference))
+      return holdingsOf(view, { id: reference, name: reference, state: 'down' });
     return holdingsOf(view, await view.findHost(reference, context.deadline));
   }
 
@@ -58,7 +62,13 @@ export class HostRemoval {
     context: RequestContext,
     ifRevisions?: readonly number[],
   ): Promise<Removed> {
-    const host = await this.#options.view.findHost(reference, context.deadline);
+    const { view, unregistered } = this.#options;
+    if (unregistered.has(reference)) {
+      const revision = await unregistered.remove(reference, context);
+      await view.reached(revision, context.deadline.remainingMs());
+      return { revision, releasedEndpoints: 0 };
+    }
+    const host = await view.findHost(reference, context.deadline);
     demandRevision(host.revision, ifRevisions);
     return this.#remove(host, this.#tombstone(host, context), context);
   }
@@ -114,7 +124,7 @@ export class HostRemoval {
     { host: hostId, dryRun, bootId }: ParsedRequestOf<typeof leaveHostContract>,
     context: RequestContext,
   ): Promise<void> {
-    const { view, store, registry, release, fence } = this.#options;
+    const { view, registry, release, unregistered } = this.#options;
     const running = view.state.host(hostId);
     if (running?.state === 'up' && bootId !== undefined && bootId !== running.bootId) {
       const message = `Host ${hostId} is up on another machine, of which this one may be a clone`;
@@ -128,13 +138,7 @@ export class HostRemoval {
     }
     if (dryRun) return;
     const host = view.state.host(hostId);
-    if (host === undefined) {
-      // It has joined, but never registered.
-      const compare = [fence(), absent(keys.host(hostId))];
-      const success = [{ type: 'delete' as const, key: keys.hostIdentity(hostId) }];
-      if ((await store.txn({ compare, success }, { context })).succeeded) return;
-      throw new SkeinError('unavailable', 'The host has just registered again');
-    }
+    if (host === undefined) return void (await unregistered.remove(hostId, context));
     if (host.state === 'up') await registry.takeDown([{ host: hostId, reason: 'it has left' }]);
     await this.remove(hostId, context);
     await this.readmit(hostId, context);

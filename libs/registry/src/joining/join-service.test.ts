@@ -239,3 +239,16 @@ describe('the check before a join', () => {
     expect(await check((await create({ manager: true })).token, 'h1', true)).toBe('ok');
   });
 });
+
+it('keeps a token of the configuration revoked when the lease of its uses ends', async () => {
+  const secret = 'a-secret-of-the-configuration';
+  const service = joinServiceWith({
+    standing: [{ id: 's', digest: `digest of ${secret}`, uses: 9 }],
+  });
+  await join(`skein-join-s-${secret}`, 'h1', 'key', service);
+  await service.revoke({ id: 's' }, context());
+  store.expireLease('join-token-s');
+  expect(await codeOf(join(`skein-join-s-${secret}`, 'h2', 'key', service))).toBe(
+    'join_token_revoked',
+  );
+});

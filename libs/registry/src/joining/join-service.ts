@@ -146,10 +146,12 @@ export class JoinService {
         throw new SkeinError('join_token_unknown', 'Join token not found', { field: 'id' });
       }
       const record: JoinTokenRecord = { ...found.record, isRevoked: true };
+      // Without its record, a token of the configuration would be usable again.
+      const isStanding = this.#options.standing?.some((each) => each.id === id) === true;
       const { succeeded, revision } = await this.#options.store.txn(
         {
           compare: [this.#options.fence(), unchanged(keys.joinToken(id), found.revision)],
-          success: [putToken(record, found.lease)],
+          success: [putToken(record, isStanding ? undefined : found.lease)],
         },
         { context },
       );

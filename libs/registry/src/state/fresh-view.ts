@@ -3,6 +3,7 @@
 
 import {
   detachmentRecordSchema,
+  hostIdentityRecordSchema,
   keys,
   networkNameIn,
   SkeinError,
@@ -49,6 +50,11 @@ const unseenWithinMs = 1_000;
 export class FreshView {
   /** Ids without an endpoint that may still hold addresses: detached, reserved or refused. */
   readonly detachments = new Map<string, DetachmentEntry>();
+  /** By host id: when and with which token it has joined. */
+  readonly identities = new Map<
+    string,
+    { joinedAt: number; joinToken: string; revision: number }
+  >();
   readonly state: EntryState = new CommittedState();
   readonly #names = new NameIndex();
   readonly #store: Store;
@@ -208,6 +214,7 @@ export class FreshView {
   /** Replaces everything with the state at `revision`. */
   reset(revision: number, kvs: readonly KeyValue[]): void {
     this.detachments.clear();
+    this.identities.clear();
     this.#isRestored = false;
     const present = kvs.flatMap((kv) => this.#parse(kv, 'put') ?? []);
     const keep = new Set(present.map((change) => `${change.kind}/${change.id}`));
@@ -252,11 +259,19 @@ export class FreshView {
         this.#noteDetachment(kv, type);
         return null;
       }
+      if (kv.key.startsWith(keys.hostIdentities)) this.#noteIdentity(kv, type);
       return changeOf(kv, type);
     } catch (thrown) {
       this.#logger.error({ key: kv.key, error: String(thrown) }, 'ignored a malformed record');
       return null;
     }
+  }
+
+  #noteIdentity({ key, value, modRevision: revision }: KeyValue, type: 'put' | 'delete'): void {
+    const hostId = key.slice(keys.hostIdentities.length);
+    if (type === 'delete') return void this.identities.delete(hostId);
+    const { joined, joinToken } = hostIdentityRecordSchema.parse(JSON.parse(value));
+    this.identities.set(hostId, { joinedAt: joined.at, joinToken, revision });
   }
 
   #noteDetachment({ key, value, modRevision }: KeyValue, type: 'put' | 'delete'): void {

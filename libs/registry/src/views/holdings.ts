@@ -5,7 +5,10 @@ import type { FreshView } from '../state/fresh-view';
 import type { EndpointEntry, HostEntry } from '../state/entries';
 import { namesOf } from '../state/name-index';
 
-export function holdingsOf(view: FreshView, host: HostEntry): HostHoldings {
+export function holdingsOf(
+  view: FreshView,
+  host: Pick<HostEntry, 'id' | 'name' | 'state'>,
+): HostHoldings {
   const { state, revision } = view;
   const networks: HostHoldings['networks'] = [];
   const endpoints: EndpointEntry[] = [];

@@ -24,6 +24,18 @@ describe("writes to Skein's own keys", () => {
   });
 });
 
+it('refuses to compare a hidden value, which would give it away bit by bit', () => {
+  const comparing = (key: string, rangeEnd?: string) => () => {
+    const compare = [
+      { key, rangeEnd, target: 'value' as const, operator: '>' as const, value: '{' },
+    ];
+    demandUsersKeys([{ type: 'txn', compare, success: [], failure: [] }]);
+  };
+  expect(comparing('/skein/endpoint/n1/e1')).toThrow('permission denied');
+  expect(comparing('/', '0')).toThrow('permission denied');
+  expect(comparing('/skein/network/n1')).not.toThrow();
+});
+
 it('demands a valid token with at least the role', async () => {
   const callers = new Callers(async (token) => (token === 'good' ? 'operator' : undefined));
   const as = (token: string): Metadata => {

@@ -2,7 +2,7 @@
 // all of them, as their content must fit together.
 
 import type { Metadata } from '@grpc/grpc-js';
-import { roles, stateRoot, type Operation, type Role } from '@skein/contracts';
+import { hiddenPrefixes, roles, stateRoot, type Operation, type Role } from '@skein/contracts';
 import { prefixEnd } from '@skein/store';
 import { etcdErrors } from './errors';
 import type { EtcdApiPorts } from './ports';
@@ -37,19 +37,24 @@ function tokenIn(metadata: Metadata): string | undefined {
   return token?.toString().replace(/^Bearer +/i, '');
 }
 
-const afterOwnKeys = prefixEnd(stateRoot) ?? '';
+function touches(prefix: string, key: string, end: string | undefined): boolean {
+  return end === undefined
+    ? key.startsWith(prefix)
+    : key < (prefixEnd(prefix) ?? '') && end > prefix;
+}
 
-/** Throws if an operation could write one of Skein's own keys. */
+/** Throws if an operation could write one of Skein's own keys, or find out a hidden value by comparing it. */
 export function demandUsersKeys(operations: readonly Operation[]): void {
   for (const operation of operations) {
     if (operation.type === 'txn') {
+      for (const { target, key, rangeEnd } of operation.compare) {
+        if (target === 'value' && hiddenPrefixes.some((prefix) => touches(prefix, key, rangeEnd)))
+          throw etcdErrors.permissionDenied();
+      }
       demandUsersKeys([...operation.success, ...operation.failure]);
     } else if (operation.type !== 'range') {
-      const { key } = operation;
       const end = operation.type === 'delete' ? operation.rangeEnd : undefined;
-      const isOwn =
-        end === undefined ? key.startsWith(stateRoot) : key < afterOwnKeys && end > stateRoot;
-      if (isOwn) throw etcdErrors.permissionDenied();
+      if (touches(stateRoot, operation.key, end)) throw etcdErrors.permissionDenied();
     }
   }
 }

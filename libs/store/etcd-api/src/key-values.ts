@@ -81,7 +81,7 @@ export class KeyValues {
   async txn(request: TxnRequest, options: CallOptions): Promise<TxnResponse> {
     checkTransaction(request);
     const { compare, success, failure } = transactionOperation(request);
-    demandUsersKeys([...success, ...failure]);
+    demandUsersKeys([{ type: 'txn', compare, success, failure }]);
     let lacksPrevious = false;
     const reply = await this.store
       .txn({ compare, success, failure }, options)

@@ -1,6 +1,7 @@
 // Translates etcd's requests into those of Skein's store, and the store's replies back.
 
 import {
+  withHiddenValue,
   maxKeyBytes,
   maxValueBytes,
   type Compare,
@@ -46,7 +47,9 @@ const sortFields = {
   [SortTarget.UNRECOGNIZED]: 'key',
 } as const;
 
-export function keyValueOf(kv: KeyValue): EtcdKeyValue {
+/** Every client gets Skein's own keys as a viewer does. */
+export function keyValueOf(stored: KeyValue): EtcdKeyValue {
+  const kv = withHiddenValue(stored);
   return {
     key: Buffer.from(kv.key),
     value: valueBytes(kv.value),
