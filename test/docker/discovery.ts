@@ -52,6 +52,8 @@ export function testDiscovery(stack: () => DockerStack, path: string): void {
     expect(
       await listed('-f', 'label=com.docker.compose.service=on-h2', '-f', 'network=site_default'),
     ).toEqual([other]);
+    const ofNetwork = new DockerClient(join(socket, '../networks/site-default/docker.sock'), path);
+    expect(await ofNetwork.run(...inspect)).toBe(await proxy.run(...inspect));
     expect((await proxy.try('rm', '-f', other)).stderr).toContain('does not answer DELETE');
 
     const variables = () => proxy.run('container', 'inspect', '-f', '{{.Config.Env}}', other);
@@ -78,8 +80,15 @@ export function testDiscovery(stack: () => DockerStack, path: string): void {
       isReplaced = statSync(socket).ino !== ino;
       expect(await listed()).toEqual(both);
     }
+    await eventually(async () =>
+      expect((await ofNetwork.run('ps', '-q')).split('\n')).toHaveLength(2),
+    );
     await project.run('h2', 'down');
     await eventually(async () => expect(await listed()).toEqual([own]));
     await project.run('h1', 'down');
+    // It stays, since it has been changed by a command.
+    await eventually(async () =>
+      expect((await docker.stack.call('DELETE', '/v1/networks/site-default')).status).toBe(200),
+    );
   });
 }

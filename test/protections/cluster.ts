@@ -50,6 +50,8 @@ export class Cluster {
   readonly claims = new Map<string, ShareEndpoint[]>();
   /** What a row has to remember, such as a token. */
   noted = '';
+  /** The options of the network in the Compose file. */
+  composeFile: object = {};
   world!: World;
   tokens!: TokenCache;
   joins!: JoinService;
@@ -88,8 +90,8 @@ export class Cluster {
     await this.world.host(id, { features });
   }
 
-  async composeUp(more: object = {}): Promise<void> {
-    const network = networkSpecSchema.parse({ ...shop, ...more });
+  async composeUp(): Promise<void> {
+    const network = networkSpecSchema.parse({ ...shop, ...this.composeFile });
     await this.world.domain.declaredNetworks.declare({ host: 'h1', network }, context());
   }
 

@@ -83,6 +83,12 @@ export const events: Readonly<Record<string, ClusterEvent>> = {
       for (const id of ['h1', 'h2']) await world.host(id, { features, bootId: 'boot-2' });
     },
   },
+  '`compose down` and `up`, or an agent that has lost its state and reports no network': {
+    async run(cluster) {
+      await cluster.world.domain.declaredNetworks.use({ host: 'h1', networks: [] }, context());
+      await cluster.composeUp();
+    },
+  },
   'hosts that return from their saved state': {
     async run({ world }) {
       await world.domain.registry.takeDown([{ host: 'h2', reason: 'it is silent' }]);

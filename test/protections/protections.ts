@@ -138,8 +138,8 @@ export const protections: Readonly<Record<string, Protection>> = {
   internal: {
     close: async (cluster) => {
       await cluster.world.domain.declaredNetworks.use({ host: 'h1', networks: [] }, context());
-      await cluster.composeUp({ internal: true });
-      await cluster.change({ labels: { team: 'shop' } });
+      cluster.composeFile = { internal: true };
+      await cluster.composeUp();
     },
     isOpen: ({ shop }) => !shop.internal,
     warning: ofNetworks,

@@ -36,7 +36,11 @@ export const restore: Step = {
     const { hosts, client } = operator;
     await createNetwork(operator, older);
     await operator.run('h1', 'early', `--network ${older}`);
+    await hosts.on('h1', 'skein token create stolen --role admin | head -n 1 >/root/stolen');
+    await operator.skein(`service publish ${older} early 15432`);
     await operator.skein('cluster backup /root/backup');
+    await hosts.on('h1', 'skein token revoke $(cut -d - -f 2 /root/stolen)');
+    await operator.skein(`service unpublish ${older} early all`);
     // A container on another host takes the address of one that is in the backup.
     const address = await operator.addressOf('h1', 'early', older);
     await hosts.on('h1', 'docker rm -f early');
@@ -62,6 +66,13 @@ export const restore: Step = {
     const said = await operator.untilDoctorSays('unlucky runs without its interface');
     demandEqual('the endpoints', String(await stored(operator, back)), String(before));
     demandEqual('the holder of the address', String(await stored(operator, older)), String(heir));
+    const asThief =
+      '. /etc/skein/client.env; SKEIN_URL=$SKEIN_URL SKEIN_CA=$SKEIN_CA SKEIN_TOKEN=$(cat /root/stolen)';
+    await hosts.on(
+      'h1',
+      `${asThief} skein host list 2>&1 | grep 'Invalid token' && rm /root/stolen`,
+    );
+    await hosts.on('h1', '! skein kv get /skein/ports/ --prefix | grep 15432');
     await operator.run('h2', 'latest', `--network ${back}`);
     await hosts.on('h2', `docker network connect ${older} latest`);
     const [web] = await operator.replicas('h2');
@@ -78,6 +89,7 @@ export const restore: Step = {
     return [
       `all ${before.length} running containers of a network kept their addresses and names`,
       said,
+      'a revoked token and an unpublished port stayed closed',
       'a second restore of the same file succeeded',
     ];
   },

@@ -9,6 +9,7 @@ import { Catalog, type CatalogUpdate } from './catalog';
 import { DiscoveryFeed } from './discovery-feed';
 import { answerOf } from './docker-api';
 import { Events } from './events';
+import { NetworkLists } from './network-lists';
 
 const web: ShareNetwork = {
   id: 'n1',
@@ -156,6 +157,42 @@ it('shows only the variables that the network names now', async () => {
   const env = ['VIRTUAL_HOST=a.test', 'VIRTUAL_HOST_KEY=secret'];
   await take([endpoint('a', {}, { env })], [{ ...web, discoveryEnv: 'VIRTUAL_HOST' }]);
   expect(ask('/containers/a/json').text).toContain('"Env":["VIRTUAL_HOST=a.test"]');
+});
+
+it('shows NETWORK_ACCESS with VIRTUAL_HOST, since a site would be public without it', async () => {
+  const env = ['VIRTUAL_HOST=a.test', 'NETWORK_ACCESS=internal'];
+  await take([endpoint('a', {}, { env })], [{ ...web, discoveryEnv: 'VIRTUAL_HOST' }]);
+  expect(ask('/containers/a/json').text).toContain(`"Env":${JSON.stringify(env)}`);
+});
+
+it('has a list for each network, without the containers of the others', async () => {
+  const catalogs = new Map<string, Catalog>();
+  const lists = new NetworkLists((name, first) => {
+    const own = new Catalog();
+    own.apply(first);
+    catalogs.set(name, own);
+    return { apply: (update) => void own.apply(update), close: () => void catalogs.delete(name) };
+  });
+  const listed = (): string[] => {
+    for (const update of updates.splice(0, Infinity, {})) lists.apply(update);
+    return [...catalogs].map(
+      ([name, { offered }]) => `${name}: ${offered.map((each) => each.name)}`,
+    );
+  };
+  const open = { ...hidden, name: 'open', discovery: true };
+  const all = [
+    endpoint('a'),
+    endpoint('b', { networkId: open.id }),
+    endpoint('c', { networkId: open.id, host: 'h3' }),
+  ];
+  await take(all);
+  feed.avoid(new Set(['h3']));
+  expect(listed()).toEqual(['shop-web: a']);
+  await take(all, [web, open]);
+  feed.follow([{ before: undefined, after: endpoint('d') }]);
+  expect(listed()).toEqual(['shop-web: a,d', 'open: b']);
+  await take(all, [open]);
+  expect(listed()).toEqual(['open: b']);
 });
 
 it('answers any request in the form of Docker, and refuses all that is not a read', async () => {

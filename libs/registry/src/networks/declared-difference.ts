@@ -12,7 +12,11 @@ import { optionsOff } from '@skein/share';
 const compared = [...Object.keys(optionsOff), 'mtu', 'vni'] as (keyof typeof optionsOff)[];
 
 /** Throws `network_differs`, or `network_name_taken` if two names of Docker give the same name. */
-export function demandAsDeclared(network: NetworkRecord, spec: NetworkSpec): void {
+export function demandAsDeclared(
+  network: NetworkRecord,
+  spec: NetworkSpec,
+  hasPorts: boolean,
+): void {
   const { name } = network;
   const [owner, asking] = [network.labels[dockerNetworkLabel], spec.labels[dockerNetworkLabel]];
   if (owner !== undefined && asking !== undefined && owner !== asking) {
@@ -21,7 +25,7 @@ export function demandAsDeclared(network: NetworkRecord, spec: NetworkSpec): voi
   }
   const subnets = network.subnets.map((each) => each.cidr);
   const differs = (what: string, field: string, asked: unknown): SkeinError => {
-    const advice = 'declare it alike on all hosts, or remove it from all of them first';
+    const advice = `declare it alike on all hosts, or remove it from all of them first, and then run 'skein network delete ${name}' if it stays`;
     return new SkeinError('network_differs', `Network '${name}' has ${what}: ${advice}`, {
       field: `network.${field}`,
       facts: { network: name, subnets, asked: String(asked) },
@@ -36,6 +40,15 @@ export function demandAsDeclared(network: NetworkRecord, spec: NetworkSpec): voi
     const free = Object.values(reserved).find((each) => !kept.includes(canonical(each)));
     if (free !== undefined) throw differs(`not reserved ${free}`, 'subnets', free);
   }
+  // The engine would take the internet from its own containers, and the network's ports would stay open. A network of an operator
+  // may have internal objects beside others.
+  if (
+    spec.internal &&
+    !network.internal &&
+    asking !== undefined &&
+    (owner !== undefined || hasPorts)
+  )
+    throw differs('internal false, not true', 'internal', true);
   for (const family of spec.families ?? []) {
     if (!subnets.some((each) => each.includes(':') === (family === 'ipv6')))
       throw differs(`no ${family} subnet`, 'families', family);

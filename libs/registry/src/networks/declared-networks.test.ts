@@ -120,9 +120,35 @@ it.each([
   [{ families: ['ipv6'] }, 'no ipv6 subnet'],
   [{ mtu: 1400 }, 'mtu auto, not 1400'],
   [{ outbound: true }, 'outbound false, not true'],
+  [{ internal: true }, 'internal false, not true'],
   [{ labels: { 'skein.docker-network': 'shop-default' } }, "belongs to Docker's network"],
 ])('a declaration with %j is refused', async (other, message) => {
   await declare('h1', { ...shop, subnets: [{ cidr: '10.9.0.0/24' }] });
   await expect(declare('h2', { ...shop, ...other })).rejects.toThrow(message);
   await expect(declare('h2', { ...shop, outbound: false })).resolves.toBeDefined();
+});
+
+it.each<[string, () => Promise<unknown>]>([
+  [
+    'an option',
+    () => world.ipam.catalog.update({ network: shop.name, change: { policy: 'deny' } }, context()),
+  ],
+  [
+    'a rule',
+    () =>
+      world.domain.policies.change(
+        { network: shop.name, allow: { from: 'a', to: 'b' }, waitMs: 0 },
+        context(),
+      ),
+  ],
+  [
+    'a service',
+    () => world.domain.services.declare({ network: shop.name, name: 'db', labels: {} }, context()),
+  ],
+])('a network stays after its last user if an operator has added %s', async (_, add) => {
+  const { id } = await declare('h1');
+  await add();
+  await settled();
+  await use('h1');
+  expect(world.view.state.networks()).toMatchObject([{ id }]);
 });

@@ -1,5 +1,6 @@
 // Networks that container engines declare. One with the label `skein.docker-network` belongs to the hosts that use it: each engine has a
 // list of those in the store, and a network that is on no list is deleted. A host that is down keeps its list until it is removed.
+// A network to which an operator has added something stays until it is deleted by name (P13).
 
 import { every, Mutex, type Time } from '@skein/basics';
 import {
@@ -22,8 +23,10 @@ import type { Logger, Messenger, RequestContext } from '@skein/messaging';
 import { parseValue, readAll, type Store } from '@skein/store-client';
 import { demandEnrolled } from '../hosts/enrolments';
 import type { Fence } from '../ports';
+import type { NetworkEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { demandAsDeclared } from './declared-difference';
+import { hasAdditions } from './operator-additions';
 
 export interface DeclaredNetworksOptions {
   readonly view: FreshView;
@@ -73,7 +76,7 @@ export class DeclaredNetworks {
       if (view.network(spec.name) === undefined) await this.#create(host.id, spec, context);
       const { revision: _, ...network } = await view.findNetwork(spec.name, context.deadline);
       demandEnrolled(network, host);
-      demandAsDeclared(network, spec);
+      demandAsDeclared(network, spec, view.state.entryHostsOf(network.id).size > 0);
       if (!goesWithLastUser(network)) return { network };
       const key = keys.usedNetworks(host.id, engine);
       const list = await store.get(key, { context });
@@ -136,7 +139,7 @@ export class DeclaredNetworks {
     if (!succeeded) throw new SkeinError('unavailable', 'Another registry has become active');
   }
 
-  async #unused(): Promise<NetworkRecord[]> {
+  async #unused(): Promise<NetworkEntry[]> {
     const { view, store } = this.#options;
     const empty = view.state
       .networks()
@@ -144,13 +147,22 @@ export class DeclaredNetworks {
     if (empty.length === 0) return [];
     const { kvs } = await readAll(store, { prefix: keys.allUsedNetworks }, {});
     const used = new Set(kvs.flatMap((kv) => parseValue<string[]>(kv)));
-    return empty.filter(({ id }) => !used.has(id));
+    const unused = empty.filter(({ id }) => !used.has(id));
+    if (unused.length === 0) return [];
+    const records = await readAll(store, { prefix: keys.networks }, {});
+    const versions = new Map(records.kvs.map(({ key, version }) => [key, version]));
+    return unused.filter(
+      ({ id }) => !hasAdditions(view.state, id, versions.get(keys.network(id)) ?? 1),
+    );
   }
 
-  async #delete({ id, name, labels }: NetworkRecord): Promise<void> {
+  async #delete({ id, name, labels, revision: readAt }: NetworkEntry): Promise<void> {
     const { view, messenger, logger } = this.#options;
     try {
-      const { revision } = await messenger.request(deleteNetworkContract, { network: id });
+      const { revision } = await messenger.request(deleteNetworkContract, {
+        network: id,
+        ifRevisions: [readAt],
+      });
       await view.reached(revision, viewTimeoutMs);
       const facts = { network: name, dockerNetwork: labels[dockerNetworkLabel] };
       logger.info(facts, 'deleted a network that no host uses');

@@ -8,6 +8,8 @@ import {
   isOneOff,
   parsePorts,
   portsOverlap,
+  projectOf,
+  projectServiceName,
   publishLabel,
   serviceId,
   sharedNamesOf,
@@ -15,7 +17,7 @@ import {
   type PublishedPort,
 } from '@skein/share';
 import { every, Rounds, type Time } from '@skein/basics';
-import type { EndpointEntry } from '../state/entries';
+import type { EndpointEntry, KnownService } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import type { PortRecords } from './port-records';
 import { areSamePorts, planPorts, type PortsChange } from './port-rules';
@@ -72,8 +74,13 @@ export class PortLabels {
     const asking = new Map<string, EndpointEntry[]>();
     const all = this.#options.view.endpointsWithPublishLabel().filter((each) => !isOneOff(each));
     all.sort((a, b) => b.created.at - a.created.at || (a.id < b.id ? -1 : 1));
+    const ids = new Map<string, string>();
     for (const endpoint of all) {
-      const id = serviceId(endpoint.networkId, this.#serviceOf(endpoint));
+      const { networkId } = endpoint;
+      const [service, project] = [this.#serviceOf(endpoint), projectOf(endpoint)];
+      const key = `${networkId} ${service} ${project}`;
+      const id = ids.get(key) ?? serviceId(networkId, this.#nameFor(networkId, service, project));
+      ids.set(key, id);
       const others = asking.get(id);
       if (others === undefined) asking.set(id, [endpoint]);
       else others.push(endpoint);
@@ -125,6 +132,16 @@ export class PortLabels {
     return endpoint.service ?? [...sharedNamesOf(endpoint), ...shared].sort()[0] ?? endpoint.name;
   }
 
+  /** A project gets a name of its own when another has the same service. It keeps that, so that its connections are not cut twice. */
+  #nameFor(networkId: string, service: string, project: string): string {
+    const services = this.#options.view.state.servicesOf(networkId);
+    const own = projectServiceName(service, project);
+    const hasMoved = services
+      .get(own)
+      ?.published?.ports.some(({ ofService }) => ofService === service);
+    return hasMoved || hasOtherProjects(services.get(service), project) ? own : service;
+  }
+
   /** Empty if nothing changes. Adds the reasons for refused ports to `refused`. */
   #plan(id: string, asking: ReadonlyMap<string, Asking>, refused: string[]): PortsChange[] {
     const { view, time } = this.#options;
@@ -135,19 +152,27 @@ export class PortLabels {
     if (network === undefined) return [{ networkId, name, ports: [] }];
     const requested = known.filter(({ fromLabel }) => !fromLabel);
     const endpoints = asking.get(id) ?? [];
-    if (endpoints.length === 0) {
+    const [newest] = endpoints;
+    if (newest === undefined) {
       if (requested.length === known.length) return [];
+      const { project, ofService } = known.find(({ fromLabel }) => fromLabel) ?? {};
+      // These ports would keep the others from being backends of their own service.
+      if (project !== undefined && ofService === undefined && hasOtherProjects(service, project))
+        return [{ networkId, name, ports: requested }];
+      if (service?.endpointsOf(ofService).some(hasLostLabels)) return [];
       const backends = service?.describe().backends ?? [];
-      if (backends.some(({ endpoint }) => hasLostLabels(endpoint))) return [];
       const isIdle = backends.length === 0;
       if (isIdle && idleSince === undefined)
         return [{ networkId, name, ports: known, idleSince: time.wallMs() }];
       const isKept = isIdle && time.wallMs() - (idleSince ?? 0) < keepIdlePortsMs;
       return isKept ? [] : [{ networkId, name, ports: requested }];
     }
-    const wanted = portsOfLabels(endpoints);
+    const [project, asked] = [projectOf(newest), this.#serviceOf(newest)];
+    const owner = { project, ...(asked !== name && { ofService: asked }) };
+    const labeled = portsOfLabels(endpoints);
     // A mistake in the label of a new container must not close the ports of the service.
-    if (wanted.length === 0) wanted.push(...known.filter(({ fromLabel }) => fromLabel));
+    const former = known.filter((port) => port.fromLabel && (port.project ?? project) === project);
+    const wanted = (labeled.length > 0 ? labeled : former).map((port) => ({ ...port, ...owner }));
     const free = wanted.filter((port) => {
       const held = requested.find((each) => portsOverlap(each, port));
       if (held !== undefined && formatPort(held) !== formatPort(port)) {
@@ -180,6 +205,13 @@ export class PortLabels {
         asking.get(id)?.some(({ container }) => containers.has(container?.id ?? '')),
     );
   }
+}
+
+function hasOtherProjects(service: KnownService | undefined, project: string): boolean {
+  return (
+    service?.endpointsOf().some((each) => projectOf(each) !== project && !hasLostLabels(each)) ===
+    true
+  );
 }
 
 /** A restore takes the endpoints that its backup lacks from their hosts, without labels. */

@@ -203,6 +203,70 @@ describe('the label skein.publish', () => {
     expect(await stop('v3')).toEqual([]);
   });
 
+  describe('where two projects have a service of the same name', () => {
+    const start = (project: string, label?: string, name = project) => {
+      const labels = {
+        'com.docker.compose.project': project,
+        ...(label && { 'skein.publish': label }),
+      };
+      return world.attach('web', 'h1', { name, service: 'app', labels });
+    };
+    /** Each accepted port with the endpoints that get its connections. */
+    const routes = (): string[] =>
+      (world.agent('h2').kept.toShare().services ?? [])
+        .flatMap(({ ports = [], backends }) => {
+          const names = backends
+            .map((each) => world.view.state.endpoint(each.endpointId)?.name)
+            .sort();
+          return ports.map(({ port }) => `${port} ${names}`);
+        })
+        .sort();
+
+    it('never leads into the other project, not even before the next round', async () => {
+      await start('shop', '80');
+      await settle();
+      await start('blog');
+      await settled();
+      expect(routes()).toEqual(['80 shop']);
+      expect(await settle()).toEqual(['n1/app.shop 80:80/tcp']);
+      await start('shop', '80', 'shop-2');
+      await settled();
+      expect(routes()).toEqual(['80 shop,shop-2']);
+      const { backends, faults } = await world.domain.services.get(
+        { network: 'web', service: 'app' },
+        context(),
+      );
+      expect([backends.length, faults]).toEqual([
+        3,
+        [expect.stringContaining('blog and shop each have a service app')],
+      ]);
+      await detach('web', 'shop');
+      await stop('shop-2');
+      expect(routes()).toEqual(['80 ']);
+    });
+
+    it('gives each project its own ports, and refuses the port of the other', async () => {
+      await start('shop', '80');
+      await settle();
+      await start('blog', '81');
+      await settle();
+      expect(routes()).toEqual(['80 shop', '81 blog']);
+      await start('wiki', '80');
+      await settle();
+      expect(routes()).toEqual(['80 shop', '81 blog']);
+    });
+
+    it('does not hand the reserved port of a stopped project to the other', async () => {
+      await start('shop', '80');
+      await settle();
+      await stop('shop');
+      await start('blog');
+      await settled();
+      expect(routes()).toEqual(['80 ']);
+      expect(await settle()).toEqual([]);
+    });
+  });
+
   it('has no effect on a one-off container of Compose', async () => {
     const labels = { 'skein.publish': '80', 'com.docker.compose.oneoff': 'True' };
     expect(await run('job', undefined, 'web', { service: 'app', labels })).toEqual([]);

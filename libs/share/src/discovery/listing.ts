@@ -8,6 +8,8 @@ export const dockerNetworkLabel = 'skein.docker-network';
 
 /** In the agent's folder `discoveryDir`. */
 export const discoverySocketName = 'docker.sock';
+/** In that folder. It has a folder for each network, with a socket that lists only this network. */
+export const discoveryNetworksFolder = 'networks';
 /** The only path of that socket that Docker does not have. */
 export const discoveryReportPath = '/skein/containers';
 
@@ -45,8 +47,9 @@ export function parseVariableNames(text: string): string | undefined {
   return variableNamesSchema.safeParse([...names].sort().join(',')).data;
 }
 
-/** Those of the entries `NAME=VALUE` that a network's option `discoveryEnv` names. */
+/** Those of the entries `NAME=VALUE` that a network's option `discoveryEnv` names. nginx-proxy would make a site public without NETWORK_ACCESS. */
 export function namedVariables(env: readonly string[], names = ''): string[] {
   const starts = names === '' ? [] : names.split(',').map((name) => `${name}=`);
+  if (starts.some((start) => start.startsWith('VIRTUAL_HOST'))) starts.push('NETWORK_ACCESS=');
   return env.filter((entry) => starts.some((start) => entry.startsWith(start)));
 }

@@ -224,3 +224,10 @@ it('a published port, in a command or a label, opens only its ports, on its addr
       ),
   );
 });
+
+it('tells the same service of two Compose projects apart', () => {
+  expect(parseSelector('service=app, project=shop', 'to')).toEqual({
+    service: 'app',
+    labels: { 'com.docker.compose.project': 'shop' },
+  });
+});

@@ -7,6 +7,7 @@ import { cidrText, parseCidr } from '@skein/ip';
 import { canonicalJson } from '../digest';
 import { policyLimits, selectorKey, selectsEndpoints } from './policy';
 import type { GroupSelector, PolicyRule, RulePort, Selector } from './policy';
+import { composeLabelPrefix } from '../services/compose-labels';
 
 export interface RuleText {
   name: string;
@@ -65,6 +66,8 @@ function parseTerm(term: string, fail: Fail): Selector {
       return { service: endpointName(value, fail) };
     case 'name':
       return { name: endpointName(value, fail) };
+    case 'project':
+      return { labels: label(`${composeLabelPrefix}project=${value.trim()}`, fail) };
     case 'label':
     case 'labels':
       return { labels: label(value.trim(), fail) };

@@ -21,7 +21,7 @@ it.each([
   ['another release of Compose', [db('h2', { ...other, ...older })], 0],
   ['a host in the middle of an update', [db('h2', other), db('h2')], 0],
   ['a one-off container', [db('h2', { ...other, oneoff: 'True' })], 0],
-  ['another project', [db('h2', { ...other, project: 'blog' })], 0],
+  ['another project', [db('h2', { ...other, project: 'blog' })], 1],
   ['another service', [db('h2', other, 'web')], 0],
   ['a container without Compose', [{ host: 'h2', service: 'db' }], 0],
 ])('warnings about a service of Compose beside %s', (_, others, count) => {

@@ -12,16 +12,48 @@ export function composeLabel({ labels }: Labeled, key: string): string | undefin
   return labels?.[`${composeLabelPrefix}${key}`] || undefined;
 }
 
+/** Empty for a container of no project. */
+export const projectOf = (endpoint: Labeled): string => composeLabel(endpoint, 'project') ?? '';
+
+/** The name under which a project publishes its ports if other projects have the same service, such as `app.shop`. */
+export function projectServiceName(service: string, project: string): string {
+  const suffix =
+    project
+      .toLowerCase()
+      .replaceAll(/[^a-z0-9_-]/g, '-')
+      .slice(0, 63) || 'no-project';
+  return `${service.slice(0, 189).replace(/\.$/, '')}.${suffix}`;
+}
+
 /** A container of `compose run`. Rules count it to its service, but it is no backend. */
 export function isOneOff(endpoint: Labeled): boolean {
   return composeLabel(endpoint, 'oneoff') === 'True';
+}
+
+export function composeWarnings(endpoints: readonly Backend[]): string[] {
+  return [...sharedServices(endpoints), ...differingDefinitions(endpoints)];
+}
+
+function sharedServices(endpoints: readonly Backend[]): string[] {
+  const projects = new Map<string, Set<string>>();
+  for (const endpoint of endpoints) {
+    const [{ service }, project] = [endpoint, projectOf(endpoint)];
+    if (service && project)
+      projects.set(service, (projects.get(service) ?? new Set<string>()).add(project));
+  }
+  return [...projects].flatMap(([service, all]) => {
+    const [first, second] = [...all].sort();
+    if (second === undefined) return [];
+    const names = all.size === 2 ? `${first} and ${second}` : `${first}, ${second} and others`;
+    return `The Compose projects ${names} each have a service ${service}. Its name, and rules for service=${service}, mean all of them: rename a service, or write service=${service},project=${first} in rules`;
+  });
 }
 
 /**
  * A sentence for each service that hosts run under one project name from different definitions. It is only a hint: Compose's hash of a
  * definition also covers variables and absolute paths.
  */
-export function composeWarnings(endpoints: readonly Backend[]): string[] {
+function differingDefinitions(endpoints: readonly Backend[]): string[] {
   const services = new Map<string, Backend[]>();
   for (const endpoint of endpoints) {
     const project = composeLabel(endpoint, 'project');

@@ -33,5 +33,8 @@ export function acceptedPorts(
   if (lackedForPorts(host, network).length > 0) return [];
   return ports
     .filter((port) => selects(port, host))
-    .map(({ hosts: _hosts, fromLabel: _fromLabel, ...port }) => port);
+    .map(
+      ({ hosts: _hosts, fromLabel: _fromLabel, project: _project, ofService: _of, ...port }) =>
+        port,
+    );
 }

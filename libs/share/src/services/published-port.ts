@@ -20,5 +20,9 @@ export const publishedPortSchema = sharedPortSchema.extend({
   hosts: z.record(z.string().min(1).max(128), z.string().max(1_024)).optional(),
   /** A label of a backend asked for it. */
   fromLabel: z.literal(true).optional(),
+  /** The Compose project of that backend, or empty for none. The service then has only backends of this project. */
+  project: z.string().optional(),
+  /** Several projects share this service. The port is published under a name of its own, with the backends that its project has there. */
+  ofService: z.string().optional(),
 });
 export type PublishedPort = z.output<typeof publishedPortSchema>;

@@ -3,6 +3,7 @@
 // publishes and the hosts of their backends (P5).
 
 import { serviceNamesOf } from './backends';
+import { projectOf, projectServiceName } from './compose-labels';
 import { addHash, canonicalJson, hashPorts, subtractHash, zeroHash } from '../digest';
 import { acceptedPorts } from './entry-hosts';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from '../facts';
@@ -46,6 +47,8 @@ export class ServiceShares {
     const { services } = this.#states.network(endpoint.networkId);
     for (const name of [endpoint.name, ...endpoint.aliases, ...serviceNamesOf(endpoint)]) {
       this.changed(services.get(name));
+      if (this.published.size > 0)
+        this.changed(services.get(projectServiceName(name, projectOf(endpoint))));
     }
   }
 

@@ -1,6 +1,7 @@
 // One service in the committed state: its records, the endpoints that imply it, and what shares contain of it.
 
 import { backendEndpoints, backendStates, type ServiceBackend } from './backends';
+import { projectOf } from './compose-labels';
 import { hashService, zeroHash, type Hash } from '../digest';
 import type { EndpointFact, HostFact, PortsFact, ServiceFact, SharedService } from '../facts';
 import { serviceId } from '../facts';
@@ -15,6 +16,9 @@ const maxSharedBackends = 2_000;
 /** What the state around a service knows. */
 export interface Surroundings<Endpoint> {
   holderOf(networkId: string, name: string): Endpoint | undefined;
+  servicesOf(
+    networkId: string,
+  ): ReadonlyMap<string, { readonly members: ReadonlyMap<string, Endpoint> }>;
   host(id: string): HostFact | undefined;
   selectorsOf(endpoint: Endpoint): string[] | undefined;
 }
@@ -59,14 +63,23 @@ export class ServiceState<
   /** The options in effect, and the backends, sorted by the ids of their endpoints. */
   describe(): { options: ServiceOptions | undefined; backends: ServiceBackend<Endpoint>[] } {
     const { name, isBalanced } = this;
-    const [members, holder] = [
-      [...this.members.values()],
-      this.around.holderOf(this.networkId, name),
-    ];
-    const endpoints = backendEndpoints({ name, members, holder, isBalanced });
+    // Invariant (P13): the port of a label leads only to containers of the project that has asked for it.
+    const { project, ofService } =
+      this.published?.ports.find((port) => port.project !== undefined) ?? {};
+    const all = this.endpointsOf(ofService);
+    const endpoints =
+      project === undefined ? all : all.filter((each) => projectOf(each) === project);
     const options = optionsOf(this.record, endpoints);
     const service = { name, options, isBalanced };
     return { options, backends: backendStates(service, endpoints, (id) => this.around.host(id)) };
+  }
+
+  /** The endpoints of all projects that this service has, or the one with another name. */
+  endpointsOf(name = this.name): Endpoint[] {
+    const { networkId, around, isBalanced } = this;
+    const { members } = name === this.name ? this : (around.servicesOf(networkId).get(name) ?? {});
+    const holder = around.holderOf(networkId, name);
+    return backendEndpoints({ name, members: [...(members?.values() ?? [])], holder, isBalanced });
   }
 
   /** Derives the item again. */

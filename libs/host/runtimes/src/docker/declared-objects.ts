@@ -5,6 +5,7 @@ import { Mutex } from '@skein/basics';
 import {
   creationOf,
   declareNetworkContract,
+  dockerNetworkLabel,
   goesWithLastUser,
   SkeinError,
   useNetworksContract,
@@ -43,6 +44,8 @@ export class DeclaredObjects {
   readonly #ofPlaceholders = new Map<string, string>();
   /** The last list of used networks that the registry has confirmed. */
   #reported: string | undefined;
+  /** The ids of the objects that are older than this agent. */
+  #found: ReadonlySet<string> | undefined;
 
   constructor(options: DeclaredObjectsOptions) {
     this.#options = options;
@@ -109,12 +112,22 @@ export class DeclaredObjects {
     for (const object of found) await this.bind(object, deadline, poolId);
   }
 
-  /** The plugin's state is newer than the list of objects, but may have been lost. */
+  /**
+   * The plugin's state is newer than the list of objects, but may have been lost. So an older object without a binding keeps the network
+   * that is named after it.
+   */
   #used(objects: readonly EngineNetwork[]): Set<string | undefined> {
     const { bindings, replacements, placeholders } = this.#options.pluginState;
     for (const id of this.#ofPlaceholders.keys())
       if (!placeholders.has(id)) this.#ofPlaceholders.delete(id);
+    const found = (this.#found ??= new Set(objects.map(({ id }) => id)));
+    const unknown = objects.filter(({ id }) => found.has(id) && !bindings.has(id));
+    const names = new Set(unknown.map(({ name }) => name));
+    const named = (this.#options.enrolment.networks ?? []).filter(({ labels }) =>
+      names.has(labels[dockerNetworkLabel] ?? ''),
+    );
     return new Set([
+      ...named.map(({ id }) => id),
       ...objects.map(namedNetwork),
       ...[...bindings.values(), ...replacements.values()].map(({ network }) => network),
       ...this.#ofPlaceholders.values(),
