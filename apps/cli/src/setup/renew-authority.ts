@@ -17,7 +17,7 @@ export async function renewAuthority(options: { readonly json?: boolean }): Prom
     [
       'This manager has a valid certificate authority again. Next:',
       '1. Run this command on each other manager.',
-      "2. Run 'skein host token create --uses N' on a manager, and the printed line on each of the N workers.",
+      "2. Run 'skein host token create' on a manager, and the printed line on each worker.",
       "3. Run 'skein cluster rotate-secrets --all'.",
     ].join('\n'),
   );
