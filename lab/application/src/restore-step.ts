@@ -39,7 +39,7 @@ export const restore: Step = {
     await hosts.on('h1', 'skein token create stolen --role admin | head -n 1 >/root/stolen');
     await operator.skein(`service publish ${older} early 15432`);
     await operator.skein('cluster backup /root/backup');
-    await hosts.on('h1', 'skein token revoke $(cut -d - -f 2 /root/stolen)');
+    await hosts.on('h1', 'skein token revoke --yes $(cut -d - -f 2 /root/stolen)');
     await operator.skein(`service unpublish ${older} early all`);
     // A container on another host takes the address of one that is in the backup.
     const address = await operator.addressOf('h1', 'early', older);
