@@ -8,7 +8,12 @@ import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { CertificateAndKey } from '@skein/authority';
 import { portProbeText, type ClusterToken } from '@skein/contracts';
-import { createCluster, managerCertificate, withRenewedAuthority } from '@skein/install';
+import {
+  createCluster,
+  managerCertificate,
+  withRenewedAuthority,
+  withStages,
+} from '@skein/install';
 import { contactCluster, demandDatagrams, demandReachable, managerAt } from './gateway-contact';
 
 const address = '127.0.0.1';
@@ -124,4 +129,18 @@ it('lets managers reach each other that have each renewed an expired authority',
     .digest('hex');
   await enrol({ ...token, fingerprint });
   expect(paths).toContain('/v1/enrolments');
+});
+
+it('accepts the next authority beside a renewed one', async () => {
+  const { secrets, access } = await createCluster(Date.now() - 3_700 * 86_400_000);
+  const setup = { host: { hostId: 'h1', address, managers: [] }, access, manager: { secrets } };
+  const renewed = await withRenewedAuthority(setup as never, Date.now());
+  const { upcoming = [] } = await withStages(renewed.manager!.secrets, renewed.access, Date.now());
+  const [, using] = upcoming;
+  const { ca } = using!.access!;
+  const { port } = await serve(
+    await managerCertificate(using!, ca, { id: 'h1', address }, Date.now()),
+  );
+  for (const stage of upcoming)
+    expect(await managerAt({ id: 'h1', address }, port, stage.access!.ca)).toBe('verified');
 });

@@ -63,7 +63,9 @@ const issuerExtensions = (): Extension[] => [
 ];
 
 export function createIssuer(root: CertificateAndKey, nowMs: number): Promise<CertificateAndKey> {
-  return issue(root, 'skein issuer', validity(nowMs, authorityDays), issuerExtensions());
+  // An earlier issuer may have become a root, which a client would find by the same name.
+  const name = `skein issuer ${randomBytes(4).toString('hex')}`;
+  return issue(root, name, validity(nowMs, authorityDays), issuerExtensions());
 }
 
 export async function signIssuerItself(
