@@ -57,6 +57,16 @@ function cluster(program: SkeinCommand): void {
       (await import('./setup/rotate-secrets')).rotateSecrets(options),
     );
   group
+    .command('renew-authority')
+    .description(
+      'bring a manager back after the certificate authority has expired; run it on each manager',
+    )
+    .outputOptions()
+    .examples('skein cluster renew-authority')
+    .action(async (options: { json?: boolean }) =>
+      (await import('./setup/renew-authority')).renewAuthority(options),
+    );
+  group
     .command('adopt <folder>')
     .description(
       "let a cluster of 'skein authority create --manager' look after itself; run it on a manager, with that folder",
@@ -165,6 +175,10 @@ function backups(group: SkeinCommand): void {
     )
     .option('--preview', 'verify the file and show the result without changing anything')
     .option(
+      '--reopen',
+      'give networks the options, rules and ports of the backup, even those that have been closed since',
+    )
+    .option(
       '--bump <n>',
       'how much to increase the revision, so that no revision is used twice',
       count,
@@ -192,6 +206,12 @@ function backups(group: SkeinCommand): void {
       const home = homeFolder();
       await restore(json === true, home, file, options as unknown as RestoreOptions);
     });
+  group
+    .command('confirm-restore')
+    .description('end the warnings about what a restore or a recovery may have opened again')
+    .yesOption()
+    .examples('skein cluster confirm-restore')
+    .runs(() => import('./setup/confirm-restore'), 'confirmRestore');
   group
     .command('recover <replica>')
     .description(

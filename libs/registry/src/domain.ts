@@ -29,6 +29,7 @@ import { HostRelease } from './hosts/host-release';
 import { LivenessLoop } from './hosts/liveness-loop';
 import { defaultLivenessLimits } from './hosts/liveness-rule';
 import { Roster } from './hosts/roster';
+import { UnregisteredHosts } from './hosts/unregistered-hosts';
 import type { SendCommand } from './network-commands';
 import { DeclaredNetworks, type DeclaredNetworksOptions } from './networks/declared-networks';
 import { NetworkUpdates } from './networks/network-updates';
@@ -129,7 +130,21 @@ export function domainOf(parts: DomainParts, fence: Fence) {
   const stages = new EncryptionStages({ store, view, feeds, handshakes, fence, time, logger });
   const hostKeys = new HostKeys({ store, view, time, fence });
   const { tunnelKeyMaxAgeMs: maxKeyAgeMs = defaultMaxKeyAgeMs } = config;
+  const unregistered = new UnregisteredHosts({ store, view, fence, time, logger });
+  const removal = new HostRemoval({
+    unregistered,
+    managers,
+    store,
+    view,
+    registry,
+    roster,
+    release,
+    fencing,
+    time,
+    fence,
+  });
   const restore = new RestoreMerge({
+    removal,
     hostKeys,
     stages,
     onReplaced: parts.onReplaced,
@@ -180,17 +195,8 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     registry,
     pace,
     fencing,
-    removal: new HostRemoval({
-      managers,
-      store,
-      view,
-      registry,
-      roster,
-      release,
-      fencing,
-      time,
-      fence,
-    }),
+    removal,
+    unregistered,
     attachments,
     allowances,
     detachments: new Detachments({
@@ -273,6 +279,7 @@ export function startDomain({
   keyRotation,
   flows,
   clusterTests,
+  unregistered,
 }: Domain): () => void {
   feeds.start();
   const stopFlows = flows.start();
@@ -289,6 +296,7 @@ export function startDomain({
   stages.start();
   keyRotation.start();
   clusterTests.start();
+  unregistered.start();
   return () => {
     restore.stop();
     fencing.stop();
@@ -303,6 +311,7 @@ export function startDomain({
     stages.stop();
     keyRotation.stop();
     clusterTests.stop();
+    unregistered.stop();
     stopFlows();
     commands.stop();
     feeds.stop();

@@ -118,7 +118,9 @@ export function hashNetwork(network: SharedNetwork): Hash {
 }
 
 /** Its ports differ between hosts, so they have a hash of their own. */
-export function hashService({ ports = [], ...common }: SharedService): Hash {
+/** Older agents drop `backendHosts` and `onlyOf`, and must get the same digest. */
+export function hashService(service: SharedService): Hash {
+  const { ports = [], backendHosts: _hosts, onlyOf: _onlyOf, ...common } = service;
   return addHash(hashText(`service${canonicalJson(common)}`), hashPorts(common.id, ports));
 }
 

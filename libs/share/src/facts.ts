@@ -213,6 +213,8 @@ export interface SharedService {
   backends: SharedBackend[];
   /** Only with published ports: the hosts of its backends, stopped ones included, sorted. */
   backendHosts?: string[] | undefined;
+  /** Only with ports of a label: its backends are those that this Compose project has in this service. */
+  onlyOf?: { project: string; service: string } | undefined;
 }
 
 /** Only of a network with the policy `audit` or `deny`. */

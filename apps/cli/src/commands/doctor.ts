@@ -20,9 +20,16 @@ import { checkEngines } from './engine-checks';
 import { isProgrammingError, stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
-import { backupFindings, managerFindings, rolloutFindings } from './manager-checks';
+import {
+  authorityFindings,
+  backupFindings,
+  managerFindings,
+  rolloutFindings,
+  unregisteredFindings,
+} from './manager-checks';
 import { natsFindings } from './nats-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from './recovery-key';
+import { reopenedFindings } from '../setup/confirm-restore';
 import { spoofingRemedy } from '@skein/errors';
 import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 import { versionFindings } from './version-checks';
@@ -49,7 +56,7 @@ export async function doctor(session: Session) {
 
 export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding[]> {
   const ofAgent = await examined('agent', () => checkAgent(places));
-  const findings = await gateway(api);
+  const findings = [...authorityFindings(api.address.ca, Date.now()), ...(await gateway(api))];
   if (findings.some(({ state }) => state === 'broken')) {
     if (api.address.source !== 'default' || !isWorker(places)) return [...findings, ...ofAgent];
     const detail =
@@ -58,7 +65,17 @@ export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding
       (await checkManagers()) ?? [finding('gateway', 'warning', detail)];
     return [...(await examined('managers', ofManagers)), ...ofAgent];
   }
-  for (const examine of [readiness, cluster, ipam, registry, hosts, backups, networks, overlay]) {
+  for (const examine of [
+    readiness,
+    cluster,
+    ipam,
+    registry,
+    hosts,
+    backups,
+    restore,
+    networks,
+    overlay,
+  ]) {
     findings.push(...(await examine(api)));
   }
   return [...findings, ...ofAgent];
@@ -131,10 +148,13 @@ async function ipam(api: Api): Promise<Finding[]> {
 
 async function registry(api: Api): Promise<Finding[]> {
   return examined('registry', async () => {
-    const { historyFault } = await api.get('/v1/hosts', { limit: 1 });
-    if (historyFault === undefined)
-      return [finding('registry', 'ok', 'answers, and records history')];
-    return [finding('registry', 'broken', `cannot record history: ${historyFault}`)];
+    const { historyFault, unregistered = [] } = await api.get('/v1/hosts', { limit: 1 });
+    return [
+      historyFault === undefined
+        ? finding('registry', 'ok', 'answers, and records history')
+        : finding('registry', 'broken', `cannot record history: ${historyFault}`),
+      ...unregisteredFindings(unregistered, Date.now()),
+    ];
   });
 }
 
@@ -180,6 +200,8 @@ async function backups(api: Api): Promise<Finding[]> {
     ...((await storedRecoveryKey(api)) ? [] : [finding('backups', 'warning', withoutRecoveryKey)]),
   ]);
 }
+
+const restore = (api: Api): Promise<Finding[]> => examined('restore', () => reopenedFindings(api));
 
 /** None with a release that keeps no list of them. */
 const managersOf = (api: Api) =>

@@ -19,6 +19,7 @@ import {
   revisionSchema,
   SkeinError,
   updateEndpointContract,
+  withHiddenLabels,
   type EndpointSpec,
   type ErrorCode,
   type RequestOf,
@@ -43,12 +44,15 @@ import {
   waitQuery,
   type InNetwork,
 } from '../http/shapes';
+import { readsSecrets } from '../http/tokens';
 
 const endpointParams = networkParams.extend({
   endpoint: referenceSchema.meta({ description: 'Name or id of an endpoint.', example: 'a' }),
 });
 const listQuery = pageQuery.extend({
-  stopped: queryFlag('Lists the endpoints that hosts keep for stopped containers, instead of the attached ones.').optional(),
+  stopped: queryFlag(
+    'Lists the endpoints that hosts keep for stopped containers, instead of the attached ones.',
+  ).optional(),
 });
 type Attach = InNetwork & Query<typeof waitQuery>;
 const endpointSchema = endpointViewSchema.meta({ id: 'Endpoint' });
@@ -134,8 +138,14 @@ export class EndpointsController {
     example: { endpoints: [endpointExample], revision: 20 },
     errors: ['network_not_found'],
   })
-  listEndpoints({ params, query }: InNetwork & Query<typeof listQuery>, { ask }: RouteContext) {
-    return ask(listEndpointsContract, { ...params, ...query });
+  async listEndpoints(
+    { params, query }: InNetwork & Query<typeof listQuery>,
+    { ask, caller }: RouteContext,
+  ) {
+    const page = await ask(listEndpointsContract, { ...params, ...query });
+    return readsSecrets(caller)
+      ? page
+      : { ...page, endpoints: page.endpoints.map(withHiddenLabels) };
   }
 
   @Route('POST', '/v1/networks/{network}/endpoints', {
@@ -227,8 +237,9 @@ export class EndpointsController {
     hasEtag: true,
     errors: ['network_not_found', 'endpoint_not_found'],
   })
-  getEndpoint({ params }: Params<typeof endpointParams>, { ask }: RouteContext) {
-    return ask(getEndpointContract, params);
+  async getEndpoint({ params }: Params<typeof endpointParams>, { ask, caller }: RouteContext) {
+    const endpoint = await ask(getEndpointContract, params);
+    return readsSecrets(caller) ? endpoint : withHiddenLabels(endpoint);
   }
 
   @Route('PATCH', '/v1/networks/{network}/endpoints/{endpoint}', {

@@ -152,6 +152,8 @@ export const shareServiceSchema = z.object({
   ),
   /** Only with published ports: the hosts of its backends, stopped ones included. */
   backendHosts: z.array(idSchema).optional(),
+  /** Only with ports of a label: its backends are those that this Compose project has in this service. */
+  onlyOf: z.object({ project: z.string(), service: z.string() }).optional(),
 });
 export type ShareService = z.output<typeof shareServiceSchema>;
 

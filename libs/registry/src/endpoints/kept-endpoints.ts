@@ -12,7 +12,7 @@ import {
 } from '@skein/contracts';
 import { address, cidr, contains } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { isOneOff } from '@skein/share';
+import { composeLabelPrefix, isOneOff, projectOf } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -35,8 +35,10 @@ export function keptRecord(endpoint: EndpointRecord): EndpointRecord {
   const { id, networkId, host, name, aliases, shared, addresses, mac, container } = endpoint;
   const service = isOneOff(endpoint) ? undefined : endpoint.service;
   const { created } = endpoint;
+  const project = projectOf(endpoint);
+  const labels = project === '' ? {} : { [`${composeLabelPrefix}project`]: project };
   const names = { name, aliases, service, shared };
-  return { id, networkId, host, ...names, addresses, mac, container, labels: {}, created };
+  return { id, networkId, host, ...names, addresses, mac, container, labels, created };
 }
 
 interface Releasing {

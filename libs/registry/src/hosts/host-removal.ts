@@ -13,7 +13,7 @@ import {
   type removeHostContract,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import type { Store } from '@skein/store-client';
+import { readAll, type Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import type { Managers } from '../managers/managers';
 import type { Fence } from '../ports';
@@ -21,10 +21,11 @@ import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 import { holdingsOf } from '../views/holdings';
 import type { FenceReclaim } from './fence-reclaim';
-import { absent, unchanged } from './host-record';
+import { unchanged } from './host-record';
 import { tombstoneOf, type HostRegistry } from './host-registry';
 import type { HostRelease } from './host-release';
 import type { Roster } from './roster';
+import type { UnregisteredHosts } from './unregistered-hosts';
 
 export interface HostRemovalOptions {
   readonly store: Store;
@@ -32,6 +33,7 @@ export interface HostRemovalOptions {
   readonly registry: Pick<HostRegistry, 'takeDown'>;
   readonly managers?: Pick<Managers, 'forget' | 'demandWorker'> | undefined;
   readonly roster: Roster;
+  readonly unregistered: UnregisteredHosts;
   readonly release: HostRelease;
   readonly fencing: FenceReclaim;
   readonly time: Pick<Time, 'wallMs'>;
@@ -49,7 +51,9 @@ export class HostRemoval {
 
   /** Returns the endpoints that `remove` would release now. Changes nothing, and also works for a host that is up. */
   async preview(reference: string, context: RequestContext): Promise<HostHoldings> {
-    const { view } = this.#options;
+    const { view, unregistered } = this.#options;
+    if (unregistered.has(reference))
+      return holdingsOf(view, { id: reference, name: reference, state: 'down' });
     return holdingsOf(view, await view.findHost(reference, context.deadline));
   }
 
@@ -58,9 +62,35 @@ export class HostRemoval {
     context: RequestContext,
     ifRevisions?: readonly number[],
   ): Promise<Removed> {
-    const { view, store, roster, release, fencing, fence } = this.#options;
+    const { view, unregistered } = this.#options;
+    if (unregistered.has(reference)) {
+      const revision = await unregistered.remove(reference, context);
+      await view.reached(revision, context.deadline.remainingMs());
+      return { revision, releasedEndpoints: 0 };
+    }
     const host = await view.findHost(reference, context.deadline);
     demandRevision(host.revision, ifRevisions);
+    return this.#remove(host, this.#tombstone(host, context), context);
+  }
+
+  /** Invariant (P13): a restore brings back the records of hosts that were removed after the backup, but it keeps their tombstones. */
+  async removeAgain(context: RequestContext): Promise<void> {
+    const { view, store, registry } = this.#options;
+    const { kvs } = await readAll(store, { prefix: keys.removedHosts }, { context });
+    for (const { record } of kvs.map(tombstoneOf)) {
+      if (view.state.host(record.id)?.state === 'up')
+        await registry.takeDown([{ host: record.id, reason: 'it was removed' }]);
+      const host = view.state.host(record.id);
+      if (host !== undefined) await this.#remove(host, record, context);
+    }
+  }
+
+  async #remove(
+    host: HostEntry,
+    tombstone: RemovedHostRecord,
+    context: RequestContext,
+  ): Promise<Removed> {
+    const { view, store, roster, release, fencing, fence } = this.#options;
     if (host.state !== 'down') throw hostInUse(host);
     await this.#options.managers?.forget(host.id);
     const isFenced = release
@@ -74,7 +104,7 @@ export class HostRemoval {
         compare: [fence(), unchanged(host)],
         // Without its identity, the host gets no new credential.
         success: [
-          { type: 'put', ...this.#tombstone(host, context) },
+          { type: 'put', key: keys.removedHost(host.id), value: JSON.stringify(tombstone) },
           { type: 'delete', key: keys.host(host.id) },
           { type: 'delete', key: keys.hostIdentity(host.id) },
           { type: 'delete', key: keys.usedNetworks(host.id) },
@@ -94,7 +124,7 @@ export class HostRemoval {
     { host: hostId, dryRun, bootId }: ParsedRequestOf<typeof leaveHostContract>,
     context: RequestContext,
   ): Promise<void> {
-    const { view, store, registry, release, fence } = this.#options;
+    const { view, registry, release, unregistered } = this.#options;
     const running = view.state.host(hostId);
     if (running?.state === 'up' && bootId !== undefined && bootId !== running.bootId) {
       const message = `Host ${hostId} is up on another machine, of which this one may be a clone`;
@@ -108,13 +138,7 @@ export class HostRemoval {
     }
     if (dryRun) return;
     const host = view.state.host(hostId);
-    if (host === undefined) {
-      // It has joined, but never registered.
-      const compare = [fence(), absent(keys.host(hostId))];
-      const success = [{ type: 'delete' as const, key: keys.hostIdentity(hostId) }];
-      if ((await store.txn({ compare, success }, { context })).succeeded) return;
-      throw new SkeinError('unavailable', 'The host has just registered again');
-    }
+    if (host === undefined) return void (await unregistered.remove(hostId, context));
     if (host.state === 'up') await registry.takeDown([{ host: hostId, reason: 'it has left' }]);
     await this.remove(hostId, context);
     await this.readmit(hostId, context);
@@ -144,9 +168,9 @@ export class HostRemoval {
     return { revision };
   }
 
-  #tombstone(host: HostEntry, { requestId }: RequestContext): { key: string; value: string } {
+  #tombstone(host: HostEntry, { requestId }: RequestContext): RemovedHostRecord {
     const { id, name, bootId, epoch, formerBoots } = host;
-    const record: RemovedHostRecord = {
+    return {
       id,
       name,
       bootId,
@@ -154,7 +178,6 @@ export class HostRemoval {
       ...(formerBoots === undefined ? {} : { formerBoots }),
       removed: { request: requestId, at: this.#options.time.wallMs() },
     };
-    return { key: keys.removedHost(id), value: JSON.stringify(record) };
   }
 }
 

@@ -3,6 +3,7 @@
 // publishes and the hosts of their backends (P5).
 
 import { serviceNamesOf } from './backends';
+import { projectOf, projectServiceName } from './compose-labels';
 import { addHash, canonicalJson, hashPorts, subtractHash, zeroHash } from '../digest';
 import { acceptedPorts } from './entry-hosts';
 import type { EndpointFact, HostFact, NetworkFact, PortsFact, ServiceFact } from '../facts';
@@ -46,6 +47,8 @@ export class ServiceShares {
     const { services } = this.#states.network(endpoint.networkId);
     for (const name of [endpoint.name, ...endpoint.aliases, ...serviceNamesOf(endpoint)]) {
       this.changed(services.get(name));
+      if (this.published.size > 0)
+        this.changed(services.get(projectServiceName(name, projectOf(endpoint))));
     }
   }
 
@@ -99,6 +102,9 @@ export class ServiceShares {
   #refresh(service: AnyService, touched?: TouchedByHost): void {
     if (service.shared === undefined && !service.isBalanced) return;
     const { hash, sources, backendHosts, networkId } = service;
+    const unhashed = (): string =>
+      JSON.stringify([service.shared?.backendHosts, service.shared?.onlyOf]);
+    const unhashedBefore = unhashed();
     service.refresh();
     for (const hostId of without(sources, service.sources)) {
       const others = this.#dependents.get(hostId);
@@ -109,7 +115,7 @@ export class ServiceShares {
       this.#dependents.set(hostId, (this.#dependents.get(hostId) ?? new Set()).add(service));
     }
     const difference = subtractHash(service.hash, hash);
-    if (difference.high === 0 && difference.low === 0) return;
+    if (difference.high === 0 && difference.low === 0 && unhashed() === unhashedBefore) return;
     const network = this.#states.network(networkId);
     network.laterHash = addHash(network.laterHash, difference);
     touched?.touchOnAll(network.participants.keys(), 'services', service.id);

@@ -1,6 +1,7 @@
 // One service in the committed state: its records, the endpoints that imply it, and what shares contain of it.
 
 import { backendEndpoints, backendStates, mayBeBackend, type ServiceBackend } from './backends';
+import { projectOf } from './compose-labels';
 import { hashService, zeroHash, type Hash } from '../digest';
 import type { EndpointFact, HostFact, PortsFact, ServiceFact, SharedService } from '../facts';
 import { serviceId } from '../facts';
@@ -16,6 +17,9 @@ const maxSharedBackends = 2_000;
 export interface Surroundings<Endpoint> {
   holderOf(networkId: string, name: string): Endpoint | undefined;
   keptOf(networkId: string): ReadonlyMap<string, Endpoint>;
+  servicesOf(
+    networkId: string,
+  ): ReadonlyMap<string, { readonly members: ReadonlyMap<string, Endpoint> }>;
   host(id: string): HostFact | undefined;
   selectorsOf(endpoint: Endpoint): string[] | undefined;
 }
@@ -60,14 +64,28 @@ export class ServiceState<
   /** The options in effect, and the backends, sorted by the ids of their endpoints. */
   describe(): { options: ServiceOptions | undefined; backends: ServiceBackend<Endpoint>[] } {
     const { name, isBalanced } = this;
-    const [members, holder] = [
-      [...this.members.values()],
-      this.around.holderOf(this.networkId, name),
-    ];
-    const endpoints = backendEndpoints({ name, members, holder, isBalanced });
+    const { project, service: asked } = this.#onlyOf() ?? {};
+    const all = this.endpointsOf(asked);
+    const endpoints =
+      project === undefined ? all : all.filter((each) => projectOf(each) === project);
     const options = optionsOf(this.record, endpoints);
     const service = { name, options, isBalanced };
     return { options, backends: backendStates(service, endpoints, (id) => this.around.host(id)) };
+  }
+
+  /** Invariant (P13): the port of a label leads only to containers of the project that has asked for it. */
+  #onlyOf(): SharedService['onlyOf'] {
+    const { project, ofService: service = this.name } =
+      this.published?.ports.find((port) => port.project !== undefined) ?? {};
+    return project === undefined ? undefined : { project, service };
+  }
+
+  /** The endpoints of all projects that this service has, or the one with another name. */
+  endpointsOf(name = this.name): Endpoint[] {
+    const { networkId, around, isBalanced } = this;
+    const { members } = name === this.name ? this : (around.servicesOf(networkId).get(name) ?? {});
+    const holder = around.holderOf(networkId, name);
+    return backendEndpoints({ name, members: [...(members?.values() ?? [])], holder, isBalanced });
   }
 
   /** Derives the item again. */
@@ -85,10 +103,11 @@ export class ServiceState<
     );
     const item = { id, networkId, name, addresses, ...(options && { options }), backends: listed };
     const kept = this.published ? [...this.around.keptOf(networkId).values()] : [];
-    const stopped = kept.filter((endpoint) => mayBeBackend(endpoint, name));
+    const onlyOf = this.#onlyOf();
+    const stopped = kept.filter((endpoint) => mayBeBackend(endpoint, onlyOf?.service ?? name));
     this.backendHosts = new Set([...listed, ...stopped].map(({ host }) => host));
     const hosts = this.published && { backendHosts: [...this.backendHosts].sort() };
-    this.shared = this.isBalanced ? { ...item, ...hosts } : undefined;
+    this.shared = this.isBalanced ? { ...item, ...hosts, ...(onlyOf && { onlyOf }) } : undefined;
     this.hash = this.shared === undefined ? zeroHash : hashService(this.shared);
     this.sources = new Set(backends.map(({ endpoint }) => endpoint.host));
   }

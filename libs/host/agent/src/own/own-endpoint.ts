@@ -13,6 +13,7 @@ import {
   groupsOf,
   hashText,
   hashToHex,
+  projectOf,
   SelectorIndex,
   sharedEndpoint,
   type BackendState,
@@ -99,7 +100,7 @@ export function correctionOf(
   const services = committed.share.services?.filter((each) => each.networkId === own.networkId);
   const endpoint = itemOf(own, stored, committed.share, services ?? []);
   const states = (services ?? [])
-    .filter((service) => isBackend(endpoint, service, committed))
+    .filter((service) => isOfProject(own, service) && isBackend(endpoint, service, committed))
     .map((service) => [service.name, backendState(own, endpoint, stored, service)] as const);
   return { ...correction, endpoint, backendOf: Object.fromEntries(states) };
 }
@@ -153,8 +154,20 @@ function unlessEmpty<Item>(list: Item[] | undefined): Item[] | undefined {
   return list?.length === 0 ? undefined : list;
 }
 
+/** Invariant (P13): a port of a label leads into no other project. Without its labels, a container is what the store says. */
+function isOfProject(
+  { id, description }: OwnEndpoint,
+  { onlyOf, backends }: ShareService,
+): boolean {
+  if (onlyOf === undefined) return true;
+  if (description?.labels === undefined) return backends.some((each) => each.endpointId === id);
+  return projectOf(description) === onlyOf.project;
+}
+
 /** A container that only happens to be named like the service of others is no backend. */
-function isBackend(endpoint: ShareEndpoint, { name, backends }: ShareService, all: ShareIntake) {
+function isBackend(endpoint: ShareEndpoint, service: ShareService, all: ShareIntake): boolean {
+  const { backends } = service;
+  const name = service.onlyOf?.service ?? service.name;
   const own = endpoint.given ?? endpoint;
   if (own.service === name || own.aliases.includes(name)) return true;
   const hasService = (other: ShareEndpoint | undefined): boolean =>
