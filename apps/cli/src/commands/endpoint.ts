@@ -52,7 +52,11 @@ export async function attach({ api, out }: Session, network: string, options: At
   }
 }
 
-export async function list({ api, out }: Session, network: string | undefined, { stopped }: { readonly stopped?: boolean } = {}) {
+export async function list(
+  { api, out }: Session,
+  network: string | undefined,
+  { stopped }: { readonly stopped?: boolean } = {},
+) {
   const networks =
     network === undefined
       ? (await api.list('/v1/networks', 'networks')).map((each) => each.name)
@@ -75,7 +79,9 @@ export async function list({ api, out }: Session, network: string | undefined, {
         stopped ? 'stopped' : stateText(each.state),
         each.id,
       ]),
-      stopped ? 'no host keeps an endpoint for a stopped container' : 'no endpoints; create one with `skein attach <network> --host <host>`',
+      stopped
+        ? 'no host keeps an endpoint for a stopped container'
+        : 'no endpoints; create one with `skein attach <network> --host <host>`',
     ),
   );
 }

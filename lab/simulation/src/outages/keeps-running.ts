@@ -128,8 +128,7 @@ export class KeepsRunning {
         continue;
       this.counts.pairs += 1;
       const lost = lostBetween(informed, from, to);
-      if (lost !== null)
-        this.suspect(`${from.sandbox} does not reach ${name}: ${lost}`);
+      if (lost !== null) this.suspect(`${from.sandbox} does not reach ${name}: ${lost}`);
     }
     const address = bare(addressesOf(target)[0] ?? '');
     const service = serviceOn(host, target);
@@ -143,7 +142,8 @@ export class KeepsRunning {
     const serves = run?.state === 'running' && target.isHealthy;
     this.counts.backends += 1;
     if ((targets?.has(address) === true) !== serves)
-      this.suspect(`${host.id} ${serves ? 'does not balance' : 'balances'} to ${name} at ${address}`,
+      this.suspect(
+        `${host.id} ${serves ? 'does not balance' : 'balances'} to ${name} at ${address}`,
       );
   }
 

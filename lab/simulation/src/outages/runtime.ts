@@ -224,8 +224,9 @@ export class Runtime {
 
   private async describe(endpoints: HostEndpoints, container: Container, run: Run): Promise<void> {
     const { name, host, networkId: network, service, tier, isHealthy } = container;
+    // As with one Compose project on all hosts, their containers have the same names.
     const said = {
-      name,
+      name: name.replace(`${host.id}-`, ''),
       service,
       labels: { tier },
       readiness: isHealthy ? 'ready' : 'unhealthy',

@@ -87,7 +87,11 @@ export interface KernelBelief {
 }
 
 /** Differences between a host's kernel and the store. The host's agent repairs them; here they are only reported. */
-export function kernelFindings(network: AuditedNetwork, belief: KernelBelief, hosts: Iterable<string> = []): Finding[] {
+export function kernelFindings(
+  network: AuditedNetwork,
+  belief: KernelBelief,
+  hosts: Iterable<string> = [],
+): Finding[] {
   const endpoints = [...network.endpoints.values()];
   if (!endpoints.some(({ record }) => record.host === belief.host)) return [];
   const known = endpoints.filter(({ modRevision }) => modRevision <= belief.programmed);

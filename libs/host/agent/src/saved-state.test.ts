@@ -17,7 +17,12 @@ const endpoint: ShareEndpoint = {
   engine: 'docker',
 };
 const share: Share = { hosts: [], networks: [], endpoints: [endpoint] };
-const own: OwnEndpoint = { ...endpoint, state: 'running', storedIds: ['e1'], container: { name: 'db' } };
+const own: OwnEndpoint = {
+  ...endpoint,
+  state: 'running',
+  storedIds: ['e1'],
+  container: { name: 'db' },
+};
 
 function opened(text: string, { bootId = 'boot-1', hostId = 'h1' } = {}) {
   const disk = { text, syncs: 0 };
@@ -45,7 +50,11 @@ function written(): string {
 
 describe('the saved state', () => {
   it('has running containers after a restart of the agent, and stopped ones after a boot', () => {
-    expect(opened(written()).saved.loaded).toMatchObject({ share, own: [{ state: 'running' }], isConfirmed: true });
+    expect(opened(written()).saved.loaded).toMatchObject({
+      share,
+      own: [{ state: 'running' }],
+      isConfirmed: true,
+    });
     expect(opened(written(), { bootId: 'boot-2' }).saved.loaded).toMatchObject({
       own: [{ state: 'stopped' }],
       isConfirmed: false,
@@ -81,7 +90,11 @@ it.each([
   ['a released address of this host', 1, { endpoints: [{ before: endpoint }] }],
   ['a closed port', 1, { services: [{ before: { ports: [80] }, after: {} }] }],
   ['a stop', 0, { endpoints: [{ before: endpoint, after: { ...endpoint, isKept: true } }] }],
-  ['a released address of another host', 0, { endpoints: [{ before: { ...endpoint, host: 'h2' } }] }],
+  [
+    'a released address of another host',
+    0,
+    { endpoints: [{ before: { ...endpoint, host: 'h2' } }] },
+  ],
 ])('waits for the disk after %s: %i', (_, syncs, changes) => {
   const { saved, disk } = opened('');
   saved.follow(changes && ({ endpoints: [], services: [], ...changes } as unknown as ShareChanges));

@@ -53,7 +53,8 @@ describe('the address of a stopped container', () => {
   it('is in the shares of agents that know such addresses, without a name', async () => {
     await world.host('h3', { features: [] });
     await attach('h3', 'old');
-    const itemOn = (host: string) => world.view.state.shareOf(host).endpoints.find(({ id }) => id === 'first');
+    const itemOn = (host: string) =>
+      world.view.state.shareOf(host).endpoints.find(({ id }) => id === 'first');
     expect(itemOn('h2')).toMatchObject({ host: 'h1', isKept: true, aliases: [] });
     expect(itemOn('h3')).toBeUndefined();
     for (const host of ['h1', 'h2', 'h3'])
@@ -108,4 +109,14 @@ it('keeps nothing for an agent that cannot use it', async () => {
   await attach('h3', 'old');
   await detach('h3', 'old', { keeps: true });
   expect(keptIds()).toEqual(['first']);
+});
+
+it('lets the later of two hosts that report the same name at once share it when it tries again', async () => {
+  const both = [resume('h1', 'second', 'first'), resume('h2', 'again', 'other')];
+  expect(await Promise.allSettled(both)).toMatchObject([
+    { value: kept },
+    { reason: { code: 'endpoint_name_taken' } },
+  ]);
+  await resume('h2', 'again', 'other');
+  expect(listed(false).toSorted()).toEqual(['again', 'second']);
 });

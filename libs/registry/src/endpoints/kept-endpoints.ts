@@ -36,7 +36,8 @@ export function keptRecord(endpoint: EndpointRecord): EndpointRecord {
   const service = isOneOff(endpoint) ? undefined : endpoint.service;
   const { created } = endpoint;
   const project = projectOf(endpoint);
-  const labels = project === '' ? {} : { [`${composeLabelPrefix}project`]: project };
+  const labels: Record<string, string> =
+    project === '' ? {} : { [`${composeLabelPrefix}project`]: project };
   const names = { name, aliases, service, shared };
   return { id, networkId, host, ...names, addresses, mac, container, labels, created };
 }

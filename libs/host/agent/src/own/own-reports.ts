@@ -217,8 +217,8 @@ export class OwnReports {
     } else if (own.id === stored.id) {
       for (const listener of this.#listeners.get(key) ?? []) listener(error);
       all.forgetDescription(key, sent.description);
-    } else if (['invalid_request', 'precondition_failed'].includes(code)) {
-      // The managers are older, or the share is. The container runs on.
+    } else if (['invalid_request', 'precondition_failed', 'endpoint_name_taken'].includes(code)) {
+      // The managers are older, or the share is, or another host has reported the same name just now. The container runs on.
       return false;
     } else if (this.starting.has(own.id)) {
       this.starting.set(own.id, error);

@@ -19,7 +19,11 @@ it.each<[string, Partial<Starting>, string | undefined]>([
   ['none for a new container', { containers: [{ name: 'new' }] }, undefined],
   ['none in another network', { networkId: 'n2', containers: [{ name: 'db' }] }, undefined],
   ['none of another runtime', { engine: 'docker', containers: [{ name: 'db' }] }, undefined],
-  ['none if it now asks for another address', { containers: [{ name: 'db' }], addresses: ['10.1.0.9'] }, undefined],
+  [
+    'none if it now asks for another address',
+    { containers: [{ name: 'db' }], addresses: ['10.1.0.9'] },
+    undefined,
+  ],
   ['no fixed address for an unknown container', {}, 'web'],
   ['a fixed address if it is asked for', { addresses: ['10.1.0.2'] }, 'fixed'],
   ['only one within the range', { ranges: ['10.1.0.128/25'] }, 'db'],

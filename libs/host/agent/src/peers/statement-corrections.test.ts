@@ -32,8 +32,14 @@ it('believes that a container of the sender has stopped, or has started again', 
 });
 
 it.each([
-  ['the address of another host', { address: '10.1.0.3', endpoint: { ...restarted, addresses: ofThird.addresses } }],
-  ['the end of a container of another host', { address: '10.1.0.3', storedIds: ['third'], endpoint: undefined }],
+  [
+    'the address of another host',
+    { address: '10.1.0.3', endpoint: { ...restarted, addresses: ofThird.addresses } },
+  ],
+  [
+    'the end of a container of another host',
+    { address: '10.1.0.3', storedIds: ['third'], endpoint: undefined },
+  ],
   ['an address that nobody has', { address: '10.1.0.9', endpoint: endpoint('new', 'h2', 9) }],
   ['the id of another endpoint', { endpoint: { ...restarted, id: 'third' } }],
   ['the MAC of another host', { endpoint: { ...restarted, mac: ofThird.mac } }],
@@ -42,7 +48,10 @@ it.each([
 });
 
 it('takes no further addresses from a statement (P1)', () => {
-  const more = { addresses: [...restarted.addresses, '10.1.0.9/24'], allowedAddresses: ['10.1.0.0/24'] };
+  const more = {
+    addresses: [...restarted.addresses, '10.1.0.9/24'],
+    allowedAddresses: ['10.1.0.0/24'],
+  };
   const [taken] = believed({ endpoint: { ...restarted, ...more } });
   expect(taken).toMatchObject({ addresses: restarted.addresses });
   expect(taken?.allowedAddresses).toBeUndefined();
