@@ -10,7 +10,7 @@ it(
   'restarts containers without a manager, also after power cuts, and the other hosts follow',
   async () => {
     const faultKinds = ['managersOff', 'powerCutOfAll'] as const;
-    const { violations, withoutManager, pairs, backends } = await simulateOutages(1, {
+    const { violations, withoutManager, pairs, backends } = await simulateOutages(6, {
       faultKinds,
       faultMs: 60_000,
     });
