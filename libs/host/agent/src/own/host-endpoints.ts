@@ -521,7 +521,7 @@ export class HostEndpoints {
       mayRepeat: (error) =>
         this.untilOutageMs > 0 && (asksForRetry(error) || error.code === 'host_not_up'),
       pause: (ms) => elapsed(this.#options.time, ms),
-      random: this.#options.random ?? Math.random,
+      ...(this.#options.random && { random: this.#options.random }),
       // A last attempt without time would hide the error of the others.
       remainingMs: () => remainingMs() - answerMs,
     });
