@@ -10,6 +10,7 @@ const { kind } = await wireguardSupport();
 const usual = [
   'discovery',
   'rest',
+  'resume',
   ...featureNeeds
     .map(({ feature }) => feature)
     .filter((each) => each !== 'encryption' || kind !== 'none'),

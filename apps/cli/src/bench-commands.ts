@@ -84,7 +84,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         '\n  store      puts,gets,transactions,watches,failover,keys' +
         '\n  addresses  attaches,keyed,batches,detaches,addresses' +
         '\n  dataplane  tcp-1,tcp-big,tcp-8,udp,requests,latency,latency-loaded,encrypted,steps' +
-        '\n  docker     warm,cold,lone,start,many, and quiet, which takes a minute per round' +
+        '\n  docker     warm,cold,lone,start,restart,many, and quiet, which takes a minute per round' +
         '\n  runtimes   docker,podman,containerd' +
         '\n  kills      none,registry,ipam,leader,follower,nats,gateway,agent' +
         '\n\ndataplane compares pairs of transfers in random order. Client and server each have their own processor.' +

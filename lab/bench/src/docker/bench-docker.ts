@@ -7,13 +7,13 @@ import { limitRows, type LimitRow } from '../limit-rows';
 import type { Machine } from '../machine';
 import { ofPairs, type Ratio } from '../ratio';
 import { ConnectBench, connectMeasures, worstMeasures, type ConnectKind } from './connect-figures';
-import { relativeStartMeasure, startMeasure, timeStart } from './container-starts';
+import { startMeasures, timeStart, type StartKind } from './container-starts';
 import { EngineStack } from './engine-stack';
 import { manyMeasures, runMany } from './many-containers';
 import { localBridge, outboundOverlay, type Overlay, skeinOverlay, swarmOverlay } from './overlay';
 
 /** The default groups. `quiet` is not included, since it takes a minute per round. */
-export const dockerGroups = ['warm', 'cold', 'lone', 'start', 'many'] as const;
+export const dockerGroups = ['warm', 'cold', 'lone', 'start', 'restart', 'many'] as const;
 export const allDockerGroups = [...dockerGroups, 'quiet'] as const;
 type DockerGroup = (typeof allDockerGroups)[number];
 
@@ -73,6 +73,7 @@ export async function benchDocker(options: DockerBenchOptions): Promise<DockerRe
 
 class DockerBench {
   ofBridge: Ratio | null = null;
+  #startOverlays: Overlay[] | undefined;
 
   constructor(
     private readonly stack: EngineStack,
@@ -92,7 +93,8 @@ class DockerBench {
       case 'quiet':
         return this.#connects('quiet', 'connect, after a minute without one', null);
       case 'start':
-        return this.#starts();
+      case 'restart':
+        return this.#starts(group);
       case 'many':
         return this.#many();
     }
@@ -131,28 +133,34 @@ class DockerBench {
   }
 
   /** Each network has a container on the host already, since a bridge exists as soon as it was created. */
-  async #starts(): Promise<LimitRow[]> {
-    const title = 'container on an outbound network';
+  async #prepareStarts(): Promise<Overlay[]> {
     const others = this.overlays.filter(({ name }) => name !== 'skein');
     const overlays = [await outboundOverlay(this.stack), ...others];
     for (const { network } of overlays) {
       await this.stack.container('h1', `${network}-first`, '--network', network);
     }
+    return overlays;
+  }
+
+  async #starts(kind: StartKind): Promise<LimitRow[]> {
+    const title = 'container on an outbound network';
+    const overlays = (this.#startOverlays ??= await this.#prepareStarts());
+    const [startMeasure, relativeStartMeasure] = startMeasures(kind);
     const samples: Samples = {};
     const relative: Sample[] = [];
     for (let round = 1; round <= this.options.rounds; round += 1) {
       this.signal.throwIfAborted();
       for (const { name, network } of round % 2 === 0 ? overlays.toReversed() : overlays) {
-        const sample = await timeStart(this.stack, network);
+        const sample = await timeStart(this.stack, network, kind);
         (samples[name] ??= []).push(sample);
         this.#print(`${title}, round ${round}, ${name}`, sample, [startMeasure]);
       }
-      const last = (name: Overlay['name']): number => samples[name]?.at(-1)?.['start'] ?? NaN;
+      const last = (name: Overlay['name']): number => samples[name]?.at(-1)?.[kind] ?? NaN;
       relative.push({
         [relativeStartMeasure.name]: (100 * last('skein')) / last("docker's bridge"),
       });
     }
-    const head = { figure: 'start', title };
+    const head = { figure: kind, title };
     return [
       ...limitRows(head, [startMeasure], samples, 'swarm'),
       ...limitRows(head, [relativeStartMeasure], { skein: relative }, 'swarm'),
