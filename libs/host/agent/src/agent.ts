@@ -188,7 +188,7 @@ export function assembleAgent(ports: AgentPorts) {
       await guard.refresh();
       await Promise.all(followers.map(async (follower) => follower.programmed?.()));
     },
-    onDone: () => exchange.changed(),
+    onDone: () => exchange.programmed(),
     onRepair: ports.onRepair,
     onGuardMended: () => guard.reopen(),
     hostFaults: () => [

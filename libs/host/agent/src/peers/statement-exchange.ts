@@ -93,6 +93,8 @@ export class StatementExchange {
   readonly #prepared = new Map<string, Prepared>();
   #askedAtMs = -Infinity;
   #cancelRounds: (() => void) | undefined;
+  /** Invariant (P4): before its first share is programmed, this host's statement would lack its running containers. */
+  #isProgrammed = false;
   #isStopped = false;
 
   constructor(options: StatementExchangeOptions) {
@@ -100,7 +102,13 @@ export class StatementExchange {
     this.#waiters = new Waiters(options.time);
   }
 
-  /** To be called when a share has been programmed, and when there may be a new reason to speak. */
+  /** To be called when a share has been programmed. */
+  programmed(): void {
+    this.#isProgrammed = true;
+    this.changed();
+  }
+
+  /** To be called when there may be a new reason to speak. */
   changed(): void {
     this.#prepared.clear();
     this.#formerPeers = this.#peers ?? this.#formerPeers;
@@ -237,7 +245,8 @@ export class StatementExchange {
 
   #send({ networkId, address }: Peer, frame: Hello | Part): void {
     const { peers, isHeldBack } = this.#options;
-    if (!this.#isStopped && !isHeldBack()) peers.send(networkId, address, encodeFrame(frame));
+    if (this.#isProgrammed && !this.#isStopped && !isHeldBack())
+      peers.send(networkId, address, encodeFrame(frame));
   }
 
   #isTold(peer: Peer): boolean {
