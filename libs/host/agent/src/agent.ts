@@ -287,7 +287,7 @@ export function assembleAgent(ports: AgentPorts) {
   });
 
   function connect(gossip?: readonly string[]): void {
-    endpoints.connect();
+    endpoints.cluster.connect();
     for (const follower of followers) follower.connect?.(gossip);
   }
 

@@ -3,15 +3,8 @@
 export { assembleAgent, type Agent, type AgentPorts, type Follower } from './agent';
 export { addressKey, type CurrentShare, type HostShare } from './current-share';
 export { isCommitted, mayPass, type Description } from './own/describe-endpoint';
-export {
-  HostEndpoints,
-  newContainerRefused,
-  noLimit,
-  type AttachRequest,
-  type ClusterSide,
-  type CommittedEndpoint,
-  type TimeLimit,
-} from './own/host-endpoints';
+export { newContainerRefused, noLimit, type ClusterAccess, type ClusterSide, type TimeLimit } from './own/cluster-access';
+export { HostEndpoints, type AttachRequest, type CommittedEndpoint } from './own/host-endpoints';
 export type { Container as KnownContainer, OwnEndpoint } from './own/own-endpoint';
 export type { PeerLink, Sealing } from './peers/statement-exchange';
 export type { StateFile } from './saved-state';

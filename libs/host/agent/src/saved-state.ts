@@ -3,6 +3,8 @@
 //
 // Invariant (P1, P9, P10): a host confirms nothing that takes something away before that is on its disk. Otherwise a power cut would bring
 // back a released address, clear frames or a deleted rule.
+//
+// Invariant (P13): networks, rules and ports are as the first line says. So a file that has lost its end opens nothing.
 
 import { shareDeltaSchema, shareSchema, type Share, type ShareEndpoint } from '@skein/contracts';
 import { KeptShare } from '@skein/share';
@@ -73,6 +75,8 @@ export class SavedState implements CorrectionSource {
   #confirmedBootId: string | undefined;
   /** Until this run has a share, the file stays as the last one has left it. */
   #isBegun = false;
+  /** The share has changed since the first line was written. */
+  #hasDeltas = false;
   #synced: Promise<void> = Promise.resolve();
 
   constructor(options: SavedStateOptions) {
@@ -101,12 +105,13 @@ export class SavedState implements CorrectionSource {
   /** To be called before the push is programmed, so that the file is never older than the kernel (P4). */
   pushed(push: Push): void {
     if (push.revision > 0) this.#confirmedBootId = this.#options.bootId;
-    if (push.kind === 'delta') this.note({ delta: push.delta });
-    else this.saveAll();
+    if (push.kind !== 'delta') return this.saveAll();
+    this.#hasDeltas = true;
+    this.note({ delta: push.delta });
   }
 
   saveAll(): void {
-    this.#isBegun = true;
+    [this.#isBegun, this.#hasDeltas] = [true, false];
     this.#options.file?.write(() => this.#whole());
   }
 
@@ -117,8 +122,9 @@ export class SavedState implements CorrectionSource {
 
   follow(changes: ShareChanges | null): void {
     const { file } = this.#options;
-    if (file !== undefined && (changes === null || this.#takesAway(changes)))
-      this.#synced = file.sync();
+    const mayClose = changes === null || changesRulesOrPorts(changes);
+    if (mayClose && this.#hasDeltas) this.saveAll();
+    if (file !== undefined && (mayClose || this.#takesAddress(changes))) this.#synced = file.sync();
   }
 
   corrections(): [] {
@@ -126,20 +132,14 @@ export class SavedState implements CorrectionSource {
   }
 
   /** The other changes are synced a moment later, so that starts and stops of containers don't wait for the disk. */
-  #takesAway({ endpoints, services, rules = [] }: ShareChanges): boolean {
+  #takesAddress({ endpoints }: ShareChanges): boolean {
     const { hostId, isOfRuntime } = this.#options;
     const useOf = (endpoint: ShareEndpoint | undefined): string[] =>
       endpoint?.host === hostId && (endpoint.isKept ?? isOfRuntime(endpoint))
         ? [keyOf(endpoint), ...(endpoint.allowedAddresses ?? [])]
         : [];
     const stillUsed = new Set(endpoints.flatMap(({ after }) => useOf(after)));
-    return (
-      rules.length > 0 ||
-      endpoints.some(({ before }) => useOf(before).some((each) => !stillUsed.has(each))) ||
-      services.some(
-        ({ before, after }) => JSON.stringify(before?.ports) !== JSON.stringify(after?.ports),
-      )
-    );
+    return endpoints.some(({ before }) => useOf(before).some((each) => !stillUsed.has(each)));
   }
 
   #whole(): string {
@@ -147,6 +147,13 @@ export class SavedState implements CorrectionSource {
     const head = { format: 1, hostId, bootId, confirmedBootId: this.#confirmedBootId };
     return `${JSON.stringify({ ...head, ...current() })}\n`;
   }
+}
+
+function changesRulesOrPorts({ services, rules = [] }: ShareChanges): boolean {
+  return (
+    rules.length > 0 ||
+    services.some(({ before, after }) => JSON.stringify(before?.ports) !== JSON.stringify(after?.ports))
+  );
 }
 
 /**

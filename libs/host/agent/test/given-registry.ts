@@ -19,7 +19,7 @@ export interface GivenRegistry {
 
 const nothing = (): undefined => undefined;
 
-/** The host is `h1`. It has not reached the cluster until `endpoints.connect` is called. */
+/** The host is `h1`. It has not reached the cluster until `endpoints.cluster.connect` is called. */
 export function withGivenRegistry(given: GivenRegistry): {
   endpoints: HostEndpoints;
   link: ManagerLink;

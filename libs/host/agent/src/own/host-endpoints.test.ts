@@ -5,7 +5,8 @@ import type { Time } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import { withGivenRegistry } from '../../test/given-registry';
-import { noLimit, type AttachRequest } from './host-endpoints';
+import { noLimit } from './cluster-access';
+import type { AttachRequest } from './host-endpoints';
 
 /** Each pause ends at once. */
 const time: Time = { ...systemTime, after: (_, then) => systemTime.after(0, then) };
@@ -17,7 +18,7 @@ function plugged(...replies: object[]): Promise<void> {
     return { faults: [], ...reply };
   };
   const { endpoints } = withGivenRegistry({ time, request });
-  endpoints.connect();
+  endpoints.cluster.connect();
   return endpoints.waitUntilPlugged({ endpointId: 'e1', network: 'web' } as AttachRequest, noLimit);
 }
 
@@ -51,7 +52,7 @@ it('extends the limit of a call only while the registry answers, and not without
   let nowMs = 0;
   const clock = { ...time, monotonicMs: () => nowMs };
   const { endpoints, link } = withGivenRegistry({ time: clock, request: async () => ({}) });
-  const limit = endpoints.limitWhileAnswered(9_000, 50_000);
+  const limit = endpoints.cluster.limitWhileAnswered(9_000, 50_000);
   const leftAt = (atMs: number, isAnswered: boolean): number => {
     nowMs = atMs;
     if (isAnswered) link.answered();

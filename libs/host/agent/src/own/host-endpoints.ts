@@ -9,25 +9,19 @@ import {
   attachOwnContract,
   describeOwnContract,
   detachOwnContract,
-  enrolmentContract,
   leavesOpen,
-  referenceSchema,
   SkeinError,
-  withRetry,
-  type AgentFault,
-  type EnrolledNetwork,
   type ReplyOf,
   type RequestOf,
-  type Share,
   type ShareEndpoint,
   type ShareNetwork,
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
-import { atMost, elapsed, type Time } from '@skein/basics';
+import { atMost, elapsed } from '@skein/basics';
 import { bare } from '../current-share';
-import type { ManagerLink } from '../manager-link';
 import type { StatementExchange } from '../peers/statement-exchange';
 import type { Programmer } from '../programmer';
+import { answerMs, ClusterAccess, newContainerRefused, registryTimeoutMs, type ClusterAccessOptions, type ClusterSide, type TimeLimit } from './cluster-access';
 import { describeEndpoint, mayPass, type Description, type TakenName } from './describe-endpoint';
 import type { Container, OwnEndpoint } from './own-endpoint';
 import { keyOf, type OwnRecords } from './own-records';
@@ -47,51 +41,18 @@ export type DetachRequest = Omit<RequestOf<typeof detachOwnContract>, 'host' | '
 export type CommittedEndpoint = Pick<ShareEndpoint, 'id' | 'networkId' | 'addresses' | 'mac'>;
 type AttachReply = ReplyOf<typeof attachOwnContract>;
 
-/** What plugins need from the agent once it has a share, or the registry has answered. */
-export interface ClusterSide {
-  readonly messenger: Pick<Messenger, 'request'>;
-  /** This host's current share. */
-  readonly share: () => Share;
-  /** Whether the registry has sent this host its share, or the host runs from its saved one. */
-  readonly isShareKnown: () => boolean;
-  /** An endpoint of this host's share. It may not be programmed yet. */
-  readonly committed: (endpointId: string) => ShareEndpoint | undefined;
-  /** What this host could not program. */
-  readonly faults: () => readonly AgentFault[];
-  /** Tells what a runtime knows about a container. It also takes effect without a manager. */
-  readonly describe: (description: Description) => Promise<TakenName[]>;
-}
-
-/** How long a request is repeated while the cluster's services do not answer, as when they restart or change leaders. */
-export interface TimeLimit {
-  remainingMs(): number;
-}
-
-export const noLimit: TimeLimit = { remainingMs: () => Infinity };
-
-export interface HostEndpointsOptions {
-  readonly hostId: string;
+export interface HostEndpointsOptions extends ClusterAccessOptions {
   readonly messenger: Pick<Messenger, 'request'>;
   readonly programmer: Pick<Programmer, 'share' | 'endpoint' | 'faults' | 'refresh'>;
   readonly isShareKnown: () => boolean;
-  /** How long the host may take to run from its saved state. */
-  readonly savedStartMs: () => number;
-  readonly link: Pick<ManagerLink, 'isUp' | 'untilOutageMs'>;
   readonly own: OwnRecords;
   readonly reports: OwnReports;
   readonly exchange: Pick<StatementExchange, 'told'>;
   /** Called before an endpoint is detached. */
   readonly onDetach: (endpointId: string) => void;
-  /** Spreads the repetitions of requests. Default: `Math.random`. */
-  readonly random?: (() => number) | undefined;
-  readonly time: Time;
   readonly logger: Logger;
 }
 
-/** Timeout of one request to the registry. */
-const registryTimeoutMs = 7_500;
-/** Requests end this long before their time limit, so that the runtime gets their error. */
-const answerMs = 200;
 const sharePollMs = 200;
 const busyPauseMs = 200;
 /** With less time left, no request is begun. */
@@ -104,10 +65,8 @@ const peersWaitMs = 300;
 
 export class HostEndpoints {
   readonly side: ClusterSide;
+  readonly cluster: ClusterAccess;
   readonly #options: HostEndpointsOptions;
-  readonly #reached: Promise<void>;
-  #resolveReached = (): void => undefined;
-  #isConnected = false;
   /** The registry's answers to attaches between their two steps, by the endpoint's id. Undefined if the answer was lost. */
   readonly #answers = new Map<string, Promise<AttachReply | undefined>>();
   /** Called when the share contains the endpoint of this id. */
@@ -116,7 +75,6 @@ export class HostEndpoints {
   constructor(options: HostEndpointsOptions) {
     const { messenger, programmer, isShareKnown } = options;
     this.#options = options;
-    this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
     this.side = {
       messenger,
       isShareKnown,
@@ -125,50 +83,12 @@ export class HostEndpoints {
       faults: () => programmer.faults,
       describe: (description) => this.describe(description),
     };
-  }
-
-  get isConnected(): boolean {
-    return this.#isConnected;
-  }
-
-  get hasManager(): boolean {
-    return this.#options.link.isUp;
-  }
-
-  /** How much longer the registry may be silent until that counts as an outage. 0 during an outage. */
-  get untilOutageMs(): number {
-    return this.#options.link.untilOutageMs;
+    this.cluster = new ClusterAccess(this.side, options);
   }
 
   /** The endpoints that this host keeps for stopped containers, the last to stop first. */
   get stopped(): readonly OwnEndpoint[] {
     return this.#options.own.stopped;
-  }
-
-  /** A limit of `leastMs` that is extended up to `mostMs` while the registry answers: the cluster or this host is then only slow. */
-  limitWhileAnswered(leastMs: number, mostMs: number): TimeLimit {
-    const { time } = this.#options;
-    const startMs = time.monotonicMs();
-    return {
-      remainingMs: () => {
-        const spentMs = time.monotonicMs() - startMs;
-        return Math.max(leastMs - spentMs, Math.min(mostMs - spentMs, this.untilOutageMs));
-      },
-    };
-  }
-
-  /** To be called when the host has a share, or the registry has registered or refused it. */
-  connect(): void {
-    this.#isConnected = true;
-    this.#resolveReached();
-  }
-
-  /** Waits for `connect`. Throws `unavailable` during an outage: the host has no saved state then, or must not use it. */
-  async demandConnected(): Promise<void> {
-    const { time, savedStartMs } = this.#options;
-    if (!this.#isConnected)
-      await atMost(time, Math.max(savedStartMs(), this.untilOutageMs), this.#reached);
-    if (!this.#isConnected) throw noManager('this host has no saved state to run from');
   }
 
   /** Whether this host has had a container of this name in the network, and may have it again. */
@@ -201,7 +121,7 @@ export class HostEndpoints {
   /** Waits until this host has its share, which has all its endpoints. */
   async list(idPrefix: string): Promise<ShareEndpoint[]> {
     const { hostId, time } = this.#options;
-    await this.#reached;
+    await this.cluster.reached;
     while (!this.side.isShareKnown()) await elapsed(time, sharePollMs);
     return this.side
       .share()
@@ -214,28 +134,11 @@ export class HostEndpoints {
     return networks.find(({ id, name }) => id === reference || name === reference.toLowerCase());
   }
 
-  /** Asks the registry. Rejects with the reason if this host cannot attach to the network. */
-  async findNetwork(network: string, limit: TimeLimit): Promise<EnrolledNetwork> {
-    const body = { host: this.#options.hostId, network };
-    if (!referenceSchema.safeParse(network).success) throw networkNotFound(network);
-    const { networks } = await this.ask(
-      ({ messenger }, timeoutMs) => messenger.request(enrolmentContract, body, { timeoutMs }),
-      limit,
-    ).catch((cause: unknown) => {
-      if (SkeinError.from(cause).code !== 'invalid_request') throw cause;
-      const message = 'The registry is too old to look up a network: upgrade the managers';
-      throw new SkeinError('version_unsupported', message, { cause });
-    });
-    const [found] = networks;
-    if (found === undefined) throw networkNotFound(network);
-    return found;
-  }
-
   /** The first step. Resolves when the endpoint has its addresses. */
   async attach(request: AttachRequest, limit: TimeLimit): Promise<CommittedEndpoint> {
     const { own, reports } = this.#options;
     const { endpointId: id, engine, containers, isGuess, addresses, ranges, mac } = request;
-    await this.demandConnected();
+    await this.cluster.demandConnected();
     await this.#shareKnown(limit);
     const known = own.find(id);
     if (known?.id === id && known.state === 'running') return known;
@@ -243,7 +146,7 @@ export class HostEndpoints {
     const starting: Starting = { networkId, engine, containers, addresses, ranges };
     const choose = (): OwnEndpoint | undefined => chooseKept(starting, own.stopped, own.records);
     // A new container may have got its addresses by a guess, and gives them back when it is refused.
-    if (!this.hasManager && isGuess === true && this.hasRun(networkId, containers ?? []))
+    if (!this.cluster.hasManager && isGuess === true && this.hasRun(networkId, containers ?? []))
       await reports.waiters.until(() => choose() !== undefined, storeWaitMs);
     const kept = choose();
     if (kept === undefined) return this.#attachNew(request, await this.#preferred(starting), limit);
@@ -297,7 +200,7 @@ export class HostEndpoints {
     } catch (thrown) {
       // The runtime will not mention this endpoint again.
       if (mayTakeEffect) void this.tryDetach(endpointId, network);
-      const isOutage = this.untilOutageMs === 0 && mayPass(SkeinError.from(thrown));
+      const isOutage = this.cluster.untilOutageMs === 0 && mayPass(SkeinError.from(thrown));
       throw isOutage ? newContainerRefused() : thrown;
     } finally {
       this.#awaited.delete(endpointId);
@@ -342,14 +245,14 @@ export class HostEndpoints {
     const known = own.find(id);
     const isStored = (): boolean => known === undefined || !own.aheadKeys.has(keyOf(known));
     const refusal = (): SkeinError | undefined => reports.starting.get(id);
-    const isOver = (): boolean => isStored() || refusal() !== undefined || !this.hasManager;
+    const isOver = (): boolean => isStored() || refusal() !== undefined || !this.cluster.hasManager;
     await reports.waiters.until(isOver, storeWaitMs);
     const refused = refusal();
     if (refused !== undefined) throw refused;
     if (known === undefined || own.find(id)?.state !== 'running')
       throw new SkeinError('unavailable', 'The store has taken the addresses from this host');
-    if (isStored() && this.hasManager) {
-      const whileUp = { remainingMs: () => (this.hasManager ? limit.remainingMs() : 0) };
+    if (isStored() && this.cluster.hasManager) {
+      const whileUp = { remainingMs: () => (this.cluster.hasManager ? limit.remainingMs() : 0) };
       try {
         return void (await byRegistry(whileUp));
       } catch (thrown) {
@@ -402,7 +305,7 @@ export class HostEndpoints {
       const waitForHosts = ({ messenger }: ClusterSide, timeoutMs: number) =>
         messenger.request(describeOwnContract, { ...body, waitMs: introduceWaitMs }, { timeoutMs });
       await this.describe({ ...found, ...body });
-      await this.#reachHosts(endpointId, limit, (whileUp) => this.ask(waitForHosts, whileUp));
+      await this.#reachHosts(endpointId, limit, (whileUp) => this.cluster.ask(waitForHosts, whileUp));
     } catch (thrown) {
       const facts = { endpoint: endpointId, fault: String(thrown) };
       logger.warn(facts, 'the labels of a container are not known before its start');
@@ -432,7 +335,7 @@ export class HostEndpoints {
     let outcome: TakenName[] | SkeinError = [];
     const stopListening = reports.listen(key, (each) => (outcome = each));
     own.describe(known, said);
-    await reports.waiters.until(() => !own.aheadKeys.has(key) || !this.hasManager, storeWaitMs);
+    await reports.waiters.until(() => !own.aheadKeys.has(key) || !this.cluster.hasManager, storeWaitMs);
     stopListening();
     if (outcome instanceof SkeinError) throw outcome;
     return outcome;
@@ -447,18 +350,18 @@ export class HostEndpoints {
     const { endpointId: id, waitMs = 0 } = request;
     this.#answers.delete(id);
     reports.starting.delete(id);
-    await this.#reached;
+    await this.cluster.reached;
     onDetach(id);
     const known = own.find(id);
     if (known === undefined) {
       // Its attach may have been committed all the same.
       const send = ({ messenger }: ClusterSide, timeoutMs: number) =>
         messenger.request(detachOwnContract, { host, ...request }, { timeoutMs });
-      return void (await this.ask(send, limit));
+      return void (await this.cluster.ask(send, limit));
     }
     if (known.id !== id) return;
     // Of the runtimes without an engine, only Podman can be asked whether a stopped container still exists.
-    const isForgotten = !known.engine && known.container?.isListed !== true && this.hasManager;
+    const isForgotten = !known.engine && known.container?.isListed !== true && this.cluster.hasManager;
     if (known.state === 'running') own[isForgotten ? 'release' : 'stop'](known);
     await this.#reported(known, waitMs);
     if (waitMs > 0) await programmer.refresh();
@@ -469,7 +372,7 @@ export class HostEndpoints {
     const { own, reports } = this.#options;
     const known = own.find(endpointId);
     const found = known && own.at(keyOf(known));
-    if (found === undefined || found.own.state === 'running' || !this.hasManager) return false;
+    if (found === undefined || found.own.state === 'running' || !this.cluster.hasManager) return false;
     // A manager that has failed unnoticed must not cost a container that is created again its addresses (P12).
     const works =
       found.own.state === 'released' ||
@@ -487,9 +390,9 @@ export class HostEndpoints {
   async #reported(endpoint: OwnEndpoint, waitMs: number): Promise<void> {
     const { own, reports, time } = this.#options;
     const key = keyOf(endpoint);
-    const isOver = (): boolean => !own.aheadKeys.has(key) || !this.hasManager;
+    const isOver = (): boolean => !own.aheadKeys.has(key) || !this.cluster.hasManager;
     await reports.waiters.until(isOver, Math.max(overdueMs, waitMs));
-    if (waitMs > 0 && this.hasManager) await atMost(time, waitMs, reports.sent(key));
+    if (waitMs > 0 && this.cluster.hasManager) await atMost(time, waitMs, reports.sent(key));
   }
 
   /** Tries once, and returns whether it has succeeded. Each plugin searches for endpoints without a container, and then tries again. */
@@ -504,29 +407,6 @@ export class HostEndpoints {
     }
   }
 
-  /** Waits until the cluster is reached, and sends a request that is safe to repeat. Without a limit, tries once. Gives up when an outage begins. */
-  async ask<T>(
-    send: (cluster: ClusterSide, timeoutMs: number) => Promise<T>,
-    limit?: TimeLimit,
-  ): Promise<T> {
-    await this.demandConnected();
-    if (this.untilOutageMs === 0) throw noManager('this needs one');
-    const cluster = this.side;
-    if (limit === undefined) return send(cluster, registryTimeoutMs);
-    const remainingMs = (): number => Math.floor(limit.remainingMs()) - answerMs;
-    if (remainingMs() < 1)
-      throw new SkeinError('unavailable', 'The cluster was not reached in time');
-    return withRetry(() => send(cluster, Math.max(1, Math.min(registryTimeoutMs, remainingMs()))), {
-      // A slow host counts as down until its next heartbeat arrives.
-      mayRepeat: (error) =>
-        this.untilOutageMs > 0 && (asksForRetry(error) || error.code === 'host_not_up'),
-      pause: (ms) => elapsed(this.#options.time, ms),
-      ...(this.#options.random && { random: this.#options.random }),
-      // A last attempt without time would hide the error of the others.
-      remainingMs: () => remainingMs() - answerMs,
-    });
-  }
-
   #askAttach(
     wish: AttachRequest & { readonly preferredAddresses?: string[] },
     limit: TimeLimit,
@@ -534,7 +414,7 @@ export class HostEndpoints {
   ): Promise<AttachReply> {
     const { containers: _containers, isGuess: _isGuess, ...request } = wish;
     const body = { host: this.#options.hostId, ...request };
-    return this.ask(async ({ messenger }, timeoutMs) => {
+    return this.cluster.ask(async ({ messenger }, timeoutMs) => {
       try {
         return await messenger.request(attachOwnContract, body, { timeoutMs });
       } catch (thrown) {
@@ -549,17 +429,3 @@ export class HostEndpoints {
   }
 }
 
-function noManager(reason: string): SkeinError {
-  return new SkeinError(
-    'unavailable',
-    `Skein's cluster does not answer, and ${reason}: see 'skein doctor'. Containers with a restart policy start when it is back`,
-  );
-}
-
-export function newContainerRefused(): SkeinError {
-  return noManager('a container that this host has not run before needs an address from a manager');
-}
-
-function networkNotFound(network: string): SkeinError {
-  return new SkeinError('network_not_found', `Network '${network}' not found`);
-}

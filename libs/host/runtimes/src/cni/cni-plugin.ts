@@ -72,7 +72,7 @@ export class CniPlugin implements RuntimePlugin {
     this.#interfaces = new ContainerInterfaces(options);
     this.#sweep = new LeftoverSweep(options);
     this.#networks = new PodmanNetworks(options);
-    const isClusterUp = (): boolean => endpoints.isConnected && endpoints.untilOutageMs > 0;
+    const isClusterUp = (): boolean => endpoints.cluster.isConnected && endpoints.cluster.untilOutageMs > 0;
     this.#restarts = new PodmanRestarts({ ...options, isClusterUp });
     this.#folder = new CallFolder({
       path,
@@ -153,7 +153,7 @@ export class CniPlugin implements RuntimePlugin {
         return this.#interfaces.keepOnly(configName, kept, isRunning);
       }
       case 'STATUS':
-        return demandReady(call, this.#options.endpoints, this.#lookupLimit());
+        return demandReady(call, this.#options.endpoints.cluster, this.#lookupLimit());
     }
   }
 
@@ -179,7 +179,7 @@ export class CniPlugin implements RuntimePlugin {
     try {
       if (command === 'create') {
         const find = (name: string): Promise<EnrolledNetwork> =>
-          this.#options.endpoints.findNetwork(name, this.#lookupLimit());
+          this.#options.endpoints.cluster.findNetwork(name, this.#lookupLimit());
         return { exitCode: 0, body: await createdNetwork(text, find) };
       }
       const container = readContainer(text, netns, command === 'setup');
@@ -204,7 +204,7 @@ export class CniPlugin implements RuntimePlugin {
     try {
       const { endpoints } = this.#options;
       // First, because the host knows its containers only from its share.
-      if (isAwaited()) await endpoints.demandConnected();
+      if (isAwaited()) await endpoints.cluster.demandConnected();
       const networkId = endpoints.network(spec.network)?.id ?? '';
       const isNew = !endpoints.hasRun(networkId, [this.#interfaces.containerOf(spec)]);
       if (declaration !== undefined && isNew && isAwaited())

@@ -10,9 +10,9 @@ function status(error: ErrorCode | undefined, config: object = { type: 'skein' }
   const request = (): Promise<never> =>
     Promise.reject(new SkeinError(error ?? 'internal', 'Refused'));
   const { endpoints } = withGivenRegistry({ time: systemTime, request });
-  if (error !== undefined) endpoints.connect();
+  if (error !== undefined) endpoints.cluster.connect();
   const text = ['STATUS', '', '', '', '', JSON.stringify({ name: 'web', ...config })].join('\0');
-  return demandReady(readCall(text), endpoints, { remainingMs: () => 300 }).then(
+  return demandReady(readCall(text), endpoints.cluster, { remainingMs: () => 300 }).then(
     () => 0,
     ({ code }: CniError) => code,
   );

@@ -1,7 +1,7 @@
 // CNI's STATUS: whether this host can attach containers to a network. A runtime takes the host out of service while it fails, so a
 // restart of the registry must not fail it.
 
-import type { HostEndpoints, TimeLimit } from '@skein/agent';
+import type { ClusterAccess, TimeLimit } from '@skein/agent';
 import { SkeinError } from '@skein/contracts';
 import { CniError, cniCodes, type CniCall } from './cni-call';
 
@@ -14,15 +14,15 @@ const networkErrors: ReadonlySet<string> = new Set([
 
 export async function demandReady(
   { network, isForPlugin }: CniCall,
-  endpoints: Pick<HostEndpoints, 'isConnected' | 'findNetwork'>,
+  cluster: Pick<ClusterAccess, 'isConnected' | 'findNetwork'>,
   limit: TimeLimit,
 ): Promise<void> {
-  if (!endpoints.isConnected) {
+  if (!cluster.isConnected) {
     throw new CniError(cniCodes.notReady, 'The agent has not reached its cluster');
   }
   if (!isForPlugin) return;
   try {
-    await endpoints.findNetwork(network, limit);
+    await cluster.findNetwork(network, limit);
   } catch (thrown) {
     const { code, message } = SkeinError.from(thrown);
     if (code === 'version_unsupported') return;

@@ -109,8 +109,8 @@ export class ContainerInterfaces {
     const { endpoints } = this.#options;
     return this.#inOrder(key, async () => {
       // A host without any share leaves it to the search for leftovers.
-      await endpoints.demandConnected().catch(() => undefined);
-      if (!endpoints.isConnected) return;
+      await endpoints.cluster.demandConnected().catch(() => undefined);
+      if (!endpoints.cluster.isConnected) return;
       for (const { id, networkId } of await this.endpointsOf(key)) {
         if (id.startsWith(idOf(key, callId))) await this.#detach(id, networkId, noLimit);
       }
@@ -171,7 +171,7 @@ export class ContainerInterfaces {
       await detachOwn();
       return undefined;
     }
-    await this.#options.endpoints.demandConnected();
+    await this.#options.endpoints.cluster.demandConnected();
     const known = await this.endpointsOf(spec);
     const others = known.filter(({ id }) => !Object.values(ids).includes(id));
     if (others.some(({ sandbox }) => sandbox?.netns === netns)) {

@@ -30,7 +30,7 @@ beforeEach(() => {
       lost.map((endpointId) => ({ endpointId, code: 'sandbox_not_found' }))
     ),
   });
-  endpoints.connect();
+  endpoints.cluster.connect();
   sweep = new LeftoverSweep({ endpoints, time, logger: silentLogger });
   sweep.start(endpoints.side);
 });

@@ -38,7 +38,7 @@ export class LeftoverSweep {
 
   #releaseUnlisted(nowMs: number): void {
     const { endpoints } = this.options;
-    const stopped = endpoints.hasManager ? endpoints.stopped : [];
+    const stopped = endpoints.cluster.hasManager ? endpoints.stopped : [];
     const ids = stopped.flatMap(({ id, engine, container }) =>
       engine || container?.isListed ? [] : id,
     );

@@ -54,6 +54,11 @@ export class PodmanFolder {
     return [defaultNetwork, ...found.flatMap((file) => this.#read(file) ?? [])];
   }
 
+  /** Whether Podman's file for a network of this name exists, but cannot be read. */
+  isDamaged(name: string): boolean {
+    return ['json', 'conflist'].some((end) => existsSync(join(this.setup.folder, `${name}.${end}`)) && !this.#read(`${name}.${end}`));
+  }
+
   /** Throws if the file exists. Podman never sees half of it. */
   add(name: string, nowMs: number): void {
     const path = this.#pathOf(name);

@@ -42,7 +42,7 @@ beforeEach(() => {
   const time: Time = { ...systemTime, after: () => () => undefined };
   const common = { hostId: 'h1', time, logger: silentLogger };
   const { endpoints } = withGivenRegistry({ time, request, share: () => ({ networks: joined }) });
-  endpoints.connect();
+  endpoints.cluster.connect();
   networks = new PodmanNetworks({ ...common, stateDir, endpoints });
   networks.connect(endpoints.side);
 });
@@ -104,13 +104,15 @@ it('gives way to the configuration of `skein cni install`', async () => {
   expect(await filesWith([network('web')])).toEqual(['10-skein-web.conflist']);
 });
 
-it('lists a network of podman-compose as used until Podman has removed it', async () => {
+it('lists a network of podman-compose as used until Podman has removed it, even if its file is damaged', async () => {
   connect('netavark');
   const options = { 'io.skein.declares': 'true' };
   put('shop_default.json', { name: 'shop_default', driver: 'skein', options });
   await networks.declare({ name: 'shop-default' }, noLimit);
   await filesWith([ofCompose]);
+  writeFileSync(join(folder, 'shop_default.json'), '');
   await filesWith([ofCompose]);
+  expect(sent).toHaveLength(2);
   rmSync(join(folder, 'shop_default.json'));
   await filesWith([ofCompose]);
   expect(sent).toMatchObject([

@@ -9,6 +9,7 @@ import { Mutex, Rounds, type Time } from '@skein/basics';
 import {
   creationOf,
   declareNetworkContract,
+  dockerNetworkLabel,
   goesWithLastUser,
   podmanSetupName,
   podmanSetupSchema,
@@ -27,7 +28,7 @@ export interface PodmanNetworksOptions {
   readonly hostId: string;
   readonly stateDir: string;
   readonly podmanSocket?: string | undefined;
-  readonly endpoints: Pick<HostEndpoints, 'ask'>;
+  readonly endpoints: Pick<HostEndpoints, 'cluster'>;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -91,7 +92,7 @@ export class PodmanNetworks {
     const setup = this.#readSetup();
     if (setup === undefined) return;
     this.#isOutdated = true;
-    await this.#options.endpoints.ask(() => this.#mutex.pass(() => this.#pass()), limit);
+    await this.#options.endpoints.cluster.ask(() => this.#mutex.pass(() => this.#pass()), limit);
     const network = this.#cluster?.enrolment.networks?.find(({ id }) => id === networkId);
     if (network === undefined || goesWithLastUser(network)) return;
     if (new PodmanFolder(setup).list().some((each) => standsFor(each, network))) return;
@@ -110,7 +111,7 @@ export class PodmanNetworks {
         this.#reported = undefined;
         return messenger.request(declareNetworkContract, body, { timeoutMs });
       });
-    await endpoints.ask(send, limit).catch((cause: unknown) => {
+    await endpoints.cluster.ask(send, limit).catch((cause: unknown) => {
       const { code, message } = SkeinError.from(cause);
       if (code !== 'invalid_request' || !/\bengine\b/.test(message)) throw cause;
       const advice = 'The registry is too old to create networks for Podman: upgrade the managers';
@@ -173,10 +174,10 @@ export class PodmanNetworks {
     if (shared.length === 0) return;
     const { hostId: host, endpoints } = this.#options;
     const found = folder.list();
-    const used = shared.filter((network) => found.some((each) => standsFor(each, network)));
+    const used = shared.filter((network) => found.some((each) => standsFor(each, network)) || folder.isDamaged(network.labels[dockerNetworkLabel] ?? ''));
     const networks = used.map(({ id }) => id).toSorted();
     if (networks.join() === this.#reported) return;
-    await endpoints.ask(({ messenger }, timeoutMs) =>
+    await endpoints.cluster.ask(({ messenger }, timeoutMs) =>
       messenger.request(useNetworksContract, { host, engine: 'podman', networks }, { timeoutMs }),
     );
     this.#reported = networks.join();

@@ -1,7 +1,7 @@
 // Declares the networks that the engine's objects stand for, and tells the registry which of them this engine still uses: it deletes a
 // network of Compose that no engine uses.
 
-import type { HostEndpoints, TimeLimit } from '@skein/agent';
+import type { ClusterAccess, TimeLimit } from '@skein/agent';
 import { Mutex } from '@skein/basics';
 import {
   creationOf,
@@ -28,7 +28,7 @@ import {
 export interface DeclaredObjectsOptions {
   readonly hostId: string;
   readonly api: EngineApi;
-  readonly ask: HostEndpoints['ask'];
+  readonly ask: ClusterAccess['ask'];
   readonly enrolment: Enrolment;
   readonly pluginState: PluginState;
 }

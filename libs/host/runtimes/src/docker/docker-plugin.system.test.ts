@@ -53,7 +53,7 @@ afterEach(async () => {
 });
 
 function connect(): Promise<void> {
-  host.endpoints.connect();
+  host.endpoints.cluster.connect();
   return plugin.connect(host.endpoints.side);
 }
 

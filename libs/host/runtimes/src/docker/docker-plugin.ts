@@ -88,7 +88,7 @@ export class DockerPlugin implements RuntimePlugin {
     const { dockerSocket, endpoints } = options;
     // Starts that have failed for lack of an agent need no manager.
     const isClusterUp = (): boolean =>
-      endpoints.untilOutageMs > 0 || systemTime.monotonicMs() - this.#connectedAtMs < callLimitMs;
+      endpoints.cluster.untilOutageMs > 0 || systemTime.monotonicMs() - this.#connectedAtMs < callLimitMs;
     this.#failedStarts =
       dockerSocket === undefined
         ? undefined
@@ -97,8 +97,8 @@ export class DockerPlugin implements RuntimePlugin {
     this.#server = new PluginServer({
       socket,
       newLimit: () => {
-        const untilReachedMs = this.#cluster === undefined ? endpoints.untilOutageMs : 0;
-        return endpoints.limitWhileAnswered(callLimitMs + untilReachedMs, slowCallLimitMs);
+        const untilReachedMs = this.#cluster === undefined ? endpoints.cluster.untilOutageMs : 0;
+        return endpoints.cluster.limitWhileAnswered(callLimitMs + untilReachedMs, slowCallLimitMs);
       },
       answer: (call, deadline) => this.#answer(call, deadline),
       logger,
@@ -176,7 +176,7 @@ export class DockerPlugin implements RuntimePlugin {
       enrolment,
       committed,
       pluginState: this.#plugin.pluginState,
-      ask: (send, limit) => this.#options.endpoints.ask(send, limit),
+      ask: (send, limit) => this.#options.endpoints.cluster.ask(send, limit),
       endpoints: this.#options.endpoints,
       share: () => (isShareKnown() ? share() : undefined),
       time: systemTime,
@@ -205,7 +205,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** Does not wait during an outage, since a starting engine answers no request until each of its containers has had an answer. */
   async #demandCluster(): Promise<ReachedCluster> {
-    await this.#options.endpoints.demandConnected();
+    await this.#options.endpoints.cluster.demandConnected();
     return this.#reached;
   }
 
@@ -259,7 +259,7 @@ export class DockerPlugin implements RuntimePlugin {
     const { containers = [], isGuess } = this.#askers.get(id) ?? {};
     this.#askers.delete(id);
     const areKnown = containers.every((container) => endpoints.hasRun(network, [container]));
-    if (isGuess !== true || areKnown || endpoints.hasManager) return;
+    if (isGuess !== true || areKnown || endpoints.cluster.hasManager) return;
     const name = await this.#cluster?.engine?.joiningName(joining).catch(() => undefined);
     if (name !== undefined && !endpoints.hasRun(network, [{ name }])) throw newContainerRefused();
   }
@@ -318,7 +318,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   async #refreshNetworks(deadline: TimeLimit): Promise<void> {
     const { enrolment } = await this.#demandCluster();
-    await this.#options.endpoints.ask(() => enrolment.refresh(), deadline);
+    await this.#options.endpoints.cluster.ask(() => enrolment.refresh(), deadline);
   }
 
   async #attach(order: AttachOrder, deadline: TimeLimit): Promise<Action> {
@@ -348,7 +348,7 @@ export class DockerPlugin implements RuntimePlugin {
     if (instead !== undefined)
       await endpoints.detach({ endpointId: instead, network, waitMs: programWaitMs }, deadline);
     const guess = () =>
-      engine?.starting.find(endpoints.idleContainers(network), !endpoints.hasManager);
+      engine?.starting.find(endpoints.idleContainers(network), !endpoints.cluster.hasManager);
     const asker = {
       containers: name === undefined ? await guess() : [{ name }],
       isGuess: name === undefined,
@@ -399,7 +399,7 @@ export class DockerPlugin implements RuntimePlugin {
   async #declare(network: Declaration, deadline: TimeLimit): Promise<void> {
     const { hostId, endpoints } = this.#options;
     const { enrolment } = await this.#demandCluster();
-    const ask = endpoints.ask.bind(endpoints);
+    const ask = endpoints.cluster.ask.bind(endpoints.cluster);
     await declareNetwork({ hostId, ask, enrolment }, network, deadline);
   }
 }

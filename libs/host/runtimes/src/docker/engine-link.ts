@@ -1,7 +1,7 @@
 // Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: has its network objects
 // updated, has its containers reported to the registry, and releases endpoints without a container.
 
-import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
+import type { ClusterAccess, ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { elapsed, Rounds, type Time } from '@skein/basics';
 import {
   SkeinError,
@@ -33,7 +33,7 @@ export interface EngineLinkOptions {
   readonly hostId: string;
   readonly socket: string;
   readonly describe: ClusterSide['describe'];
-  readonly ask: HostEndpoints['ask'];
+  readonly ask: ClusterAccess['ask'];
   readonly enrolment: Enrolment;
   readonly pluginState: PluginState;
   readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'releaseKept'>;
