@@ -13,6 +13,7 @@ import { eventually, lastingProblems } from '@skein/waiting';
 import { home } from '../support/skein-command';
 import { describeWherePossible } from '../support/where-possible';
 import { describeBridgeComparison } from './bridge/comparison';
+import { describeChangedProjects } from './changed-projects';
 import { describeComposeProjects } from './compose-projects';
 import { testDiscovery } from './discovery';
 import { DockerStack, type HostId } from './docker-stack';
@@ -251,6 +252,8 @@ describeWherePossible(lacking, 'Docker on three hosts', () => {
   });
 
   describeComposeProjects(() => docker);
+
+  describeChangedProjects(() => docker, path);
 
   describeBridgeComparison(() => docker);
 

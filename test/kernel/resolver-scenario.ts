@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createConnection, Socket } from 'node:net';
 import { dirname, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Share, ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { resolverAddress, resolverSocket, type ResolverStatus } from '@skein/names';
@@ -35,6 +36,9 @@ sh(`mount -t tmpfs tmpfs /run; mkdir -p /run/netns; ip link set lo up
 const libc = await loadLibc();
 const ownNetns = '/proc/self/ns/net';
 
+/** By the last label of the name. */
+const delaysMs: Readonly<Record<string, number>> = { slow: 1_000, late: 2_600 };
+
 /** A name server that has one address for all names. */
 async function serve(netns: string, address: string, port: number, data: string): Promise<void> {
   const answer = (message: Buffer): Buffer => {
@@ -44,7 +48,10 @@ async function serve(netns: string, address: string, port: number, data: string)
   };
   const { datagrams, streams } = await bindSockets({ netns, addresses: [address], port });
   for (const socket of datagrams) {
-    socket.on('message', (message, from) => socket.send(answer(message), from.port, from.address));
+    socket.on('message', (message, from) => {
+      const label = packet.decode(message).questions?.[0]?.name.split('.').at(-1) ?? '';
+      setTimeout(() => socket.send(answer(message), from.port, from.address), delaysMs[label] ?? 0);
+    });
   }
   for (const server of streams) {
     server.on('connection', (stream) =>
@@ -69,6 +76,26 @@ async function client(netns: string, own: string, server: string) {
       () => 'nothing',
     );
   };
+}
+
+/** Asks for all names within half a second. Returns how many have got an address. */
+async function burst(
+  netns: string,
+  own: string,
+  server: string,
+  names: readonly string[],
+): Promise<number> {
+  const [socket] = (await bindSockets({ netns, addresses: [own], port: 0 })).datagrams;
+  const answers: string[] = [];
+  socket?.on('message', (message) => answers.push(answerText(message)));
+  for (const [at, name] of names.entries()) {
+    socket?.send(query(name), 53, server);
+    // Without the privilege for larger buffers, the sockets of this scenario hold about 250 queries.
+    if (at % 50 === 49) await delay(25);
+  }
+  await eventually(() => answers.length === names.length, 10_000).catch(() => undefined);
+  socket?.close();
+  return answers.filter((text) => text !== '').length;
 }
 
 async function overTcp(name: string): Promise<string> {
@@ -168,6 +195,15 @@ const uplink = await client('/run/netns/skein-100', '246.0.0.2', '10.1.0.1');
 observed['through the uplink'] = [await uplink('c1.web'), await uplink('other.web')];
 observed['serving'] = await answers();
 observed['last name'] = await member('c19999');
+const slowNames = [
+  ...Array.from({ length: 600 }, (_, at) => `n${at}.slow`),
+  ...Array<string>(100).fill('one.slow'),
+];
+observed['bursts'] = await Promise.all([
+  burst('/run/netns/member', '10.1.0.2', '10.1.0.1', slowNames),
+  burst('/run/netns/docker', '127.0.0.1', '127.0.0.11', slowNames),
+  burst('/run/netns/bridged', '172.17.0.2', resolverAddress, ['other.late']),
+]);
 observed['over TCP'] = [await overTcp('c1'), await overTcp('example.com')];
 
 await agent.serveSandboxes([...sandboxes, sandbox('/run/netns/late')]);

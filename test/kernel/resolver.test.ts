@@ -20,6 +20,10 @@ describeWherePossible(await lackingNamespaces(), 'the resolver process', () => {
     expect(observed['over TCP']).toEqual([skein, ofDocker]);
   });
 
+  it('answers bursts of outside names from a slow server, and another client meanwhile after 2.6 s', () => {
+    expect(observed['bursts']).toEqual([700, 700, 1]);
+  });
+
   it('passes on unknown names from the host past systemd-resolved, which would send them back', () => {
     expect(observed['through the uplink']).toEqual([skein, '198.51.100.54']);
   });

@@ -194,6 +194,13 @@ const clientPrograms = {
     ],
     remedy: 'The tests with the current release of Compose are skipped without it.',
   },
+  nomad: {
+    paths: ['nomad/bin/nomad'],
+    sources: [
+      ["conda-forge's package", (temporary) => unpackConda(temporary, 'nomad', ['nomad=1.11'])],
+    ],
+    remedy: 'The part nomad of verify changes needs it.',
+  },
   kubernetes: {
     paths: ['kubernetes/bin/kube-apiserver'],
     sources: [

@@ -50,6 +50,7 @@ export function registerProofCommands(program: SkeinCommand): void {
         'policy',
         'etcd-api',
         'application',
+        'changes',
         'kernels',
         'release',
       ]),
@@ -62,15 +63,17 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--only <proofs>',
-      'all: some of its trials; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; kernels: some of its checks; release: some of install,examples,upgrade,arm64',
+      'all: some of its trials; consensus: some of faults,old-leader,disks,damage,members,growth,encryption; application: some of its steps; changes: some of docker-options,podman-options,nomad,docker,podman; kernels: some of its checks; release: some of install,examples,upgrade,arm64',
       commaList,
     )
     .option('--skip <trials>', 'all: leave these trials out', commaList)
     .option(
       '--seed <n>',
-      'system, encryption: the order of faults and attaches; gateway, etcd-api: the requests; policy: the rules and changes',
+      'system, encryption: the order of faults and attaches; gateway, etcd-api: the requests; policy: the rules and changes; changes: the first sequence',
       count,
     )
+    .option('--seeds <n>', 'changes: number of sequences; default 20, or 1 with --seed', count)
+    .option('--steps <n>', 'changes: length of each sequence; default 30', count)
     .option(
       '--requests <n>',
       'etcd-api: number of random requests to compare with an etcd; default 10000',
@@ -84,7 +87,7 @@ export function registerProofCommands(program: SkeinCommand): void {
     )
     .option(
       '--package <file>',
-      'application, kernels: install this Debian package; default: one of this clone',
+      'application, changes, kernels: install this Debian package; default: one of this clone',
     )
     .option('--swarm', 'application: on hosts that are already a Docker Swarm')
     .addOption(
@@ -118,6 +121,7 @@ export function registerProofCommands(program: SkeinCommand): void {
       'skein verify etcd-api --requests 2000',
       'skein verify application --only restore,power-cut',
       'skein verify application --distribution debian-11',
+      'skein verify changes --only podman --seed 7',
       'skein verify kernels --kernel 5.10 --only encrypted,reboot',
       'skein verify release --only install,upgrade',
     )

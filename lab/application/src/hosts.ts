@@ -182,6 +182,11 @@ export class Hosts {
     this.startOutside([process.execPath, '--eval', server]);
   }
 
+  /** Starts a name server in the internet. It knows the records `NAME=ADDRESS`, and denies all other names. */
+  serveNames(address: string, ...records: readonly string[]): void {
+    this.startOutside([process.execPath, this.#file('name-server.mjs'), address, ...records]);
+  }
+
   #inWorld(...command: readonly string[]): Promise<Outcome> {
     return execute([...this.#enter, ...command], { signal: this.#options.signal, env: this.#env });
   }

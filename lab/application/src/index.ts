@@ -1,6 +1,9 @@
 // Booted hosts with systemd, Docker and the Debian package: an ordinary application through restarts, a restore and a power cut, a
-// worker on each of Debian's kernels, and the installation of a release.
+// worker on each of Debian's kernels, projects that change beside a bridge, and the installation of a release.
 
+export { changesPartNames, runChanges, type ChangesReport } from './changes/run';
+export { runSequence } from './changes/sequence';
+export type { Machines } from './changes/side';
 export { addSmallHost, joinCommandIn } from './host-setup';
 export { Hosts, type HostId } from './hosts';
 export {

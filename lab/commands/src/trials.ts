@@ -69,6 +69,14 @@ export const trials: readonly Trial[] = [
   { name: 'etcd-api', command: 'verify etcd-api' },
   { name: 'application', command: 'verify application', lacking: toBoot('haproxy') },
   ...[
+    { name: 'docker-changes', parts: 'docker-options,docker' },
+    { name: 'podman-changes', parts: 'podman-options,podman,nomad' },
+  ].map(({ name, parts }) => ({
+    name,
+    command: `verify changes --only ${parts}`,
+    lacking: toBoot(),
+  })),
+  ...[
     { name: 'release', parts: ['install', 'examples', 'upgrade'] },
     { name: 'arm64', parts: ['arm64'] },
   ].map(({ name, parts }) => ({

@@ -12,6 +12,7 @@ import { chosenNames } from './known-names';
 import { provided } from './provided';
 import type { TrialChoices } from './trials';
 import type { ApplicationChoices } from './verify-application';
+import type { ChangesChoices } from './verify-changes';
 import type { KernelChoices } from './verify-kernels';
 
 /** The available checks with their test files. */
@@ -33,7 +34,11 @@ export const proofsOf = (given: readonly string[] | undefined): readonly Proof[]
   chosenNames('Check', 'only', given, names);
 
 export interface VerifyOptions
-  extends ApplicationChoices, TrialChoices, Pick<KernelChoices, 'kernel'> {
+  extends
+    ApplicationChoices,
+    TrialChoices,
+    Pick<KernelChoices, 'kernel'>,
+    Pick<ChangesChoices, 'seeds' | 'steps'> {
   readonly home: string;
   readonly path: string;
   readonly seconds?: number;
@@ -62,6 +67,7 @@ export type Verifiable =
   | 'policy'
   | 'etcd-api'
   | 'application'
+  | 'changes'
   | 'kernels'
   | 'release';
 
@@ -74,6 +80,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   policy: ['seconds', 'seed'],
   'etcd-api': ['requests', 'seed'],
   application: ['only', 'package', 'swarm', 'adopt', 'sites', 'distribution'],
+  changes: ['only', 'package', 'seed', 'seeds', 'steps'],
   kernels: ['only', 'package', 'kernel'],
   release: ['only'],
 };
@@ -100,6 +107,10 @@ export async function verify(what: Verifiable, options: VerifyOptions): Promise<
   if (what === 'release') {
     const { verifyRelease } = await import('./verify-application');
     return verifyRelease({ ...options, json });
+  }
+  if (what === 'changes') {
+    const { verifyChanges } = await import('./verify-changes');
+    return verifyChanges({ ...options, json });
   }
   if (what === 'kernels') {
     const { verifyKernels } = await import('./verify-kernels');

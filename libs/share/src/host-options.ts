@@ -53,6 +53,13 @@ export const optionsOff = Object.fromEntries(
   [Name in keyof HostOptions]-?: NonNullable<HostOptions[Name]>;
 };
 
+/** The arguments of `skein network update` that give an option this value. */
+export function updateFlagOf(option: keyof HostOptions | 'mtu', value: unknown): string {
+  const flag = option.replaceAll(/[A-Z]/g, '-$&').toLowerCase();
+  if (typeof value === 'boolean') return value ? `--${flag}` : `--no-${flag}`;
+  return `--${flag} ${value === '' ? "''" : String(value)}`;
+}
+
 /** The options that are on. */
 export function sharedOptionsOf(network: HostOptions): HostOptions {
   const given = hostOptionNames.filter(

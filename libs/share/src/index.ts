@@ -4,8 +4,10 @@
 export { serviceNamesOf, type ServiceBackend } from './services/backends';
 export * from './services/compose-labels';
 export { lackedForPorts, selects } from './services/entry-hosts';
+export * from './services/ignored-options';
 export * from './overlay/allowed-addresses';
 export * from './discovery/listing';
+export * from './declared-options';
 export * from './facts';
 export * from './policy/flows';
 export type { ServiceState } from './services/service-state';
@@ -13,6 +15,7 @@ export { labelOf, withGivenNames, withLabels } from './overlay/given-names';
 export {
   hostOptionsSchema,
   optionsOff,
+  updateFlagOf,
   sharedOptionsOf,
   sharedOptionsShape,
   withOptions,
@@ -23,6 +26,7 @@ export {
   networkMtu,
   overheadBytes,
   sharedEndpoint,
+  shownNameOf,
   sharedNamesOf,
   tunnelMtuOf,
   usedAddressesOf,

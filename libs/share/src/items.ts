@@ -163,6 +163,19 @@ export function usedAddressesOf({
   return isIpv6Disabled === true ? addresses.filter((text) => !text.includes(':')) : addresses;
 }
 
+/** How people are shown an endpoint, and can name it. If another has the name of its container, that is `NAME@HOST`. */
+export function shownNameOf({
+  name,
+  shared,
+  host,
+}: {
+  readonly name: string;
+  readonly host: string;
+  readonly shared?: { readonly name?: string | undefined } | undefined;
+}): string {
+  return shared?.name === undefined ? name : `${shared.name}@${host}`;
+}
+
 /** The names that an endpoint shares with the endpoints that hold them. */
 export function sharedNamesOf({ shared }: Pick<EndpointFact, 'shared'>): string[] {
   if (shared === undefined) return [];

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { enginePaths } from '@skein/local-cluster';
+import { home } from '../../support/skein-command';
 import { hostIds, type DockerStack } from '../docker-stack';
 import { output } from '../runtimes';
 
@@ -59,12 +60,21 @@ function inCluster(
   );
 }
 
-/** It ends with the cluster. */
+const withServer = new WeakSet<DockerStack>();
+
+/** Does nothing if it runs already. It ends with the cluster. */
 export async function startOutsideServer(docker: DockerStack, folder: string): Promise<void> {
+  if (withServer.has(docker)) return;
+  withServer.add(docker);
   await inCluster(
     docker,
     '"$@" >"$0" 2>&1 & until [ -s "$0" ]; do sleep 0.05; done; grep listening "$0"',
-    ...[join(folder, 'name-server.log'), process.execPath, source('name-server.mjs'), nameServer],
+    ...[
+      join(folder, 'name-server.log'),
+      process.execPath,
+      join(home, 'lab/application/name-server.mjs'),
+      nameServer,
+    ],
     ...Object.entries(outside).map((pair) => pair.join('=')),
   );
 }

@@ -33,7 +33,11 @@ type Damage = (typeof damages)[keyof typeof damages];
 /** An agent runs from its saved state 1 s after a restart, and 3 s after a boot. A later look is as good, so this need not be exact. */
 const savedStartMs = { restart: 2_500, boot: 5_000 };
 
-function withoutManager(how: 'restart' | 'boot', files: readonly string[] = [], damage?: Damage): HostEvent {
+function withoutManager(
+  how: 'restart' | 'boot',
+  files: readonly string[] = [],
+  damage?: Damage,
+): HostEvent {
   return async ({ control, folder }, look) => {
     await control.call('kill', { process: 'nats' });
     if (how === 'boot') {
@@ -67,11 +71,21 @@ function withoutManager(how: 'restart' | 'boot', files: readonly string[] = [], 
 const withoutIdentity = stateFiles.filter((name) => !identityFiles.includes(name));
 
 export const events: Readonly<Record<string, HostEvent>> = {
-  'saved-state.jsonl cut after its first line': withoutManager('restart', ['saved-state.jsonl'], damages['cut after its first line']),
+  'saved-state.jsonl cut after its first line': withoutManager(
+    'restart',
+    ['saved-state.jsonl'],
+    damages['cut after its first line'],
+  ),
   ...Object.fromEntries(
     (['lost', 'cut short'] as const).flatMap((kind) => [
-      ...stateFiles.map((name) => [`${name} ${kind}`, withoutManager('restart', [name], damages[kind])]),
-      [`a boot with all state files ${kind}`, withoutManager('boot', withoutIdentity, damages[kind])],
+      ...stateFiles.map((name) => [
+        `${name} ${kind}`,
+        withoutManager('restart', [name], damages[kind]),
+      ]),
+      [
+        `a boot with all state files ${kind}`,
+        withoutManager('boot', withoutIdentity, damages[kind]),
+      ],
     ]),
   ),
   'a boot from the saved state': withoutManager('boot'),

@@ -14,7 +14,8 @@ import { Project } from './project';
 import { protections } from './protections';
 
 const { path, ...engine } = chosenEngine();
-const lacking = engine.lacking ?? lackingCurrentCompose ?? lackingForEngines(path, ['wireguard-go']);
+const lacking =
+  engine.lacking ?? lackingCurrentCompose ?? lackingForEngines(path, ['wireguard-go']);
 
 describeWherePossible(lacking, 'the protections on a host', () => {
   let project: Project;
@@ -35,15 +36,20 @@ describeWherePossible(lacking, 'the protections on a host', () => {
 
   afterAll(() => project?.docker.stop());
 
-  it.each(Object.entries(protections))('%s is seen open, and then closed', async (_name, protection) => {
-    await protection.open?.(project);
-    await eventually(async () => expect(await protection.isOpen(project)).toBe(true));
-    await protection.close(project);
-    await eventually(async () => expect(await protection.isOpen(project)).toBe(false));
-  });
+  it.each(Object.entries(protections))(
+    '%s is seen open, and then closed',
+    async (_name, protection) => {
+      await protection.open?.(project);
+      await eventually(async () => expect(await protection.isOpen(project)).toBe(true));
+      await protection.close(project);
+      await eventually(async () => expect(await protection.isOpen(project)).toBe(false));
+    },
+  );
 
   it('the table has every file of the agent', () => {
-    const files = readdirSync(project.folder, { withFileTypes: true }).filter((each) => each.isFile());
+    const files = readdirSync(project.folder, { withFileTypes: true }).filter((each) =>
+      each.isFile(),
+    );
     expect(files.map(({ name }) => name).filter((name) => !stateFiles.includes(name))).toEqual([]);
   });
 

@@ -44,7 +44,13 @@ export class Project {
     const file = join(this.docker.stack.cluster.record.dataDir, 'shop.yml');
     writeFileSync(file, JSON.stringify({ services: Object.fromEntries(all), networks }));
     const args = command === 'up' ? ['up', '-d', ...services[host]] : ['down'];
-    const answer = await this.docker.engines[host].command(composePrograms.current, ['-f', file, '-p', 'shop', ...args]);
+    const answer = await this.docker.engines[host].command(composePrograms.current, [
+      '-f',
+      file,
+      '-p',
+      'shop',
+      ...args,
+    ]);
     expect(answer).toMatchObject({ code: 0 });
   }
 

@@ -28,7 +28,9 @@ export const protections: Readonly<Record<string, Protection>> = {
     close: async (project) => {
       await project.compose('h2', 'down');
       await eventually(async () =>
-        expect((await project.docker.stack.call('GET', '/v1/networks/shop-vault')).status).toBe(404),
+        expect((await project.docker.stack.call('GET', '/v1/networks/shop-vault')).status).toBe(
+          404,
+        ),
       );
       project.vault = { internal: true };
       await project.compose('h2', 'up');
@@ -60,7 +62,9 @@ export const protections: Readonly<Record<string, Protection>> = {
         { from: 'service=front', to: 'service=db', ports: [80] },
         { from: 'outside', to: 'service=db', ports: [80] },
       ];
-      const answer = await project.docker.stack.call('POST', `/v1/networks/${network}/policy`, { rules });
+      const answer = await project.docker.stack.call('POST', `/v1/networks/${network}/policy`, {
+        rules,
+      });
       expect(answer).toMatchObject({ status: 200 });
     },
     isOpen: (project) => reachesDatabase(project, 'job'),

@@ -4,7 +4,6 @@ import { existsSync } from 'node:fs';
 import type { Alarm } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { all, colors } from '@skein/cli-output';
-import { composeWarnings } from '@skein/share';
 import { Api } from '../client/api';
 import type { Session } from '../session';
 import { demandRootAndSystemd } from '../setup/machine-checks';
@@ -28,6 +27,7 @@ import {
   unregisteredFindings,
 } from './manager-checks';
 import { natsFindings } from './nats-checks';
+import { containerFindings, removedOptionFindings } from './project-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from './recovery-key';
 import { reopenedFindings } from '../setup/confirm-restore';
 import { spoofingRemedy } from '@skein/errors';
@@ -224,8 +224,7 @@ async function networks(api: Api): Promise<Finding[]> {
       const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', {
         network: id,
       });
-      for (const text of composeWarnings(endpoints))
-        hints.push(finding(`network ${name}`, 'warning', text));
+      hints.push(...containerFindings(name, endpoints));
       const newest = Math.max(0, ...endpoints.map((endpoint) => endpoint.revision));
       const behind = up.filter((host) => taking.includes(host.id) && host.programmed < newest);
       for (const host of behind) {
@@ -233,6 +232,7 @@ async function networks(api: Api): Promise<Finding[]> {
         findings.push(finding(`host ${host.name}`, 'warning', `is behind: it ${detail}`));
       }
     }
+    hints.push(...(await removedOptionFindings(api, known)));
     hints.push(...mtuFindings(known, everyHost), ...wireguardFindings(known, everyHost));
     // The check of the hosts has named these errors.
     const hasErrors = everyHost.some(({ faults = [] }) => faults.some(isProgrammingError));

@@ -3,7 +3,7 @@
 import type { EndpointSpec, EndpointView } from '@skein/contracts';
 import type { AttachedEndpoint } from '@skein/gateway-client';
 import { colors, fields, time } from '@skein/cli-output';
-import { faultsOfLabels } from '@skein/share';
+import { faultsOfLabels, ignoredOptionWarnings, shownNameOf } from '@skein/share';
 import { SkeinError } from '@skein/errors';
 import { demandConsent, type Session } from '../session';
 
@@ -70,7 +70,7 @@ export async function list(
     out.table(
       ['name', 'network', 'host', 'container', 'addresses', 'mac', 'state', 'id'],
       endpoints.map((each) => [
-        each.name,
+        each.shared?.name ?? each.name,
         each.network,
         each.host,
         containerText(each, shortId),
@@ -129,7 +129,7 @@ export async function detach(
 
 function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
   return fields([
-    ['name', endpoint.name],
+    ['name', shownNameOf(endpoint)],
     ['id', endpoint.id],
     ['network', endpoint.network],
     ['host', endpoint.host],
@@ -138,7 +138,7 @@ function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
     ['allowed', endpoint.allowedAddresses?.join(', ')],
     ['address label', endpoint.addressLabelFault && `no effect: ${endpoint.addressLabelFault}`],
     ['mac', endpoint.mac],
-    ['shared name', endpoint.shared?.name],
+    ['unique name', endpoint.shared?.name && endpoint.name],
     ['not ready', endpoint.unready],
     ['aliases', endpoint.aliases.length === 0 ? undefined : endpoint.aliases.join(', ')],
     ['service', endpoint.service],
@@ -148,10 +148,10 @@ function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
     ['created', `${time(endpoint.created.at)} by ${endpoint.created.request}`],
     ['revision', endpoint.revision],
     ['programmed', endpoint.behind && programmedText(endpoint.behind)],
-    ...faultsOfLabels(endpoint.labels).map((fault): [string, string] => [
-      'fault',
-      colors.red(fault),
-    ]),
+    ...[
+      ...faultsOfLabels(endpoint.labels),
+      ...ignoredOptionWarnings('its container', endpoint.labels),
+    ].map((fault): [string, string] => ['fault', colors.red(fault)]),
     ...(endpoint.faults ?? []).map(({ message, code }): [string, string] => [
       'fault',
       colors.red(`${message} (${code})`),

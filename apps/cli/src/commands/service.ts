@@ -4,7 +4,7 @@ import type { ServiceView } from '@skein/contracts';
 import { fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { portsText, reasonText } from '@skein/gateway-client';
-import { formatServiceCheck, parseServiceCheck } from '@skein/share';
+import { formatServiceCheck, parseServiceCheck, shownNameOf } from '@skein/share';
 import { labelChanges } from '../command-options';
 import { demandConsent, type Session } from '../session';
 import { warningLines } from './service-ports';
@@ -26,7 +26,11 @@ export async function list({ api, out }: Session, network: string) {
         each.name,
         each.live,
         each.suspended,
-        each.backends.map(({ name }) => name).join(', '),
+        each.backends
+          .map(({ name, sharedName, host }) =>
+            shownNameOf({ name, host, shared: { name: sharedName } }),
+          )
+          .join(', '),
         time(each.declared?.at),
         each.addresses?.join(', '),
         portsText(each.publishing),
@@ -122,7 +126,7 @@ function describe(service: ServiceView, out: Session['out']): string {
   const backends = out.table(
     ['backend', 'host', 'addresses', 'state', 'reason'],
     service.backends.map((each) => [
-      each.name,
+      each.sharedName ?? each.name,
       each.host,
       each.addresses.join(', '),
       each.state,

@@ -3,7 +3,13 @@
 export { assembleAgent, type Agent, type AgentPorts, type Follower } from './agent';
 export { addressKey, type CurrentShare, type HostShare } from './current-share';
 export { isCommitted, mayPass, type Description } from './own/describe-endpoint';
-export { newContainerRefused, noLimit, type ClusterAccess, type ClusterSide, type TimeLimit } from './own/cluster-access';
+export {
+  newContainerRefused,
+  noLimit,
+  type ClusterAccess,
+  type ClusterSide,
+  type TimeLimit,
+} from './own/cluster-access';
 export { HostEndpoints, type AttachRequest, type CommittedEndpoint } from './own/host-endpoints';
 export type { Container as KnownContainer, OwnEndpoint } from './own/own-endpoint';
 export type { PeerLink, Sealing } from './peers/statement-exchange';

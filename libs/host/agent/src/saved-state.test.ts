@@ -106,10 +106,15 @@ it.each([
   ['a deleted rule', 1, { rules: [{ before: { id: 'r' } }] }],
   ['a closed port', 1, { services: [{ before: { ports: [80] }, after: {} }] }],
   ['a released address', 2, { endpoints: [{ before: endpoint }] }],
-])('after %s, the file has %i lines, so that the loss of its end opens nothing', (_, lines, changes) => {
-  const { saved, disk } = opened('');
-  saved.pushed({ kind: 'snapshot', revision: 5, digest: '', share });
-  saved.pushed({ kind: 'delta', revision: 6, delta: {} } as never);
-  saved.follow(changes && ({ endpoints: [], services: [], ...changes } as unknown as ShareChanges));
-  expect(disk.text.match(/\n/g)).toHaveLength(lines);
-});
+])(
+  'after %s, the file has %i lines, so that the loss of its end opens nothing',
+  (_, lines, changes) => {
+    const { saved, disk } = opened('');
+    saved.pushed({ kind: 'snapshot', revision: 5, digest: '', share });
+    saved.pushed({ kind: 'delta', revision: 6, delta: {} } as never);
+    saved.follow(
+      changes && ({ endpoints: [], services: [], ...changes } as unknown as ShareChanges),
+    );
+    expect(disk.text.match(/\n/g)).toHaveLength(lines);
+  },
+);

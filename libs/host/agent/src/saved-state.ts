@@ -152,7 +152,9 @@ export class SavedState implements CorrectionSource {
 function changesRulesOrPorts({ services, rules = [] }: ShareChanges): boolean {
   return (
     rules.length > 0 ||
-    services.some(({ before, after }) => JSON.stringify(before?.ports) !== JSON.stringify(after?.ports))
+    services.some(
+      ({ before, after }) => JSON.stringify(before?.ports) !== JSON.stringify(after?.ports),
+    )
   );
 }
 

@@ -11,6 +11,8 @@ import { Refusal } from './refusal';
 /** Clients use this version or an older one. Those of Docker 29 need 1.44. */
 export const apiVersion = '1.47';
 
+const signalAdvice = `. To let docker-gen reload nginx, give it nginx's process namespace (pid: service:nginx), and use -notify "kill -HUP 1"`;
+
 export interface ApiSources {
   readonly catalog: Catalog;
   readonly hostName: string;
@@ -29,7 +31,7 @@ export function answerOf(method: string, target: string, sources: ApiSources): A
     const isRead = method === 'GET' || (method === 'HEAD' && path === '/_ping');
     const answer = isRead ? read(path, new URLSearchParams(query), sources) : undefined;
     if (answer !== undefined) return answer;
-    const message = `Skein's discovery socket does not answer ${method} ${path}: it only lists containers, networks and events`;
+    const message = `Skein's discovery socket does not answer ${method} ${path}: it only lists containers, networks and events${path.endsWith('/kill') ? signalAdvice : ''}`;
     throw new Refusal(isRead ? 404 : 403, message);
   } catch (thrown) {
     if (thrown instanceof Refusal) return json({ message: thrown.message }, thrown.status);

@@ -96,8 +96,12 @@ function hostConfigOf({ attachments: [first] }: Container): object {
   return { NetworkMode: first?.network.id };
 }
 
+/** nginx-proxy looks for a network by the name that its own container has for it. So each network is also listed under its common name. */
 function networksOf({ attachments }: Container): object {
-  return Object.fromEntries(attachments.map((each) => [networkNameOf(each), settingsOf(each)]));
+  return Object.fromEntries([
+    ...attachments.map((each) => [engineNameOf(each.network), settingsOf(each)]),
+    ...attachments.map((each) => [networkNameOf(each), settingsOf(each)]),
+  ]);
 }
 
 function settingsOf({ network, endpoint }: Attachment): object {

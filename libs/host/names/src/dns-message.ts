@@ -187,3 +187,15 @@ function extensionRecord(extendedRcode: number) {
     options: [],
   };
 }
+
+/** The addresses in the answer of another server. None if it is malformed. */
+export function addressesIn(answer: Buffer): string[] {
+  try {
+    const { answers = [] } = packet.decode(answer);
+    return answers.flatMap((record) =>
+      record.type === 'A' || record.type === 'AAAA' ? record.data : [],
+    );
+  } catch {
+    return [];
+  }
+}

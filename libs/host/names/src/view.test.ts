@@ -53,3 +53,39 @@ describe('names that a client can resolve', () => {
     expect(ask('9.0.1.10.in-addr.arpa', { home: web, others: [db] }, 'PTR')).toBe('nameUnknown');
   });
 });
+
+describe('a name without backends', () => {
+  const withService = (third: number, unready?: string, hasContainer = true): Zone => {
+    const backend = {
+      name: 'db-1',
+      aliases: [],
+      service: 'db',
+      unready,
+      addresses: [`10.${third}.0.5/24`],
+    };
+    const serving = hasContainer && unready === undefined ? [`10.${third}.0.5`] : [];
+    return new Zone(
+      { name: `n${third}`, subnets: [{ cidr: `10.${third}.0.0/24`, gateway: `10.${third}.0.1` }] },
+      hasContainer ? [backend] : [],
+      [{ name: 'db', addresses: [`10.${third}.0.9`], serving }],
+    );
+  };
+  const [vacant, unready, ready] = [
+    withService(1, undefined, false),
+    withService(2, 'stopping'),
+    withService(3),
+  ];
+
+  it.each([
+    ['db', vacant, ready, '10.3.0.9'],
+    ['db', unready, ready, '10.3.0.9'],
+    ['db.skein.internal', vacant, ready, '10.3.0.9'],
+    ['tasks.db', vacant, ready, '10.3.0.5'],
+    ['db', vacant, unready, '10.2.0.9'],
+    ['db', unready, vacant, '10.2.0.9'],
+    ['db', vacant, web, '10.1.0.9'],
+    ['db.n1', vacant, ready, '10.1.0.9'],
+  ])('hides none that has some: %s %#', (name, home, other, expected) => {
+    expect(ask(name, { home, others: [other] })).toBe(expected);
+  });
+});

@@ -3,6 +3,7 @@
 //
 // - An endpoint finds `name`, `alias`, `name.network`, `service` and `tasks.service` of all its networks. Only
 //   endpoints on live hosts have names.
+// - A name that leads to no container in one network does not hide the same name in another.
 // - The host itself finds `name.network`.
 // - Each name also exists below `skein.internal`. Nothing below that domain is forwarded.
 // - Other names are forwarded to the host's nameservers, including `go.dev` if a network is called `dev`. If all
@@ -28,9 +29,11 @@ export interface View {
   readonly hasEngine?: boolean;
 }
 
+type Found = Extract<ZoneAnswer, { code: 'found' }>;
+
 /** `refused`: the query must not be forwarded. */
 export type ViewAnswer =
-  | Extract<ZoneAnswer, { code: 'found' }>
+  | Found
   | { readonly code: 'nameUnknown' }
   | { readonly code: 'forward' }
   | { readonly code: 'refused' };
@@ -45,18 +48,26 @@ export function lookUp(
   if (name.endsWith(`.${searchDomain}`)) {
     const bare = { name: name.slice(0, -searchDomain.length - 1), type: question.type };
     const answer = lookUp(bare, { ...view, forwards: false }, turn);
-    return answer.code === 'found' ? answer : { code: 'nameUnknown' };
+    // No other server knows a name of this domain.
+    return answer.code === 'found'
+      ? { code: 'found', records: answer.records }
+      : { code: 'nameUnknown' };
   }
   let isOurs = false;
   let mayBeOurs = false;
+  let idle: Found | undefined;
   for (const zone of home === null ? others : [home, ...others]) {
     const local = localNames?.get(zone);
     const answer = zone.answer(question, { turn, isOutside: home === null, asker, local });
-    if (answer.code === 'found') return answer;
+    if (answer.code === 'found') {
+      if (answer.idle === undefined) return answer;
+      if (idle?.idle !== 'unready' && answer.idle !== idle?.idle) idle = answer;
+    }
     if (home === null) continue;
     if (answer.code === 'nameUnknown') isOurs = true;
     if (answer.code === 'absent') mayBeOurs = true;
   }
+  if (idle !== undefined) return idle;
   if (isOurs) return { code: 'nameUnknown' };
   if (forwards) return { code: 'forward' };
   return { code: mayBeOurs ? 'nameUnknown' : 'refused' };

@@ -58,8 +58,18 @@ export interface ZoneRecord {
  * of this network.
  */
 export type ZoneAnswer =
-  | { readonly code: 'found'; readonly records: readonly ZoneRecord[] }
+  | { readonly code: 'found'; readonly records: readonly ZoneRecord[]; readonly idle?: Idle }
   | { readonly code: 'nameUnknown' | 'absent' | 'foreign' };
+
+/** Why a name leads to no container. `unready`: none of its containers can serve. `vacant`: it is a service without any container. */
+export type Idle = 'unready' | 'vacant';
+
+interface Resolved {
+  /** The addresses of the client, if it has the name. */
+  readonly own: readonly Address[];
+  readonly others: readonly Address[];
+  readonly idle?: Idle | undefined;
+}
 
 /** Names that only one Docker container has for a network. In lower case. */
 export interface LocalNames {
@@ -150,6 +160,11 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     return this.#holders.get(text);
   }
 
+  /** Whether the address is in a subnet of this network. */
+  contains(own: Address): boolean {
+    return this.#network.subnets.some((subnet) => contains(cidr(subnet.cidr), own));
+  }
+
   /** Whether the sandbox has an endpoint on this network. */
   hasSandbox(netns: string): boolean {
     return this.#sandboxes.has(netns);
@@ -176,7 +191,8 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     const others = recordsOf(addresses.others).filter(({ data }) =>
       own.every((each) => each.data !== data),
     );
-    return { code: 'found', records: [...own, ...rotated(others, turn)] };
+    const { idle } = addresses;
+    return { code: 'found', records: [...own, ...rotated(others, turn)], ...(idle && { idle }) };
   }
 
   #forget(): void {
@@ -197,18 +213,15 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     if (endpoint.service !== undefined) yield [this.#dashed, endpoint.service];
   }
 
-  /** `own`: the addresses of the client, if it has the name. */
-  #resolveFor(
-    asked: string,
-    { asker, local }: Asking,
-  ): { readonly own: readonly Address[]; readonly others: readonly Address[] } | undefined {
+  #resolveFor(asked: string, { asker, local }: Asking): Resolved | undefined {
     const name = this.#linked(asked, local) ?? asked;
     const dashed = this.#isTaken(name) ? undefined : this.#dashed.get(name);
     const own = (this.#sandboxes.get(asker ?? '') ?? []).filter(
       (endpoint) => hasName(endpoint, name) || dashed?.includes(endpoint),
     );
-    const others = this.#resolve(name, asker, own.length > 0);
-    return others && { own: own.flatMap(addressesOf), others };
+    const found = this.#resolve(name, asker, own.length > 0);
+    if (found === undefined) return undefined;
+    return { ...found, own: own.flatMap(addressesOf), ...(own.length > 0 && { idle: undefined }) };
   }
 
   /** Compose also links the name of a service to one of its containers. That name still means the whole service. */
@@ -226,22 +239,26 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     name: string,
     asker: string | undefined,
     isOfClient: boolean,
-  ): readonly Address[] | undefined {
+  ): Omit<Resolved, 'own'> | undefined {
     const named = this.#names.get(name) ?? [];
     const [only] = named.length === 1 ? named : [];
-    if (only !== undefined && ownNameOf(only) === name) return addressesOf(only);
+    if (only !== undefined && ownNameOf(only) === name) return { others: addressesOf(only) };
     const isTaken = this.#isTaken(name);
     const service = this.#virtual.get(
       isTaken || this.#virtual.has(name) ? name : (this.#virtualDashed.get(name) ?? name),
     );
     if (service !== undefined) {
-      return (isOfClient ? service.serving : service.addresses).map((text) => address(text));
+      const others = (isOfClient ? service.serving : service.addresses).map((text) =>
+        address(text),
+      );
+      if (service.serving.length > 0) return { others };
+      return { others, idle: this.#isTaken(service.name) ? 'unready' : 'vacant' };
     }
     const isTasks = !isTaken && name.startsWith(tasksPrefix);
     const tasks = isTasks ? this.#virtual.get(name.slice(tasksPrefix.length)) : undefined;
-    return (
-      tasks?.serving.map((text) => address(text)) ?? this.#named(name, asker)?.flatMap(addressesOf)
-    );
+    const others =
+      tasks?.serving.map((text) => address(text)) ?? this.#named(name, asker)?.flatMap(addressesOf);
+    return others && { others, idle: others.length === 0 ? 'unready' : undefined };
   }
 
   #named(name: string, asker: string | undefined): readonly Endpoint[] | undefined {
@@ -270,9 +287,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
       };
     }
     const asked = addressOfReverseName(name);
-    const isOurs =
-      asked !== null && this.#network.subnets.some((subnet) => contains(cidr(subnet.cidr), asked));
-    return { code: isOurs ? 'nameUnknown' : 'foreign' };
+    return { code: asked !== null && this.contains(asked) ? 'nameUnknown' : 'foreign' };
   }
 }
 

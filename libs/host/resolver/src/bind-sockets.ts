@@ -26,6 +26,8 @@ export interface BindRequest {
    * addresses need not exist yet.
    */
   readonly isShared?: boolean;
+  /** Of datagram sockets. Without the privilege to exceed it, the system's limit counts. */
+  readonly receiveBytes?: number;
 }
 
 // From the Linux headers. Equal on all processors that Node has builds for.
@@ -36,9 +38,11 @@ const SOCK_STREAM = 1;
 const SOCK_DGRAM = 2;
 const SOL_SOCKET = 1;
 const SO_REUSEADDR = 2;
+const SO_RCVBUF = 8;
 const SO_REUSEPORT = 15;
 const SO_PEERCRED = 17;
 const SO_BINDTODEVICE = 25;
+const SO_RCVBUFFORCE = 33;
 const SOL_IP = 0;
 const IP_FREEBIND = 15;
 
@@ -50,7 +54,7 @@ export async function bindSockets(request: BindRequest): Promise<BoundSockets> {
 }
 
 export function bindSocketsWith(libc: Libc, request: BindRequest): BoundSockets {
-  const { netns, addresses, port, hasStreams = true, isShared = false } = request;
+  const { netns, addresses, port, hasStreams = true, isShared = false, receiveBytes } = request;
   const datagrams: number[] = [];
   const streams: number[] = [];
   try {
@@ -64,6 +68,8 @@ export function bindSocketsWith(libc: Libc, request: BindRequest): BoundSockets 
     for (const descriptor of [...datagrams, ...streams]) closeSync(descriptor);
     throw thrown;
   }
+  if (receiveBytes !== undefined)
+    for (const fd of datagrams) setReceiveBytes(libc, fd, receiveBytes);
   return {
     datagrams: datagrams.map((fd, at) => {
       const socket = createSocket(addresses[at]?.includes(':') === true ? 'udp6' : 'udp4');
@@ -135,6 +141,12 @@ export function peerProcess(libc: Libc, path: string): number | null {
   } finally {
     closeSync(socket);
   }
+}
+
+function setReceiveBytes(libc: Libc, socket: number, bytes: number): void {
+  const size = Buffer.from(Int32Array.of(bytes).buffer);
+  if (libc.setsockopt(socket, SOL_SOCKET, SO_RCVBUFFORCE, size, size.length) !== 0)
+    libc.setsockopt(socket, SOL_SOCKET, SO_RCVBUF, size, size.length);
 }
 
 function boundSocket(

@@ -123,6 +123,16 @@ describe('forwarder', () => {
     },
   );
 
+  it('takes the answer of a slow server after it has asked the next one', async () => {
+    const replies: (() => void)[] = [];
+    const port = await datagramServer((message, reply) => {
+      replies.push(() => reply(answerTo(message)));
+      if (replies.length === 2) replies[0]?.();
+    });
+    const answer = await forwarder(port, ['127.0.0.1', '127.0.0.1']).ask(question(), 'datagram');
+    expect(dataOf(answer)).toEqual([7, '192.0.2.1']);
+  });
+
   it('returns null if no server answers or none is known', async () => {
     const port = await datagramServer(() => undefined);
     expect(await forwarder(port, ['127.0.0.1'], 50).ask(question(), 'datagram')).toBeNull();
@@ -137,8 +147,10 @@ describe('forwarder', () => {
       setImmediate(() => reply(answerTo(message)));
     });
     const own = forwarder(port);
-    const answers = await Promise.all([1, 2, 3].map((id) => own.ask(question(id), 'datagram')));
-    expect(answers.map(dataOf)).toEqual([1, 2, 3].map((id) => [id, '192.0.2.1']));
+    // With one id, since one that equals the forwarder's own is taken for a loop.
+    const ids = Array.from({ length: 1_000 }, () => 7);
+    const answers = await Promise.all(ids.map((id) => own.ask(question(id), 'datagram')));
+    expect(answers.map(dataOf)).toEqual(ids.map((id) => [id, '192.0.2.1']));
     expect(asked).toBe(1);
   });
 
@@ -160,7 +172,12 @@ describe('forwarder', () => {
 
   it('limits the number of pending queries', async () => {
     const port = await datagramServer(() => undefined);
-    const own = forwarder(port, ['127.0.0.1'], 300);
+    const own = new Forwarder({
+      servers: () => ['127.0.0.1'],
+      port,
+      timeoutMs: 300,
+      maxPending: 256,
+    });
     const waiting = Array.from({ length: 256 }, (_, index) =>
       own.ask(question(1, `n${index}.example`), 'datagram'),
     );

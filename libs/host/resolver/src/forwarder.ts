@@ -8,9 +8,10 @@ import { connect, isIPv6, Socket } from 'node:net';
 export interface ForwarderOptions {
   /** In the order in which they are asked. */
   readonly servers: () => readonly string[];
+  readonly maxPending?: number;
   /** Default 53. */
   readonly port?: number;
-  /** For each server. A query takes at most twice as long, since servers that fail immediately use no time. */
+  /** For the whole query. */
   readonly timeoutMs?: number;
   /** Returns the descriptor of a socket for the only server, or throws. Default: sockets of this namespace. */
   readonly open?: (via: Via) => number;
@@ -18,29 +19,33 @@ export interface ForwarderOptions {
 
 export type Via = 'datagram' | 'stream';
 
-/** Different pending queries. Further ones are answered with SERVFAIL, and their clients retry. */
-export const maxPending = 256;
-/** Clients that wait for one answer. */
-const maxWaiting = 64;
-/** Leaves time for two servers before clients give up: a Docker engine after 4 s, the C library after 5 s. */
-const defaultTimeoutMs = 1_900;
-const maxSilentServers = 2;
+/** Different pending queries, each with a socket. That is what four clients may ask at once (`resolver.ts`). Further ones get SERVFAIL. */
+const defaultMaxPending = 8_192;
+/** Docker waits 4 s for a server, and the C library gives up after 5 s. */
+const defaultTimeoutMs = 4_500;
+/** The next server is asked after this part of the time. An earlier one may still answer. */
+const nextServerPart = 0.4;
 const largestAnswerBytes = 65_535;
 
 interface PendingQuery {
   readonly answer: Promise<Buffer | null>;
   /** Ids with which this host has forwarded the query. */
   readonly ids: Set<number>;
-  waiting: number;
 }
 
 export class Forwarder {
-  readonly #options: ForwarderOptions & Required<Pick<ForwarderOptions, 'port' | 'timeoutMs'>>;
+  readonly #options: ForwarderOptions &
+    Required<Pick<ForwarderOptions, 'port' | 'timeoutMs' | 'maxPending'>>;
   /** By the whole query except its id. */
   readonly #pending = new Map<string, PendingQuery>();
 
   constructor(options: ForwarderOptions) {
-    this.#options = { port: 53, timeoutMs: defaultTimeoutMs, ...options };
+    this.#options = {
+      port: 53,
+      timeoutMs: defaultTimeoutMs,
+      maxPending: defaultMaxPending,
+      ...options,
+    };
   }
 
   /** Returns the answer with the query's own id. Null if there is none in time, or if a limit or a loop prevents it. Never rejects. */
@@ -49,50 +54,65 @@ export class Forwarder {
     const key = `${via} ${question.toString('latin1', 2)}`;
     let known = this.#pending.get(key);
     if (known === undefined) {
-      if (this.#pending.size >= maxPending) return null;
+      if (this.#pending.size >= this.#options.maxPending) return null;
       const ids = new Set<number>();
       const answer = this.#askServers(question, via, ids).finally(() => this.#pending.delete(key));
-      known = { answer, ids, waiting: 0 };
+      known = { answer, ids };
       this.#pending.set(key, known);
-    } else if (known.ids.has(id) || known.waiting >= maxWaiting) {
-      // Our own query has come back in a loop, or too many clients wait for its answer.
+    } else if (known.ids.has(id)) {
+      // Our own query has come back in a loop.
       return null;
     }
-    known.waiting += 1;
     const answer = await known.answer;
     return answer === null ? null : withId(answer, id);
   }
 
-  async #askServers(question: Buffer, via: Via, ids: Set<number>): Promise<Buffer | null> {
+  /** Resolves with the first answer that is no failure, or else with the first failure. */
+  #askServers(question: Buffer, via: Via, ids: Set<number>): Promise<Buffer | null> {
     const { port, timeoutMs, servers, open } = this.#options;
     const ask = via === 'datagram' ? askByDatagram : askByStream;
-    const deadline = performance.now() + maxSilentServers * timeoutMs;
-    let refused: Buffer | null = null;
-    for (const server of servers()) {
-      const leftMs = deadline - performance.now();
-      if (leftMs <= 0) break;
-      const id = randomInt(0x10000);
-      ids.add(id);
-      const place = { server, port, timeoutMs: Math.min(timeoutMs, leftMs), open };
-      const answer = await ask(withId(question, id), place).catch(() => null);
-      if (answer === null) continue;
-      if (!isFailure(answer)) return answer;
-      refused ??= answer;
-    }
-    return refused;
+    const [left, ended] = [[...servers()], new AbortController()];
+    let [asking, failure]: [number, Buffer | null] = [0, null];
+    let next: NodeJS.Timeout | undefined;
+    return new Promise((resolve) => {
+      const end = (answer: Buffer | null): void => {
+        for (const timer of [limit, next]) clearTimeout(timer);
+        ended.abort();
+        resolve(answer);
+      };
+      const askNext = async (): Promise<void> => {
+        clearTimeout(next);
+        const server = left.shift();
+        if (server === undefined) return asking === 0 ? end(failure) : undefined;
+        const id = randomInt(0x10000);
+        ids.add(id);
+        next = setTimeout(() => void askNext(), timeoutMs * nextServerPart);
+        asking += 1;
+        const place = { server, port, signal: ended.signal, open };
+        const answer = await ask(withId(question, id), place).catch(() => null);
+        asking -= 1;
+        if (ended.signal.aborted) return;
+        if (answer !== null && !isFailure(answer)) return end(answer);
+        failure ??= answer;
+        await askNext();
+      };
+      const limit = setTimeout(() => end(failure), timeoutMs);
+      void askNext();
+    });
   }
 }
 
 interface Place {
   readonly server: string;
   readonly port: number;
-  readonly timeoutMs: number;
+  /** Ends the wait. */
+  readonly signal: AbortSignal;
   readonly open: ForwarderOptions['open'];
 }
 
 function askByDatagram(
   question: Buffer,
-  { server, port, timeoutMs, open }: Place,
+  { server, port, signal, open }: Place,
 ): Promise<Buffer | null> {
   return new Promise((resolve) => {
     const fd = open?.('datagram');
@@ -101,12 +121,11 @@ function askByDatagram(
     const end = (answer: Buffer | null): void => {
       if (isEnded) return;
       isEnded = true;
-      clearTimeout(timer);
       socket.close();
       resolve(answer);
     };
     let isEnded = false;
-    const timer = setTimeout(() => end(null), timeoutMs);
+    signal.addEventListener('abort', () => end(null));
     socket.on('error', () => end(null));
     socket.on('connect', () => socket.send(question, (error) => error !== null && end(null)));
     // On a connected socket, the kernel accepts datagrams only from this server, and reports if nothing listens there. `connect` gets no
@@ -120,18 +139,17 @@ function askByDatagram(
 
 function askByStream(
   question: Buffer,
-  { server, port, timeoutMs, open }: Place,
+  { server, port, signal, open }: Place,
 ): Promise<Buffer | null> {
   return new Promise((resolve) => {
     const fd = open?.('stream');
     const stream = fd === undefined ? connect({ host: server, port }) : new Socket({ fd });
     let held: Buffer = Buffer.alloc(0);
     const end = (answer: Buffer | null): void => {
-      clearTimeout(timer);
       stream.destroy();
       resolve(answer);
     };
-    const timer = setTimeout(() => end(null), timeoutMs);
+    signal.addEventListener('abort', () => end(null));
     stream.on('error', () => end(null));
     stream.on('close', () => end(null));
     stream.write(withLength(question));

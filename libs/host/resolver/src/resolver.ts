@@ -13,20 +13,23 @@ const streamIdleMs = 10_000;
 const maxStreams = 64;
 /** A client with more unread answers is disconnected. */
 const maxUnreadBytes = 262_144;
-/** Concurrent queries from one namespace. */
-const maxBusy = 512;
+/** Concurrent queries of one client, so that it cannot use up those of others. Docker's own resolver forwards 1,024. */
+const maxOfClient = 2_048;
+/** Holds a burst of that many queries, for each of which the kernel counts about 1 KiB. It uses the memory only while they wait. */
+const receiveBytes = maxOfClient * 1_024;
 
 export class Resolver {
   #sockets: BoundSockets;
   readonly #streams = new Set<Stream>();
   readonly #respond: Respond;
-  #busy = 0;
+  /** The number of unanswered queries, by the address of their client. */
+  readonly #busy = new Map<string, number>();
   #isClosed = false;
 
   /** Throws if the sockets cannot be opened. */
   constructor(libc: Libc, place: BindRequest, respond: Respond) {
     this.#respond = respond;
-    this.#sockets = bindSocketsWith(libc, { ...place, isShared: true });
+    this.#sockets = bindSocketsWith(libc, { ...place, isShared: true, receiveBytes });
     for (const socket of this.#sockets.datagrams) this.#serveDatagrams(socket);
     for (const server of this.#sockets.streams) this.#serveStreams(server);
   }
@@ -49,15 +52,18 @@ export class Resolver {
     for (const stream of this.#streams) stream.destroy();
   }
 
-  /** Null if the message gets no answer, or if there are too many queries. */
+  /** Null if the message gets no answer, or if its client has too many queries. */
   async #answer(message: Buffer, via: Via, from: string): Promise<Buffer | null> {
-    if (this.#isClosed || this.#busy >= maxBusy) return null;
-    this.#busy += 1;
+    const busy = this.#busy.get(from) ?? 0;
+    if (this.#isClosed || busy >= maxOfClient) return null;
+    this.#busy.set(from, busy + 1);
     try {
       const answer = await this.#respond(message, via, from);
       return this.#isClosed ? null : answer;
     } finally {
-      this.#busy -= 1;
+      const left = (this.#busy.get(from) ?? 1) - 1;
+      if (left === 0) this.#busy.delete(from);
+      else this.#busy.set(from, left);
     }
   }
 

@@ -1,6 +1,8 @@
 // Answers a DNS message from the names that the client may see, or through another name server. Independent of sockets.
 
+import { parseAddress } from '@skein/ip';
 import {
+  addressesIn,
   lookUp,
   readMessage,
   replyTo,
@@ -8,6 +10,8 @@ import {
   type View,
   type ViewAnswer,
 } from '@skein/names';
+import { atMost } from '@skein/basics';
+import { systemTime } from '@skein/machine';
 import { isFailure, type Via } from './forwarder';
 
 export type Respond = (message: Buffer, via: Via, from: string) => Promise<Buffer | null>;
@@ -16,6 +20,9 @@ export interface Upstream {
   /** Never rejects; null: no answer. */
   ask(question: Buffer, via: Via): Promise<Buffer | null>;
 }
+
+/** How long the answer for a service without containers waits for another server. Clients repeat a query after 2.5 s or more. */
+const elsewhereMs = 1_000;
 
 export class Responder {
   #turn = 0;
@@ -31,6 +38,10 @@ export class Responder {
     if (answer.code === 'forward') {
       return (await upstream.ask(message, via)) ?? replyTo(read.question, failure);
     }
+    if (answer.code === 'found' && answer.idle === 'vacant' && (view.forwards || view.hasEngine)) {
+      const elsewhere = await foundElsewhere(view, upstream.ask(message, via));
+      if (elsewhere !== null) return elsewhere;
+    }
     if (answer.code !== 'found' && !view.forwards && view.hasEngine === true) {
       // The container may also be on networks of the engine. If not, engines fail for names that they may not forward.
       const forwarded = await upstream.ask(message, via);
@@ -38,6 +49,28 @@ export class Responder {
     }
     return known(read.question, answer, view.forwards);
   }
+}
+
+/**
+ * The service may have moved to a network of the engine, or its name may mean a machine outside again. The engine also knows a container
+ * that has just started in a network of Skein, but its clients must get the service's address.
+ */
+async function foundElsewhere(
+  { home, others }: View,
+  asked: Promise<Buffer | null>,
+): Promise<Buffer | null> {
+  const came: { answer: Buffer | null } = { answer: null };
+  await atMost(
+    systemTime,
+    elsewhereMs,
+    asked.then((answer) => void (came.answer = answer)),
+  );
+  const addresses = came.answer === null ? [] : addressesIn(came.answer);
+  const isOfSkein = (text: string): boolean => {
+    const parsed = parseAddress(text);
+    return parsed.ok && [home, ...others].some((zone) => zone?.contains(parsed.value));
+  };
+  return addresses.length > 0 && !addresses.some(isOfSkein) ? came.answer : null;
 }
 
 function known(

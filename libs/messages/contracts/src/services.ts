@@ -28,6 +28,8 @@ const service = 'registry';
 export const backendSchema = z.object({
   endpointId: idSchema,
   name: endpointNameSchema,
+  /** The name of its container, if another endpoint holds that name. */
+  sharedName: endpointNameSchema.optional(),
   host: idSchema,
   addresses: z.array(cidrSchema),
   /** The service's name resolves only to `live` backends. */

@@ -71,6 +71,9 @@ export const keys = {
   usedNetworks: (hostId: string, engine?: 'podman') =>
     `${stateRoot}used-networks/${hostId}${engine === undefined ? '' : `/${engine}`}`,
   allUsedNetworks: `${stateRoot}used-networks/`,
+  /** The options that a host's Compose files have given to networks. */
+  declaredOptions: (hostId: string) => `${stateRoot}declared-options/${hostId}`,
+  allDeclaredOptions: `${stateRoot}declared-options/`,
   hostIdentity: (hostId: string) => `${stateRoot}host-identity/${hostId}`,
   hostIdentities: `${stateRoot}host-identity/`,
   removedHost: (hostId: string) => `${stateRoot}removed-host/${hostId}`,

@@ -109,6 +109,7 @@ export class HostRemoval {
           { type: 'delete', key: keys.hostIdentity(host.id) },
           { type: 'delete', key: keys.usedNetworks(host.id) },
           { type: 'delete', key: keys.usedNetworks(host.id, 'podman') },
+          { type: 'delete', key: keys.declaredOptions(host.id) },
         ],
       },
       { context },

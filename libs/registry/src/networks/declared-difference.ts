@@ -7,7 +7,7 @@ import {
   type NetworkSpec,
 } from '@skein/contracts';
 import { address, cidr, cidrText, formatAddress } from '@skein/ip';
-import { optionsOff } from '@skein/share';
+import { optionsOff, updateFlagOf } from '@skein/share';
 
 const compared = [...Object.keys(optionsOff), 'mtu', 'vni'] as (keyof typeof optionsOff)[];
 
@@ -24,8 +24,11 @@ export function demandAsDeclared(
     throw new SkeinError('network_name_taken', message, { field: 'network.name', facts: { name } });
   }
   const subnets = network.subnets.map((each) => each.cidr);
-  const differs = (what: string, field: string, asked: unknown): SkeinError => {
-    const advice = `declare it alike on all hosts, or remove it from all of them first, and then run 'skein network delete ${name}' if it stays`;
+  const differs = (what: string, field: string, asked: unknown, flag?: string): SkeinError => {
+    const advice =
+      flag === undefined
+        ? `declare it alike on all hosts, or remove it from all of them first, and then run 'skein network delete ${name}' if it stays`
+        : `to change that on all hosts, run: skein network update ${name} ${flag}`;
     return new SkeinError('network_differs', `Network '${name}' has ${what}: ${advice}`, {
       field: `network.${field}`,
       facts: { network: name, subnets, asked: String(asked) },
@@ -55,8 +58,9 @@ export function demandAsDeclared(
   }
   for (const option of compared) {
     const [has = optionsOff[option] ?? 'auto', asked] = [network[option], spec[option]];
-    if (asked !== undefined && asked !== has)
-      throw differs(`${option} ${has === '' ? 'empty' : has}, not ${asked}`, option, asked);
+    if (asked === undefined || asked === has) continue;
+    const flag = (option as string) === 'vni' ? undefined : updateFlagOf(option, asked);
+    throw differs(`${option} ${has === '' ? 'empty' : has}, not ${asked}`, option, asked, flag);
   }
 }
 

@@ -20,6 +20,7 @@ import {
   type useNetworksContract,
 } from '@skein/contracts';
 import type { Logger, Messenger, RequestContext } from '@skein/messaging';
+import { declaredOptionsSchema, nextDeclared } from '@skein/share';
 import { parseValue, readAll, type Store } from '@skein/store-client';
 import { demandEnrolled } from '../hosts/enrolments';
 import type { Fence } from '../ports';
@@ -82,6 +83,7 @@ export class DeclaredNetworks {
       const list = await store.get(key, { context });
       const used = list === undefined ? [] : parseValue<string[]>(list);
       if (!used.includes(network.id)) await this.#write(key, [...used, network.id], context);
+      await this.#noteOptions(host.id, network.id, spec, context);
       return { network };
     });
   }
@@ -129,12 +131,33 @@ export class DeclaredNetworks {
     }
   }
 
-  async #write(key: string, ids: readonly string[], context: RequestContext): Promise<void> {
+  async #noteOptions(
+    host: string,
+    networkId: string,
+    spec: NetworkSpec,
+    context: RequestContext,
+  ): Promise<void> {
+    const { store, view } = this.#options;
+    const key = keys.declaredOptions(host);
+    const stored = await store.get(key, { context });
+    const before = declaredOptionsSchema.parse(stored === undefined ? {} : parseValue(stored));
+    const all = Object.entries({ ...before, [networkId]: nextDeclared(before[networkId], spec) });
+    const after = Object.fromEntries(
+      all.filter(
+        ([id, { given, removed }]) =>
+          view.state.network(id) && Object.keys({ ...given, ...removed }).length > 0,
+      ),
+    );
+    if (JSON.stringify(after) !== JSON.stringify(before)) await this.#write(key, after, context);
+  }
+
+  /** Deletes the key if the value is empty. */
+  async #write(key: string, value: object, context: RequestContext): Promise<void> {
     const { store, fence } = this.#options;
     const change =
-      ids.length === 0
+      Object.keys(value).length === 0
         ? ({ type: 'delete', key } as const)
-        : ({ type: 'put', key, value: JSON.stringify(ids) } as const);
+        : ({ type: 'put', key, value: JSON.stringify(value) } as const);
     const { succeeded } = await store.txn({ compare: [fence()], success: [change] }, { context });
     if (!succeeded) throw new SkeinError('unavailable', 'Another registry has become active');
   }

@@ -46,7 +46,14 @@ export function serviceView(
 
 function backendOf(service: string, { endpoint, reason }: ServiceBackend<EndpointEntry>): Backend {
   const { id: endpointId, name, host, checkFaults = {} } = endpoint;
-  const backend = { endpointId, name, host, addresses: usedAddressesOf(endpoint) };
+  const sharedName = endpoint.shared?.name;
+  const backend = {
+    endpointId,
+    name,
+    ...(sharedName && { sharedName }),
+    host,
+    addresses: usedAddressesOf(endpoint),
+  };
   if (reason === undefined) return { ...backend, state: 'live' };
   const hasDetail = reason === 'check_failing' && Object.hasOwn(checkFaults, service);
   return {

@@ -100,9 +100,22 @@ export class FreshView {
   endpoint(networkId: string, reference: string): EndpointEntry | undefined {
     const endpoints = this.state.endpointsOf(networkId);
     const name = reference.toLowerCase();
+    if (name.includes('@')) return this.#endpointOnHost(networkId, name);
     const id = this.#names.endpointByLabel(networkId, name);
     const named = this.endpointNamed(networkId, name);
     return endpoints.get(reference) ?? named ?? (id === undefined ? undefined : endpoints.get(id));
+  }
+
+  /** `NAME@HOST`, for containers that have the same name on several hosts. */
+  #endpointOnHost(networkId: string, reference: string): EndpointEntry | undefined {
+    const [name = '', host = ''] = reference.split('@');
+    const hostId = this.host(host)?.id;
+    return [this.endpointNamed(networkId, name), ...this.endpointsWithSharedNames()].find(
+      (each) =>
+        each?.networkId === networkId &&
+        each.host === hostId &&
+        (each.shared?.name ?? each.name) === name,
+    );
   }
 
   /** The endpoint with this name or alias on the network. */

@@ -2,7 +2,7 @@
 
 import type { BackendState, EndpointFact, HostFact, UnreadyFact } from '../facts';
 import { sharedNamesOf } from '../items';
-import { isOneOff } from './compose-labels';
+import { isNamedByCompose, isOneOff } from './compose-labels';
 import type { ServiceOptions } from './service-options';
 
 /** `check_pending`: its check has no result yet, and another backend passes. */
@@ -15,11 +15,11 @@ export interface ServiceBackend<Endpoint extends EndpointFact = EndpointFact> {
   readonly reason?: BackendReason;
 }
 
-/** The services that an endpoint implies: its own, and each name that it shares with the name's holder. */
+/** The services that an endpoint implies: its own, and each name that a user has given to it and to the name's holder. */
 export function serviceNamesOf(
   endpoint: Pick<EndpointFact, 'service' | 'shared' | 'labels'>,
 ): string[] {
-  const shared = sharedNamesOf(endpoint);
+  const shared = sharedNamesOf(endpoint).filter((name) => !isNamedByCompose({ ...endpoint, name }));
   return endpoint.service === undefined || isOneOff(endpoint)
     ? shared
     : [endpoint.service, ...shared];

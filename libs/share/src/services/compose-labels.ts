@@ -1,6 +1,7 @@
 // What the labels of Compose say about the containers of a service.
 
 import type { EndpointFact } from '../facts';
+import { differsLabel, parseSwitch } from './service-labels';
 
 type Labeled = Pick<EndpointFact, 'labels'>;
 type Backend = Pick<EndpointFact, 'host' | 'service' | 'labels'>;
@@ -28,6 +29,13 @@ export function projectServiceName(service: string, project: string): string {
 /** A container of `compose run`. Rules count it to its service, but it is no backend. */
 export function isOneOff(endpoint: Labeled): boolean {
   return composeLabel(endpoint, 'oneoff') === 'True';
+}
+
+/** Whether Compose has made the name up, as `shop-web-1`. Each host that runs the service has a container of that name. */
+export function isNamedByCompose(endpoint: Labeled & { readonly name: string }): boolean {
+  const [, stem] = /^(.*)[-_]\d+$/.exec(endpoint.name) ?? [];
+  const parts = [projectOf(endpoint), composeLabel(endpoint, 'service')];
+  return ['-', '_'].some((joint) => parts.join(joint).toLowerCase() === stem);
 }
 
 export function composeWarnings(endpoints: readonly Backend[]): string[] {
@@ -62,9 +70,10 @@ function differingDefinitions(endpoints: readonly Backend[]): string[] {
     if (!services.get(subject)?.push(endpoint)) services.set(subject, [endpoint]);
   }
   return [...services].flatMap(([subject, backends]) => {
+    if (backends.some(isMeantToDiffer)) return [];
     const [one, other] = differingHosts(backends) ?? [];
     if (one === undefined || other === undefined) return [];
-    return `Hosts ${placeOf(one)} and ${placeOf(other)} define the ${subject} differently, and its name leads to both. If these are different applications, give one another project name. Other variables or paths, or an unfinished update, also cause this`;
+    return `Hosts ${placeOf(one)} and ${placeOf(other)} define the ${subject} differently, and its name leads to both. If these are different applications, give one another project name. Other variables or paths, or an unfinished update, also cause this. If that is intended, give the service the label ${differsLabel}=true`;
   });
 }
 
@@ -99,6 +108,8 @@ function placeOf(backend: Backend): string {
   return folder === undefined ? backend.host : `${backend.host} (in ${folder})`;
 }
 
+const isMeantToDiffer = ({ labels }: Backend): boolean =>
+  parseSwitch(labels?.[differsLabel] ?? 'false') === true;
 const hashOf = (backend: Backend): string | undefined => composeLabel(backend, 'config-hash');
 const versionOf = (backend: Backend): string | undefined => composeLabel(backend, 'version');
 const folderOf = (backend: Backend): string | undefined =>

@@ -4,12 +4,15 @@
 import { plainValue } from '@skein/basics';
 import { parsePorts, publishLabel } from './port-text';
 import { allowAddressLabel, parseAllowedList } from '../overlay/allowed-addresses';
+import { ignoredOptionsLabel } from './ignored-options';
 import { parseServiceCheck } from './service-check';
 import type { ServiceOptions } from './service-options';
 
 type Labels = Readonly<Record<string, string>>;
 
 const prefix = 'skein.';
+/** Says that a Compose service is meant to have other variables or paths on each host. */
+export const differsLabel = 'skein.differs-by-host';
 const booleans: ReadonlyMap<string, boolean> = new Map([
   ...['true', 'yes', 'on', '1', ''].map((word) => [word, true] as const),
   ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
@@ -27,8 +30,10 @@ const readers: Readonly<Record<string, (value: string) => ServiceOptions>> = {
   'skein.health': (value) => (oneOf(value, ['ignore']), {}),
   [publishLabel]: (value) => (parsePorts(value), {}),
   [allowAddressLabel]: (value) => (parseAllowedList([value]), {}),
-  'skein.ports': () => ({}),
+  [differsLabel]: (value) => (parseSwitch(value) ?? fail('expected true or false'), {}),
 };
+/** The agent sets these. */
+const ofAgent = ['skein.ports', ignoredOptionsLabel];
 
 /** Undefined if the labels set no option. */
 export function optionsOfLabels(labels: Labels): ServiceOptions | undefined {
@@ -50,7 +55,7 @@ function read(labels: Labels): { options: ServiceOptions; faults: string[] } {
   const options: ServiceOptions = {};
   const faults: string[] = [];
   for (const [key, value] of Object.entries(labels)) {
-    if (!key.startsWith(prefix)) continue;
+    if (!key.startsWith(prefix) || ofAgent.includes(key)) continue;
     try {
       Object.assign(options, (readers[key] ?? unknownLabel)(value));
     } catch (thrown) {
@@ -61,8 +66,7 @@ function read(labels: Labels): { options: ServiceOptions; faults: string[] } {
 }
 
 function unknownLabel(): never {
-  const known = Object.keys(readers).filter((key) => key !== 'skein.ports');
-  return fail(`it is not one of ${known.join(', ')}`);
+  return fail(`it is not one of ${Object.keys(readers).join(', ')}`);
 }
 
 function wordOf(value: string): string {

@@ -2,7 +2,17 @@
 // told during an outage.
 
 import { atMost, elapsed, type Time } from '@skein/basics';
-import { asksForRetry, enrolmentContract, referenceSchema, SkeinError, withRetry, type AgentFault, type EnrolledNetwork, type Share, type ShareEndpoint } from '@skein/contracts';
+import {
+  asksForRetry,
+  enrolmentContract,
+  referenceSchema,
+  SkeinError,
+  withRetry,
+  type AgentFault,
+  type EnrolledNetwork,
+  type Share,
+  type ShareEndpoint,
+} from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import type { ManagerLink } from '../manager-link';
 import type { Description, TakenName } from './describe-endpoint';
@@ -50,7 +60,10 @@ export class ClusterAccess {
   #resolveReached = (): void => undefined;
   #isConnected = false;
 
-  constructor(private readonly side: ClusterSide, private readonly options: ClusterAccessOptions) {
+  constructor(
+    private readonly side: ClusterSide,
+    private readonly options: ClusterAccessOptions,
+  ) {
     this.reached = new Promise((resolve) => (this.#resolveReached = resolve));
   }
 

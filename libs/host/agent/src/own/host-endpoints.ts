@@ -21,7 +21,15 @@ import { atMost, elapsed } from '@skein/basics';
 import { bare } from '../current-share';
 import type { StatementExchange } from '../peers/statement-exchange';
 import type { Programmer } from '../programmer';
-import { answerMs, ClusterAccess, newContainerRefused, registryTimeoutMs, type ClusterAccessOptions, type ClusterSide, type TimeLimit } from './cluster-access';
+import {
+  answerMs,
+  ClusterAccess,
+  newContainerRefused,
+  registryTimeoutMs,
+  type ClusterAccessOptions,
+  type ClusterSide,
+  type TimeLimit,
+} from './cluster-access';
 import { describeEndpoint, mayPass, type Description, type TakenName } from './describe-endpoint';
 import type { Container, OwnEndpoint } from './own-endpoint';
 import { keyOf, type OwnRecords } from './own-records';
@@ -305,7 +313,9 @@ export class HostEndpoints {
       const waitForHosts = ({ messenger }: ClusterSide, timeoutMs: number) =>
         messenger.request(describeOwnContract, { ...body, waitMs: introduceWaitMs }, { timeoutMs });
       await this.describe({ ...found, ...body });
-      await this.#reachHosts(endpointId, limit, (whileUp) => this.cluster.ask(waitForHosts, whileUp));
+      await this.#reachHosts(endpointId, limit, (whileUp) =>
+        this.cluster.ask(waitForHosts, whileUp),
+      );
     } catch (thrown) {
       const facts = { endpoint: endpointId, fault: String(thrown) };
       logger.warn(facts, 'the labels of a container are not known before its start');
@@ -335,7 +345,10 @@ export class HostEndpoints {
     let outcome: TakenName[] | SkeinError = [];
     const stopListening = reports.listen(key, (each) => (outcome = each));
     own.describe(known, said);
-    await reports.waiters.until(() => !own.aheadKeys.has(key) || !this.cluster.hasManager, storeWaitMs);
+    await reports.waiters.until(
+      () => !own.aheadKeys.has(key) || !this.cluster.hasManager,
+      storeWaitMs,
+    );
     stopListening();
     if (outcome instanceof SkeinError) throw outcome;
     return outcome;
@@ -361,7 +374,8 @@ export class HostEndpoints {
     }
     if (known.id !== id) return;
     // Of the runtimes without an engine, only Podman can be asked whether a stopped container still exists.
-    const isForgotten = !known.engine && known.container?.isListed !== true && this.cluster.hasManager;
+    const isForgotten =
+      !known.engine && known.container?.isListed !== true && this.cluster.hasManager;
     if (known.state === 'running') own[isForgotten ? 'release' : 'stop'](known);
     await this.#reported(known, waitMs);
     if (waitMs > 0) await programmer.refresh();
@@ -372,7 +386,8 @@ export class HostEndpoints {
     const { own, reports } = this.#options;
     const known = own.find(endpointId);
     const found = known && own.at(keyOf(known));
-    if (found === undefined || found.own.state === 'running' || !this.cluster.hasManager) return false;
+    if (found === undefined || found.own.state === 'running' || !this.cluster.hasManager)
+      return false;
     // A manager that has failed unnoticed must not cost a container that is created again its addresses (P12).
     const works =
       found.own.state === 'released' ||
@@ -428,4 +443,3 @@ export class HostEndpoints {
     }, limit);
   }
 }
-

@@ -17,6 +17,17 @@ function errorOf(config: object | string, env?: readonly string[]): CniError {
 }
 
 describe('readCall', () => {
+  it.each([
+    ['NOMAD_NAMESPACE=default;NOMAD_JOB_ID=Shop;NOMAD_GROUP_NAME=web', 'shop-web'],
+    ['NOMAD_NAMESPACE=staging;NOMAD_JOB_ID=shop;NOMAD_GROUP_NAME=web app', 'staging-shop-web-app'],
+    ['NOMAD_JOB_ID=report/periodic-1767225600;NOMAD_GROUP_NAME=run', 'report-run'],
+    ['IgnoreUnknown=1', undefined],
+  ])("takes the service from Nomad's job and group: %s", (args, service) => {
+    expect(readCall(textOf(web, ['ADD', 'c1', '/run/netns/a', 'eth0', args])).service).toBe(
+      service,
+    );
+  });
+
   it('takes fixed addresses, MAC and names as containerd, nerdctl and Podman pass them', () => {
     const args = 'IgnoreUnknown=1;K8S_POD_NAME=db;IP=10.1.0.9;MAC=02:00:00:00:00:01';
     const podman = { ...web, runtimeConfig: { aliases: { web: ['store'], other: ['x'] } } };

@@ -1,5 +1,6 @@
 // A call of the CNI plugin (https://www.cni.dev/docs/spec): reads what the runtime has passed, and writes what it expects.
 
+import { newEndpointNameSchema } from '@skein/contracts';
 import { parsePrefixedAddress } from '@skein/ip';
 import * as z from 'zod';
 import type { AttachedInterface, InterfaceSpec } from './container-interfaces';
@@ -170,6 +171,7 @@ export function readCall(text: string): CniCall {
     network: config.network ?? name,
     // `ctr` passes no name, but its id is the containerd namespace and the name.
     name: given.get('K8S_POD_NAME') ?? containerId.replace(/^default-/, ''),
+    service: nomadServiceOf(given),
     aliases: Array.isArray(aliases) ? aliases : (aliases[name] ?? []),
     addresses: fixed.filter((each) => each !== '').map((each) => each.replace(/\/\d+$/, '')),
     mac: runtimeConfig.mac ?? mac ?? given.get('MAC'),
@@ -182,6 +184,15 @@ export function readCall(text: string): CniCall {
     previous,
     valid: valid?.map((each) => ({ ...each, ifname: config.interface ?? each.ifname })),
   };
+}
+
+/** `JOB-GROUP`, as Nomad names a group's service by default. The runs of a periodic or dispatched job, `JOB/…`, count as that job. */
+function nomadServiceOf(args: ReadonlyMap<string, string>): string | undefined {
+  const [job, group] = [args.get('NOMAD_JOB_ID')?.split('/')[0], args.get('NOMAD_GROUP_NAME')];
+  const namespace = args.get('NOMAD_NAMESPACE') || 'default';
+  if (!job || !group) return undefined;
+  const parts = namespace === 'default' ? [job, group] : [namespace, job, group];
+  return newEndpointNameSchema.safeParse(parts.join('-').replaceAll(/[^\w.-]/g, '-')).data;
 }
 
 function readConfig(text: string): z.output<typeof configSchema> {

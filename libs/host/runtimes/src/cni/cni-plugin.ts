@@ -72,7 +72,8 @@ export class CniPlugin implements RuntimePlugin {
     this.#interfaces = new ContainerInterfaces(options);
     this.#sweep = new LeftoverSweep(options);
     this.#networks = new PodmanNetworks(options);
-    const isClusterUp = (): boolean => endpoints.cluster.isConnected && endpoints.cluster.untilOutageMs > 0;
+    const isClusterUp = (): boolean =>
+      endpoints.cluster.isConnected && endpoints.cluster.untilOutageMs > 0;
     this.#restarts = new PodmanRestarts({ ...options, isClusterUp });
     this.#folder = new CallFolder({
       path,

@@ -59,7 +59,7 @@ beforeEach(() => {
   const options = { hostId: 'h1', time: systemTime, logger: silentLogger };
   const share = (): object => ({ endpoints, networks: [] });
   const { endpoints: hostEndpoints } = withGivenRegistry({ ...options, request, share });
-  hostEndpoints.connect();
+  hostEndpoints.cluster.connect();
   interfaces = new ContainerInterfaces({ ...options, endpoints: hostEndpoints });
 });
 

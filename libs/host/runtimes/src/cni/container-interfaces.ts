@@ -45,6 +45,8 @@ export interface InterfaceSpec extends InterfaceKey {
   readonly network: string;
   readonly name: string | undefined;
   readonly aliases: readonly string[];
+  /** Only Nomad tells it with the call. */
+  readonly service?: string | undefined;
   readonly addresses: readonly string[];
   readonly mac: string | undefined;
   readonly ports: readonly PublishedPort[];
@@ -207,7 +209,7 @@ export class ContainerInterfaces {
             return ask({ endpointId: ids.unnamed });
           }));
       if (endpoint.id === ids.unnamed) await this.#shareNames(spec, ids.unnamed);
-      await this.#introduce(endpoint, containerId, request.labels, isWanted);
+      await this.#introduce(endpoint, spec, request.labels, isWanted);
       await reportWayOut(this.#options, endpoint, spec);
       return this.#describe(endpoint, runtime);
     } catch (thrown) {
@@ -219,11 +221,13 @@ export class ContainerInterfaces {
 
   async #introduce(
     endpoint: CommittedEndpoint,
-    containerId: string,
+    { containerId, service }: InterfaceSpec,
     given: Readonly<Record<string, string>>,
     isWanted: () => boolean,
   ): Promise<void> {
     const { endpoints, podmanSocket } = this.#options;
+    if (service !== undefined)
+      return endpoints.introduce(endpoint, async () => ({ service }), this.#withinLimit(isWanted));
     if (podmanSocket === undefined || !hasPolicy(endpoints.network(endpoint.networkId) ?? {}))
       return;
     const find = async () => {

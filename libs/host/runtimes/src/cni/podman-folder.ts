@@ -56,7 +56,10 @@ export class PodmanFolder {
 
   /** Whether Podman's file for a network of this name exists, but cannot be read. */
   isDamaged(name: string): boolean {
-    return ['json', 'conflist'].some((end) => existsSync(join(this.setup.folder, `${name}.${end}`)) && !this.#read(`${name}.${end}`));
+    return ['json', 'conflist'].some(
+      (end) =>
+        existsSync(join(this.setup.folder, `${name}.${end}`)) && !this.#read(`${name}.${end}`),
+    );
   }
 
   /** Throws if the file exists. Podman never sees half of it. */

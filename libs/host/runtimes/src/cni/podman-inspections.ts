@@ -1,5 +1,5 @@
-// The inspections of Podman's containers, for networks with `discovery`: its list lacks variables and exposed ports. These never change, so
-// a container is inspected again only for an endpoint that its last inspection did not have.
+// The inspections of Podman's containers. Its list lacks variables, exposed ports and options. These never change, so a container is
+// inspected again only for an endpoint that its last inspection did not have.
 
 import * as z from 'zod';
 import type { Inspected } from '../container-listing';
@@ -22,6 +22,9 @@ const inspectionSchema = z.object({
     /** Older releases of Podman lack it. */
     ExposedPorts: portsSchema,
   }),
+  HostConfig: z
+    .object({ NetworkMode: z.string().default(''), Dns: z.array(z.string()).nullish() })
+    .nullish(),
   NetworkSettings: z.object({
     /** Published and exposed ones. */
     Ports: portsSchema,
@@ -59,11 +62,22 @@ export class PodmanInspections {
     return { containers, engineName };
   }
 
-  async #inspect(id: string, mac: string): Promise<Inspection> {
+  /** The id of the container whose network namespace this one uses. */
+  async networkOwnerOf({ Id }: Listed): Promise<string | undefined> {
+    return /^container:(.+)/.exec((await this.#inspect(Id)).HostConfig?.NetworkMode ?? '')?.[1];
+  }
+
+  /** With netavark, Podman leaves `--dns` to the network's own name server, and does not tell a plugin. */
+  async ignoredOptionsOf({ Id }: Listed): Promise<string[]> {
+    return (await this.#inspect(Id)).HostConfig?.Dns?.length ? ['--dns'] : [];
+  }
+
+  async #inspect(id: string, mac?: string): Promise<Inspection> {
     const known = this.#known.get(id);
-    if (known?.macs.includes(mac)) return known.inspection;
+    if (known !== undefined && (mac === undefined || known.macs.includes(mac)))
+      return known.inspection;
     const inspection = inspectionSchema.parse(await this.get(`containers/${id}/json`));
-    this.#known.set(id, { inspection, macs: [...(known?.macs ?? []), mac] });
+    this.#known.set(id, { inspection, macs: [...(known?.macs ?? []), mac ?? ''] });
     return inspection;
   }
 }

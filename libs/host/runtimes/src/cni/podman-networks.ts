@@ -174,7 +174,11 @@ export class PodmanNetworks {
     if (shared.length === 0) return;
     const { hostId: host, endpoints } = this.#options;
     const found = folder.list();
-    const used = shared.filter((network) => found.some((each) => standsFor(each, network)) || folder.isDamaged(network.labels[dockerNetworkLabel] ?? ''));
+    const used = shared.filter(
+      (network) =>
+        found.some((each) => standsFor(each, network)) ||
+        folder.isDamaged(network.labels[dockerNetworkLabel] ?? ''),
+    );
     const networks = used.map(({ id }) => id).toSorted();
     if (networks.join() === this.#reported) return;
     await endpoints.cluster.ask(({ messenger }, timeoutMs) =>

@@ -7,6 +7,7 @@ import { SkeinError, type Readiness, type ShareEndpoint } from '@skein/contracts
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
+import { ignoredOptionsLabels } from '@skein/share';
 import { Client } from 'undici';
 import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
@@ -34,6 +35,7 @@ const containerSchema = z.object({
   Status: z.string().default(''),
   Labels: z.record(z.string(), z.string()).nullish(),
   Ports: z.array(portsSchema).nullish(),
+  Networks: z.array(z.string()).nullish(),
   /** It holds the namespaces of its pod. */
   IsInfra: z.boolean().default(false),
   Pod: z.string().default(''),
@@ -112,9 +114,9 @@ export class PodmanReporter implements RuntimePlugin {
         endpointId: endpoint.id,
         name: names.name,
         service: names.service,
-        labels: labelsOf(container, members),
+        labels: labelsOf(container, members, await this.#ignoredOptionsOf(container)),
         readiness: readinessOf(container, members),
-        ...(await this.#listingsOf(endpoint, members)),
+        ...(await this.#listingsOf(endpoint, members, containers)),
       };
       const text = JSON.stringify(description.labels ?? {});
       const hasLabels = (this.#sentLabels.get(endpoint.id) ?? '{}') === text;
@@ -132,15 +134,38 @@ export class PodmanReporter implements RuntimePlugin {
   async #listingsOf(
     endpoint: ShareEndpoint,
     members: readonly Container[],
+    all: readonly Container[],
   ): Promise<ReturnType<typeof listingsField>> {
     const network = this.#options.endpoints.network(endpoint.networkId);
     const alive = members.filter(({ State }) => network?.discovery && aliveStates.has(State));
     try {
+      if (alive.length > 0) alive.push(...(await this.#readyGuestsOf(members, all)));
       const { containers, engineName } = await this.#inspections.of(alive, endpoint.mac);
       return listingsField(network, endpoint, containers, engineName);
     } catch (thrown) {
       return this.#log(thrown) ?? {};
     }
+  }
+
+  /** The containers outside of its pod that use an endpoint's network namespace. */
+  async #readyGuestsOf(
+    members: readonly Container[],
+    all: readonly Container[],
+  ): Promise<Container[]> {
+    const guests: Container[] = [];
+    for (const each of all) {
+      if (members.includes(each) || each.Networks?.length || readinessOf(each, [each]) !== 'ready')
+        continue;
+      const owner = await this.#inspections.networkOwnerOf(each);
+      if (members.some(({ Id }) => Id === owner)) guests.push(each);
+    }
+    return guests;
+  }
+
+  async #ignoredOptionsOf(container: Container): Promise<string[]> {
+    return this.#inspections
+      .ignoredOptionsOf(container)
+      .catch((thrown: unknown) => this.#log(thrown) ?? []);
   }
 
   async #containers(): Promise<Container[]> {
@@ -186,9 +211,16 @@ function withContainers(
 }
 
 /** Undefined if the container has no label, so that it causes no write. A pod has those of all its containers. */
-function labelsOf({ Ports: ports }: Container, members: readonly Container[]) {
+function labelsOf(
+  { Ports: ports }: Container,
+  members: readonly Container[],
+  ignored: readonly string[],
+) {
   const labels = Object.fromEntries(members.flatMap(({ Labels }) => Object.entries(Labels ?? {})));
-  const own = endpointNames({ name: '', labels }).names.labels;
+  const own = {
+    ...endpointNames({ name: '', labels }).names.labels,
+    ...ignoredOptionsLabels(ignored),
+  };
   if (Object.keys(own).length === 0) return undefined;
   return { ...own, ...portLabels((ports ?? []).flatMap(portsOf)) };
 }

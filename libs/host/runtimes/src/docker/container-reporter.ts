@@ -12,6 +12,7 @@ import {
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { isNamespace } from '@skein/netlink';
+import { ignoredOptionsLabels, isNamedByCompose } from '@skein/share';
 import { listingsField } from '../container-listing';
 import { containerReadiness } from '../container-readiness';
 import { routesField } from '../default-routes';
@@ -42,7 +43,7 @@ type Attachment = Container['NetworkSettings']['Networks'][number];
 /** The engine sends the events of a connect and a pause some milliseconds before it has finished them. */
 const finishMs = 25;
 const retryMs = 1_000;
-const changingActions = /^(start|rename|pause|unpause|kill|health_status.*)$/;
+const changingActions = /^(start|rename|pause|unpause|kill|die|health_status.*)$/;
 
 export class ContainerReporter {
   readonly #options: ContainerReporterOptions;
@@ -55,6 +56,8 @@ export class ContainerReporter {
   readonly #reporting = new Map<string, Promise<void>>();
   /** Containers that were paused when they were last seen. */
   #paused = new Set<string>();
+  /** The containers in the network namespace of another, with that one. Proxies get them at its address. */
+  #guests = new Map<string, string>();
   readonly #due = new Set<string>();
   readonly #timers = new Map<string, NodeJS.Timeout>();
   #isStopped = false;
@@ -79,6 +82,7 @@ export class ContainerReporter {
       this.#reportAfter(finishMs, connected);
     }
     if (type !== 'container' || !changingActions.test(action)) return;
+    if (action === 'die' && !this.#guests.has(actor.ID)) return;
     if (action === 'kill') this.#signals.note(actor.ID, Number(signal), timeNano / 1e6);
     if (action === 'pause') this.#paused.add(actor.ID);
     if (action === 'unpause' || action === 'rename') this.#paused.delete(actor.ID);
@@ -93,6 +97,11 @@ export class ContainerReporter {
     }
     this.#signals.forgetOld(systemTime.wallMs());
     this.#paused = new Set(containers.filter(isPaused).map(({ Id }) => Id));
+    this.#guests = new Map(
+      containers.flatMap(({ Id, HostConfig: { networkOwner } }) =>
+        networkOwner === undefined ? [] : [[Id, networkOwner]],
+      ),
+    );
     for (const container of containers.filter(isRunning)) {
       const isAttached = engineIdsOf(container).some((id) => this.#holdOf(id) !== undefined);
       if (isAttached) await this.#report(container.Id).catch(onFault);
@@ -134,6 +143,11 @@ export class ContainerReporter {
     const { api, onRunning } = this.#options;
     if (this.#paused.has(containerId) && (await this.#reportPaused(containerId))) return;
     const container = await api.container(containerId);
+    const owner = container?.HostConfig.networkOwner ?? this.#guests.get(containerId);
+    if (owner !== undefined) {
+      this.#guests.set(containerId, owner);
+      return this.#reportAfter(0, owner);
+    }
     if (container?.State.Running !== true) return;
     // First, because the container's queries wait only for its description.
     this.#noteLocalNames(container);
@@ -198,6 +212,8 @@ export class ContainerReporter {
     const { names, refused } = endpointNames({ name, aliases, labels: config.Labels });
     const netns = sandboxPath(container);
     const network = share()?.networks.find((each) => each.id === hold.network);
+    const guests = network?.discovery === true ? await this.#readyGuestsOf(container) : [];
+    const ignored = attachment.IPAMConfig?.LinkLocalIPs?.length ? ['--link-local-ip'] : [];
     const description: Description = {
       host,
       network: hold.network,
@@ -205,13 +221,17 @@ export class ContainerReporter {
       ...names,
       // Otherwise a container that gets an unusable name would keep its former one.
       name: names.name ?? `ep-${hold.id.slice(0, 8)}`,
-      labels: { ...names.labels, ...portLabels(container.NetworkSettings.Ports) },
+      labels: {
+        ...names.labels,
+        ...portLabels(container.NetworkSettings.Ports),
+        ...ignoredOptionsLabels(ignored),
+      },
       container: { runtime: 'docker', id },
       ...(netns === null ? {} : { sandbox: { netns } }),
       // With the names, so that a backend's first connections show their clients.
       ...(await routesField(network, netns, hold.mac)),
       readiness: this.#readinessOf(container, hold),
-      ...listingsField(network, committed(hold.id), [container], attachment.network),
+      ...listingsField(network, committed(hold.id), [container, ...guests], attachment.network),
     };
     const text = JSON.stringify(description);
     const endpoint = committed(hold.id);
@@ -221,13 +241,29 @@ export class ContainerReporter {
     this.#sent.delete(hold.id);
     const taken = await describe(description);
     this.#sent.set(hold.id, text);
-    this.#warn(hold, name, { taken: taken.filter((each) => each.name === names.name), refused });
+    this.#warn(hold, name, {
+      taken: isNamedByCompose({ ...names, name: names.name ?? '' })
+        ? []
+        : taken.filter((each) => each.name === names.name),
+      refused,
+    });
   }
 
-  #readinessOf(container: Container, hold: Hold): Readiness {
+  /** One that has started before the owner's last start is still in its former namespace. */
+  async #readyGuestsOf(owner: Container): Promise<Container[]> {
+    const ids = [...this.#guests].flatMap(([guest, id]) => (id === owner.Id ? guest : []));
+    const guests = await Promise.all(ids.toSorted().map((id) => this.#options.api.container(id)));
+    return guests
+      .filter((guest) => guest !== null)
+      .filter((guest) => guest.State.Running && this.#readinessOf(guest) === 'ready')
+      .filter(({ State }) => Date.parse(State.StartedAt) >= Date.parse(owner.State.StartedAt));
+  }
+
+  #readinessOf(container: Container, hold?: Hold): Readiness {
     const { Id: id, State: state, Config: config } = container;
     const nowMs = systemTime.wallMs();
-    if (this.#options.committed(hold.id)?.unready === 'stopping') this.#signals.resume(id, nowMs);
+    if (hold && this.#options.committed(hold.id)?.unready === 'stopping')
+      this.#signals.resume(id, nowMs);
     return containerReadiness({
       isPaused: state.Paused,
       isStopping: this.#signals.isStopping(container, nowMs),

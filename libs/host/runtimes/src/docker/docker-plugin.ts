@@ -88,7 +88,8 @@ export class DockerPlugin implements RuntimePlugin {
     const { dockerSocket, endpoints } = options;
     // Starts that have failed for lack of an agent need no manager.
     const isClusterUp = (): boolean =>
-      endpoints.cluster.untilOutageMs > 0 || systemTime.monotonicMs() - this.#connectedAtMs < callLimitMs;
+      endpoints.cluster.untilOutageMs > 0 ||
+      systemTime.monotonicMs() - this.#connectedAtMs < callLimitMs;
     this.#failedStarts =
       dockerSocket === undefined
         ? undefined

@@ -97,7 +97,14 @@ const attachmentSchema = z.object({
   EndpointID: z.string().default(''),
   MacAddress: z.string().default(''),
   /** The addresses that the user has asked for. */
-  IPAMConfig: z.object({ IPv4Address: z.string(), IPv6Address: z.string() }).partial().nullish(),
+  IPAMConfig: z
+    .object({
+      IPv4Address: z.string(),
+      IPv6Address: z.string(),
+      LinkLocalIPs: z.array(z.string()).nullable(),
+    })
+    .partial()
+    .nullish(),
   Aliases: z.array(z.string()).nullish(),
   /** Since 25, all names that the engine resolves. Earlier engines resolve the aliases. */
   DNSNames: z.array(z.string()).nullish(),
@@ -112,12 +119,19 @@ const attachmentsSchema = z
     Object.entries(given ?? {}).map(([network, attachment]) => ({ network, ...attachment })),
   );
 
+/** Names the container whose network namespace this one uses. Engines store its id, also if the user has given its name. */
+const hostConfigSchema = z
+  .object({ NetworkMode: z.string().default('') })
+  .nullish()
+  .transform((given) => ({ networkOwner: /^container:(.+)/.exec(given?.NetworkMode ?? '')?.[1] }));
+
 const containerSummarySchema = z.object({
   Id: z.string(),
   /** Each begins with a slash. */
   Names: z.array(z.string()).nullish(),
   State: z.string().default(''),
   Labels: textMap,
+  HostConfig: hostConfigSchema,
   NetworkSettings: z.object({ Networks: attachmentsSchema }).nullish(),
 });
 export type ContainerSummary = z.output<typeof containerSummarySchema>;
@@ -157,6 +171,7 @@ const containerSchema = z.object({
     /** In seconds. */
     StopTimeout: z.int().nullish(),
   }),
+  HostConfig: hostConfigSchema,
   NetworkSettings: z.object({
     SandboxKey: z.string().default(''),
     Networks: attachmentsSchema,

@@ -25,6 +25,7 @@ const ofService = (service: string, State: string, dependsOn = ''): ContainerSum
   Id: `id-of-${service}`,
   Names: [`/${service}`],
   State,
+  HostConfig: { networkOwner: undefined },
   Labels: {
     'com.docker.compose.project': 'shop',
     'com.docker.compose.service': service,

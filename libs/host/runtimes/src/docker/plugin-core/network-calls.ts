@@ -60,7 +60,7 @@ export function createNetwork(body: Create, known: CallContext): Action {
   if (difference !== null) return refuse('network_differs', difference.message);
   const flag = differingOption(network, options);
   if (flag !== undefined) {
-    const message = `Network ${network.name} has another value of ${flag}: leave out -o ${flag}, or use \`skein network update\``;
+    const message = `Network ${network.name} has another value of ${flag}: leave out -o ${flag}, or change it with \`skein network update ${network.name}\``;
     return refuse('network_differs', message);
   }
   // Only the registry knows these.

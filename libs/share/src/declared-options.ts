@@ -1,0 +1,53 @@
+// The options that one host's Compose files have given to a network. An option that is taken out of a file stays on, because other hosts
+// or an operator may still want it. So it is remembered, and `skein doctor` tells of it.
+
+import * as z from 'zod';
+import { optionsOff, updateFlagOf, type HostOptions } from './host-options';
+
+type Options = HostOptions & {
+  readonly mtu?: number | undefined;
+  readonly internal?: boolean | undefined;
+};
+type Name = keyof Options;
+
+const valuesSchema = z.record(z.string(), z.union([z.string(), z.number(), z.boolean()]));
+const declaredSchema = z.object({ given: valuesSchema, removed: valuesSchema });
+type Declared = z.output<typeof declaredSchema>;
+/** By the id of the network. */
+export const declaredOptionsSchema = z.record(z.string(), declaredSchema);
+
+const offValues = { ...optionsOff, mtu: 'auto', internal: false };
+
+/** What to remember after the host has declared a network with these options. */
+export function nextDeclared(before: Declared | undefined, options: Options): Declared {
+  const isGiven = (name: string): boolean => options[name as Name] !== undefined;
+  const on = Object.entries(offValues).flatMap(([name, off]) => {
+    const value = options[name as Name];
+    return value === undefined || value === off ? [] : [[name, value] as const];
+  });
+  const earlier = Object.entries({ ...before?.removed, ...before?.given });
+  // Engines always say whether a network is internal.
+  const removed = earlier.filter(([name]) =>
+    name === 'internal' ? options.internal !== true : !isGiven(name),
+  );
+  return { given: Object.fromEntries(on), removed: Object.fromEntries(removed) };
+}
+
+/** A sentence for each removed option that the network still has, and that a new network would not have. */
+export function removedOptionWarnings(
+  host: string,
+  { removed }: Declared,
+  network: Options & { readonly name: string },
+  defaults: HostOptions,
+): string[] {
+  return Object.entries(removed).flatMap(([key, value]) => {
+    const name = key as Name;
+    const usual = (defaults as Options)[name] ?? offValues[name];
+    if (network[name] !== value || value === usual) return [];
+    const remedy =
+      name === 'internal'
+        ? `run 'down' on all hosts, and then 'skein network delete ${network.name}' if it stays`
+        : `run: skein network update ${network.name} ${updateFlagOf(name, usual)}`;
+    return `The Compose file on ${host} no longer sets ${name}, but the network still has it. Put it back, or ${remedy}`;
+  });
+}
