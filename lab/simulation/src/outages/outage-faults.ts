@@ -175,7 +175,8 @@ export class OutageFaults extends Faults<OutageFaultKind> {
     if (!host.isOn) return;
     turnedOff(host);
     host.powerOff();
-    runtime.endAll(true);
+    // Docker remembers its endpoints, and detaches them after the boot.
+    runtime.endAll(this.random.chance(0.5));
     runtime.isShuttingDown = false;
     disturbed(host, durationMs + 500);
     this.afterwards(500 + durationMs, () => host.powerOn());

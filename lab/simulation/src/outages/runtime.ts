@@ -80,7 +80,7 @@ export class Runtime {
     }
   }
 
-  /** As at a power cut, after which the runtime has forgotten the runs, or at a shutdown, when it tells the agent. */
+  /** Unless the runtime forgets the runs, it tells the agent as soon as it can. */
   endAll(isForgotten: boolean): void {
     for (const container of this.containers) {
       this.end(container);

@@ -27,3 +27,16 @@ it(
   },
   timeoutMs,
 );
+
+it(
+  'keeps the addresses of a host that boots while a manager answers',
+  async () => {
+    const { violations, resumed } = await simulateOutages(1, {
+      faultKinds: ['powerCut'],
+      faultMs: 30_000,
+    });
+    expect(violations).toEqual([]);
+    expect(resumed).toBeGreaterThan(0);
+  },
+  timeoutMs,
+);

@@ -133,7 +133,11 @@ describe('zone', () => {
       ['a replacement takes over at once', 'old', [7]],
     ])('%s', (_, name, hosts) => {
       const records = hosts.map((host) => ({ type: 'A', data: `10.1.0.${host}` }));
-      expect(mixed.answer({ name, type: 'A' })).toEqual({ code: 'found', records, idle: 'unready' });
+      expect(mixed.answer({ name, type: 'A' })).toEqual({
+        code: 'found',
+        records,
+        ...(hosts.length === 0 && { idle: 'unready' }),
+      });
     });
 
     it('the first backend finds itself, so that its health check can pass', () => {

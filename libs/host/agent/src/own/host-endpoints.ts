@@ -25,6 +25,7 @@ import {
   answerMs,
   ClusterAccess,
   newContainerRefused,
+  noLimit,
   registryTimeoutMs,
   type ClusterAccessOptions,
   type ClusterSide,
@@ -364,9 +365,12 @@ export class HostEndpoints {
     this.#answers.delete(id);
     reports.starting.delete(id);
     await this.cluster.reached;
+    // After a power cut, Docker detaches its former endpoints at once. Only the share tells that their addresses are kept (P12).
+    await this.#shareKnown(limit ?? noLimit);
     onDetach(id);
     const known = own.find(id);
     if (known === undefined) {
+      if (!this.side.isShareKnown() && own.records.some((each) => each.id === id)) return;
       // Its attach may have been committed all the same.
       const send = ({ messenger }: ClusterSide, timeoutMs: number) =>
         messenger.request(detachOwnContract, { host, ...request }, { timeoutMs });
