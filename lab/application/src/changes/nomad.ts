@@ -23,12 +23,12 @@ const settings = `client {
 
 /** `program`: the path of Nomad on this machine. Throws if its allocations do not form a service. */
 export async function runNomadJob(hosts: Hosts, program: string): Promise<string> {
-  await hosts.outside('cp "$1" "$world/h2/root/usr/local/bin/nomad"', program);
+  await hosts.outside('cp "$1" "$world/h2/root/usr/bin/nomad"', program);
   await hosts.on('h1', 'skein network create jobs');
   await hosts.on(
     'h2',
     `skein cni install --network jobs; cd /root; echo '${settings}' >client.hcl; echo '${job}' >job.hcl
-     systemd-run -q -u nomad /usr/local/bin/nomad agent -dev -config /root/client.hcl`,
+     systemd-run -q -u nomad /usr/bin/nomad agent -dev -config /root/client.hcl`,
   );
   try {
     await soon(() => hosts.on('h2', 'nomad job run -detach /root/job.hcl'));

@@ -110,5 +110,7 @@ async function startHosts(hosts: Hosts, debianPackage: string): Promise<void> {
       await hosts.on(host, `${busyboxArchive} | podman import -q - busybox`);
     }),
   );
+  // Docker drops the traffic of Podman's bridges.
+  await hosts.on('h3', 'iptables -P FORWARD ACCEPT; ip6tables -P FORWARD ACCEPT');
   await hosts.on('h2', joinCommandIn(await hosts.on('h1', 'skein init')));
 }

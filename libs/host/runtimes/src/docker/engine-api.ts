@@ -289,8 +289,8 @@ export class EngineApi {
   }
 
   /** Null if the container does not exist. */
-  async lastStart(id: string, signal?: AbortSignal): Promise<LastStart | null> {
-    const found = await this.#call('GET', `/containers/${id}/json`, { or404: true, signal });
+  async lastStart(id: string): Promise<LastStart | null> {
+    const found = await this.#call('GET', `/containers/${id}/json`, { or404: true });
     return found === null ? null : lastStartSchema.parse(found);
   }
 

@@ -54,20 +54,16 @@ export class StartingContainers {
 
   async #locked(containers: readonly ContainerSummary[]): Promise<ContainerSummary[]> {
     const silent = new Set(containers);
-    const ended = new AbortController();
+    // A locked inspection is left to its end. The engine would log an error for one that is canceled.
     for (const each of containers)
       void this.options.api
-        .lastStart(each.Id, ended.signal)
+        .lastStart(each.Id)
         .catch(() => undefined)
         .then(() => silent.delete(each));
-    try {
-      const { least, most } = overtakingLists;
-      for (let lists = 0; silent.size > 0 && lists < (silent.size > 1 ? most : least); lists += 1)
-        await this.#list({ id: [...silent].map(({ Id }) => Id) });
-      return [...silent];
-    } finally {
-      ended.abort();
-    }
+    const { least, most } = overtakingLists;
+    for (let lists = 0; silent.size > 0 && lists < (silent.size > 1 ? most : least); lists += 1)
+      await this.#list({ id: [...silent].map(({ Id }) => Id) });
+    return [...silent];
   }
 
   #list(by: Readonly<Record<string, readonly string[]>>): Promise<ContainerSummary[]> {
