@@ -7,6 +7,7 @@ import {
   identityOf,
   nameInSkein,
   nameServer,
+  networkKeys,
   networksOf,
   serviceNames,
   type NetworkKey,
@@ -16,8 +17,11 @@ import {
 } from './projects';
 import type { Side } from './side';
 
-/** To a service address. That misses one of four backends once in 250 times, and the comparison is then repeated. */
-const connections = 24;
+/**
+ * The connections to a name that has one address, for each container that has the name. They miss one of its backends less than once in 500
+ * times, and the comparison is then repeated.
+ */
+const connectionsPerContainer = 7;
 
 /** Each line is `ASKER asks QUESTION: ANSWER`, and replicas have equal lines. Sorted. */
 export async function observe(side: Side, world: World): Promise<string[]> {
@@ -39,7 +43,7 @@ export async function observe(side: Side, world: World): Promise<string[]> {
       host,
       // Much faster than the runtime's `exec`.
       `for pid in $(echo ${ofProjects} | xargs -r ${runtime} inspect -f '{{.State.Pid}}'); do
-         [ ! -s /proc/$pid/root/id ] || nsenter -t $pid -n -m -r /bin/sh -c '${probeOf(world, side.isSkein ? connections : 1)}' 2>/dev/null || true
+         [ ! -s /proc/$pid/root/id ] || timeout 15 nsenter -t $pid -n -m -r /bin/sh -c '${probeOf(world, side.isSkein)}' 2>/dev/null || true
        done; ${ports(host).join('; ')}`,
     ),
   );
@@ -65,22 +69,32 @@ const withoutHostName = (text: string): string => text.replace(/:.*/, '');
 const lineOf = (asker: string, question: string, reached: readonly string[]): string =>
   `${asker} asks ${question}: ${reached.toSorted().join(' ') || 'nothing'}`;
 
-/** A script without single quotes, for a container. */
-function probeOf({ runtime, projects }: World, tries: number): string {
+/** A script without single quotes, for a container. Each question is `NAME:PORT,CONNECTIONS`. */
+function probeOf(world: World, hasServiceAddresses: boolean): string {
+  const { runtime, projects } = world;
   const containers = projects.flatMap((project) =>
     project.services.flatMap(({ name, hasGuest }) => {
       const container = containerOf(runtime, project, name);
-      return [`${container}:80`, ...(hasGuest ? [`${container}:81`] : [])];
+      return [`${container}:80,1`, ...(hasGuest ? [`${container}:81,1`] : [])];
     }),
   );
-  const names = [...new Set([...serviceNames, ...aliasNames, 'pod'])].map((name) => `${name}:80`);
-  return `me=$(cat /id)
-    for asked in ${[...names, ...containers].join(' ')}; do
-      set -- $(timeout 3 nslookup -type=a \${asked%:*} | sed -n "s/^Address: //p")
-      count=1; [ $# != 1 ] || count=${tries}
-      echo $me $asked $(for address; do timeout 3 wget -qO- $(yes http://$address:\${asked#*:}/id | head -n $count) || echo refused; done)
+  const names = [...new Set([...serviceNames, ...aliasNames, 'pod'])].map((name) => {
+    const counts = projects.flatMap((project) =>
+      networkKeys.map((key) => holdersOf(name, key, project, world).length),
+    );
+    return `${name}:80,${hasServiceAddresses ? connectionsPerContainer * Math.max(1, ...counts) : 1}`;
+  });
+  return `read -r me </id
+    for question in ${[...names, ...containers].join(' ')}; do
+      asked=\${question%,*} last=; set --
+      for word in $(nslookup -type=a \${asked%:*}); do
+        case $last$word in Address:*:*) ;; Address:?*) set -- "$@" http://$word:\${asked#*:}/id ;; esac
+        last=$word
+      done
+      while [ $# -ge 1 ] && [ $# -lt \${question#*,} ] && { [ $# = 1 ] || [ $1 = $2 ]; }; do set -- $1 "$@"; done
+      if [ $# = 0 ]; then echo $me $asked; else echo $me $asked $(wget -qO- "$@" || echo refused); fi
     done
-    echo $me outside $(timeout 2 nslookup -type=a outside. ${nameServer} | grep -o NXDOMAIN)`;
+    echo $me outside $(timeout 1 nslookup -type=a outside. ${nameServer} | grep -o NXDOMAIN)`;
 }
 
 /**

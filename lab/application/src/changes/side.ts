@@ -73,13 +73,11 @@ export class Side {
       if (after === before) return;
       this.#files.set(path, after);
       const compose = `${runtime}-compose -p ${project.name} -f ${path}`;
-      // podman-compose replaces all containers after any change, and does not find those of services that the file has lost.
-      const needsDown = before !== '' && (after === '' || runtime === 'podman');
-      const up = `echo '${after}' >${path}; ${compose} up -d${runtime === 'docker' ? ' --remove-orphans' : ''}`;
-      await machines.on(
-        host,
-        [needsDown ? `${compose} down` : 'true', after === '' ? 'true' : up].join('; '),
-      );
+      const up =
+        runtime === 'docker'
+          ? `${compose} up -d --remove-orphans`
+          : podmanUp(compose, project, before, after);
+      await machines.on(host, after === '' ? `${compose} down` : `echo '${after}' >${path}; ${up}`);
     });
     await Promise.all(ofHosts);
   }
@@ -153,4 +151,28 @@ export class Side {
         await this.machines.skein(`network delete ${name} --yes`);
     }, 30_000);
   }
+}
+
+/** podman-compose does not find the containers of a service that its file has lost, and replaces all services unless it is given some. */
+function podmanUp(
+  compose: string,
+  { name: project }: Project,
+  before: string,
+  after: string,
+): string {
+  const [former = {}, wanted = {}] = [before, after].map(
+    (text) => (JSON.parse(text || '{}') as { services?: Record<string, object> }).services,
+  );
+  const differs = (name: string): boolean =>
+    JSON.stringify(former[name]) !== JSON.stringify(wanted[name]);
+  const isChanged = (name: string): boolean =>
+    differs(name) || differs(name.replace(/-guest$/, ''));
+  const [removed, started] = [former, wanted].map((services) =>
+    Object.keys(services).filter(isChanged).join(' '),
+  );
+  const pattern = `^${project}_(${removed?.replaceAll(' ', '|')})_[0-9]+$`;
+  return [
+    removed ? `podman rm --force --depend --time 0 --filter 'name=${pattern}'` : 'true',
+    started ? `${compose} up -d --no-build ${started}` : 'true',
+  ].join('; ');
 }
