@@ -126,14 +126,14 @@ function holdersOf(
 ): string[] {
   const hasName = (service: Service): boolean =>
     service.networks[key] !== undefined && [service.name, ...service.networks[key]].includes(name);
-  const ofProjects = (key === 'web' ? projects : [own]).flatMap((project) =>
+  const ofProjects = (key === 'wide' ? projects : [own]).flatMap((project) =>
     project.services
       .filter(hasName)
       .flatMap((service) =>
         Array.from({ length: service.replicas }, () => identityOf(project, service)),
       ),
   );
-  return key === 'web' && pod?.alias === name ? [...ofProjects, 'pod'] : ofProjects;
+  return key === 'wide' && pod?.alias === name ? [...ofProjects, 'pod'] : ofProjects;
 }
 
 /** Two sides on which nothing runs would not differ. */

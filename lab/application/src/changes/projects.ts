@@ -1,8 +1,8 @@
 // Two Compose projects as their owners have written them at one moment. Each has the networks `default` and `private`, and both may use
-// the external network `web`. Pure.
+// the external network `wide`. Pure.
 
 export type Runtime = 'docker' | 'podman';
-export const networkKeys = ['default', 'private', 'web'] as const;
+export const networkKeys = ['default', 'private', 'wide'] as const;
 export type NetworkKey = (typeof networkKeys)[number];
 /** The hosts of Skein. */
 export const places = ['h1', 'h2'] as const;
@@ -32,7 +32,7 @@ export interface Project {
 export interface World {
   readonly runtime: Runtime;
   readonly projects: readonly [Project, Project];
-  /** Where Podman runs the pod `pod` in `web`, and its alias. */
+  /** Where Podman runs the pod `pod` in `wide`, and its alias. */
   pod?: { readonly place: Place; readonly alias: string } | undefined;
   /** The networks that an operator has changed, which `down` therefore does not delete. */
   readonly updated: Set<string>;
@@ -46,7 +46,7 @@ export const aliasNames = ['api', 'store'] as const;
 export const nameServer = '192.0.2.254';
 
 export const nameInSkein = ({ name }: Project, key: NetworkKey): string =>
-  key === 'web' ? key : `${name}-${key}`;
+  key === 'wide' ? key : `${name}-${key}`;
 
 export const networksOf = (service: Service): NetworkKey[] =>
   networkKeys.filter((key) => service.networks[key] !== undefined);
@@ -101,7 +101,7 @@ export function composeFileOf(project: Project, { runtime, image, place }: FileO
   const defined = {
     default: driver,
     private: { ...driver, internal: project.isInternal },
-    web: { external: true },
+    wide: { external: true },
   };
   const networks = own.flatMap(networksOf).map((key) => [key, defined[key]]);
   return JSON.stringify({

@@ -67,9 +67,9 @@ export async function runSequence(options: SequenceOptions): Promise<SequenceRep
       await take(nextStep(world, random));
   } finally {
     const failed = await onBoth((side) =>
-      side.removeAll(side.isSkein ? networks : `${networks}|web`),
+      side.removeAll(side.isSkein ? networks : `${networks}|wide`),
     );
-    if (failed.length === 0) await skein.deleteNetworks((name) => name === 'web');
+    if (failed.length === 0) await skein.deleteNetworks((name) => name === 'wide');
     report.problems = [...report.problems, ...failed];
   }
   return report;
@@ -79,7 +79,7 @@ function firstStep(world: World, random: Random): Step {
   const [shop, blog] = world.projects;
   const added = [shop, shop, blog].map((project) => addService({ world, project, random })?.title);
   const run = async (side: Side): Promise<void> => {
-    await side.createNetwork('web');
+    await side.createNetwork('wide');
     for (const project of world.projects) await side.deploy(project);
   };
   return { title: added.join('; '), run };

@@ -1,7 +1,7 @@
 // Releases the addresses of detached endpoints when their host has unplugged them. Invariant (P1): an address is not given to another
 // endpoint while a container may still use it.
 
-import { featuresOf, maxBatch, type DetachmentRecord } from '@skein/contracts';
+import { featuresOf, maxBatch, SkeinError, type DetachmentRecord } from '@skein/contracts';
 import type { Logger, RequestContext } from '@skein/messaging';
 import { Rounds, type Time } from '@skein/basics';
 import type { SendCommand } from '../network-commands';
@@ -80,6 +80,8 @@ export class AddressRelease {
       const { released } = await send(networkId, { kind: 'release', endpointIds: ids, cause });
       return released ?? 0;
     } catch (thrown) {
+      // Its addresses have gone with it.
+      if (SkeinError.from(thrown).code === 'network_not_found') return 0;
       const facts = { network: networkId, endpoints: ids, error: String(thrown) };
       logger.warn(facts, 'failed to release addresses: trying again');
       return 0;

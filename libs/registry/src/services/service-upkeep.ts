@@ -3,7 +3,7 @@
 
 import { addressesOfEachService, sendInParts, unlessRestored } from '@skein/address-service';
 import { Rounds, type Time } from '@skein/basics';
-import { maxBatch } from '@skein/contracts';
+import { maxBatch, SkeinError } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { batchesOf, type SendCommand } from '../network-commands';
 import type { KnownService } from '../state/entries';
@@ -103,6 +103,7 @@ export class ServiceUpkeep {
       try {
         await sendInParts({ kind: 'settleServices', ...command }, (part) => send(networkId, part));
       } catch (thrown) {
+        if (SkeinError.from(thrown).code === 'network_not_found') continue;
         this.#settledRevision = undefined;
         const facts = { network: networkId, error: String(thrown) };
         logger.warn(facts, 'failed to update the addresses of services: trying again');

@@ -34,6 +34,9 @@ let released: string[];
 /** The containers for which the network `vault` lists its endpoint. Undefined: the engine fails to tell. */
 let members: string[] | undefined;
 let nowMs: number;
+let pluginState: PluginState;
+
+const mac = '02:00:00:00:00:01';
 
 const container = () => ({
   Id: 'c1',
@@ -44,7 +47,13 @@ const container = () => ({
     Networks: Object.fromEntries(
       networks.map((id) => [
         id,
-        { NetworkID: id, EndpointID: `e-${id}`, Aliases: ['Db'], DNSNames: ['My_db', 'ledger'] },
+        {
+          NetworkID: id,
+          EndpointID: `e-${id}`,
+          MacAddress: mac,
+          Aliases: ['Db'],
+          DNSNames: ['My_db', 'ledger'],
+        },
       ]),
     ),
   },
@@ -86,12 +95,12 @@ beforeEach(async () => {
   });
   const socket = join(folder, 'engine.sock');
   await new Promise<void>((resolve) => engine.listen(socket, resolve));
-  const pluginState = new PluginState();
+  pluginState = new PluginState();
   for (const network of ['vault', 'open']) {
     pluginState.put({
       id: `own-${network}`,
       network,
-      mac: '02:00:00:00:00:01',
+      mac,
       addresses: ['10.1.0.5/24'],
       engineId: `e-${network}`,
       isClaimed: false,
@@ -99,7 +108,9 @@ beforeEach(async () => {
       isPlugged: true,
     });
   }
-  const committed = [{ id: 'own-vault', networkId: 'vault', host: 'h1', engine: 'docker' }];
+  const committed = [
+    { id: 'own-vault', networkId: 'vault', host: 'h1', engine: 'docker', mac, addresses: [] },
+  ];
   const find = (id: string) => (id === '' ? undefined : { id, internal: id === 'vault' });
   link = new EngineLink({
     hostId: 'h1',
@@ -221,6 +232,17 @@ it('reports a container as stopped whose endpoint the engine has not released', 
   link.start();
   await compared();
   expect(asked[0]).toMatchObject({ endpointId: 'own-vault', readiness: 'stopped' });
+});
+
+it('restores an endpoint that a lost file had, but not one that the engine has just deleted', async () => {
+  pluginState.holds.delete('own-vault');
+  link.start();
+  await compared();
+  const { engineId, ...deleted } = pluginState.holds.get('own-vault')!;
+  expect(engineId).toBe('e-vault');
+  pluginState.put(deleted);
+  await compared();
+  expect(pluginState.holds.get('own-vault')).toEqual(deleted);
 });
 
 it('releases the endpoints of an ended task of Docker Swarm, but not those of a container that may start again', async () => {

@@ -75,6 +75,8 @@ export class EngineLink {
   #isSwarmPluginChecked = false;
   /** The engine has answered since its stream of events last ended. */
   #isEngineUp = false;
+  /** The engine's endpoints from before this agent that the plugin's state has not had yet. Undefined until the first list. */
+  #unclaimed: Set<string> | undefined;
 
   constructor(options: EngineLinkOptions) {
     this.#options = options;
@@ -245,14 +247,19 @@ export class EngineLink {
     }
   }
 
-  /** Restores committed endpoints that the plugin's state lacks, as after the loss of its file, by their MAC addresses. */
+  /**
+   * Restores committed endpoints that the plugin's state lacks, as after the loss of its file, by their MAC addresses. The list also has
+   * endpoints that the engine has just deleted. Restoring one of those would keep its addresses from being released.
+   */
   #adopt(containers: readonly ContainerSummary[]): void {
     const { pluginState, share, hostId } = this.#options;
     const own = (share()?.endpoints ?? []).filter((each) => each.host === hostId && each.engine);
+    const unclaimed = (this.#unclaimed ??= idsOf(containers));
+    for (const id of unclaimed) if (id === '' || pluginState.byEngineId(id)) unclaimed.delete(id);
     for (const { NetworkSettings: settings } of containers) {
       for (const { NetworkID, EndpointID: engineId, MacAddress: mac } of settings?.Networks ?? []) {
         const binding = pluginState.bindings.get(NetworkID);
-        if (engineId === '' || binding === undefined || pluginState.byEngineId(engineId)) continue;
+        if (binding === undefined || !unclaimed.has(engineId)) continue;
         const found = own.find((each) => each.mac === mac && each.networkId === binding.network);
         if (found === undefined) continue;
         const { id, networkId: network, addresses } = found;
@@ -267,6 +274,7 @@ export class EngineLink {
           isPlugged: true,
         };
         pluginState.put(hold);
+        unclaimed.delete(engineId);
       }
     }
   }
@@ -279,10 +287,6 @@ export class EngineLink {
     const own = share();
     if (own === undefined) return;
     const committed = own.endpoints.filter((each) => each.host === hostId && each.engine);
-    const idsOf = (some: readonly ContainerSummary[]) =>
-      new Set(
-        some.flatMap((each) => (each.NetworkSettings?.Networks ?? []).map((own) => own.EndpointID)),
-      );
     const orphans = this.#orphans.find({
       pluginState,
       committed: new Map(committed.map((each) => [each.id, each.networkId])),
@@ -344,6 +348,14 @@ export class EngineLink {
     this.#faults.set(about, fault);
     this.#options.logger.warn({ about, fault }, 'failed to synchronize with the Docker engine');
   }
+}
+
+function idsOf(containers: readonly ContainerSummary[]): Set<string> {
+  return new Set(
+    containers.flatMap((each) =>
+      (each.NetworkSettings?.Networks ?? []).map((own) => own.EndpointID),
+    ),
+  );
 }
 
 /**
