@@ -63,6 +63,7 @@ export const replaceSecrets: Step = {
     await operator.skein('host demote h4');
     await operator.compose('h4', 'up --no-start web');
     await demandOpened(operator, 'gateway,route,nats');
+    await operator.skein('cluster backup /root/before-rotation');
   },
   run: async (operator) => {
     const { hosts } = operator;
@@ -83,6 +84,10 @@ export const replaceSecrets: Step = {
       demandEqual(`files with the old gossip key on ${host}`, stdout, '');
     }
     await demandWorks(operator);
+    await operator.skein('cluster restore /root/before-rotation --yes');
+    await operator.untilHealthy();
+    await demandOpened(operator, '');
+    await demandWorks(operator);
 
     await hosts.on('h4', 'systemctl stop skein.target');
     await operator.untilDoctorSays('host h4');
@@ -97,7 +102,7 @@ export const replaceSecrets: Step = {
     return [
       first,
       'no host went down',
-      "a former manager's token, certificate and credentials were refused by all managers",
+      "a former manager's token, certificate and credentials were refused by all managers, also after a restore of an earlier backup",
       second,
       'the worker that was left out came back with skein join',
     ];
