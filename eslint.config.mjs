@@ -159,7 +159,7 @@ export default tseslint.config(
       '**/backup-*.ts',
       '**/restore-directory.ts',
       '**/{setup,upkeep}/*.ts',
-      '**/commands/{agent,backup,docker-swarm,engine-checks,recovery-key}.ts',
+      '**/commands/{agent,backup,docker-swarm,engine-checks,project-checks,recovery-key}.ts',
     ],
     rules: {
       '@typescript-eslint/no-restricted-imports': [

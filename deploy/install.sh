@@ -40,16 +40,29 @@ check_machine() {
 # On a new machine, the first automatic updates often still hold the lock.
 apt_get() { DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=300 "$@"; }
 
+# apt itself waits only for the lock of dpkg, not for that of its lists.
+apt_update() {
+  tries=150
+  until LC_ALL=C apt_get "$@" update 2>"$work/errors"; do
+    grep -q '^E: Could not get lock' "$work/errors" || { cat "$work/errors" >&2 && return 1; }
+    [ $tries != 150 ] || echo 'Waiting for another apt to end, for up to five minutes.'
+    [ $((tries -= 1)) -gt 0 ] || fail "Another apt still holds its lock. Run this script again when it has ended. Nothing was installed."
+    sleep 2
+  done
+  cat "$work/errors" >&2
+}
+
 install_with_apt() {
   # The lists of the distribution are for Skein's dependencies. A broken source of another program must not stop the installation.
-  apt_get update || echo 'warning: apt could not update all of its lists. Continuing with those that it has.' >&2
+  apt_update || echo 'warning: apt could not update all of its lists. Continuing with those that it has.' >&2
   # Nothing changes in /etc before the repository has passed its check.
   chmod 755 "$work"
   mkdir -p "$work/lists/partial"
-  echo "deb [signed-by=$work/skein.gpg] $url ./" >"$work/skein.list"
+  # With `./` in place of `/`, apt would ask for `/./InRelease`, which S3 does not find.
+  echo "deb [signed-by=$work/skein.gpg] $url /" >"$work/skein.list"
   update_from "$work/skein.list" -o "Dir::State::Lists=$work/lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=
   cp "$work/skein.gpg" "$keyring"
-  echo "deb [signed-by=$keyring] $url ./" >"$sources"
+  echo "deb [signed-by=$keyring] $url /" >"$sources"
   update_from "$sources"
   apt_get install skein || fail 'apt could not install the package. Its messages above say why.'
 }
@@ -57,7 +70,7 @@ install_with_apt() {
 update_from() {
   list=$1
   shift
-  apt_get -o "Dir::Etc::SourceList=$list" -o Dir::Etc::SourceParts=- -o APT::Get::List-Cleanup=0 -o APT::Update::Error-Mode=any "$@" update ||
+  apt_update -o "Dir::Etc::SourceList=$list" -o Dir::Etc::SourceParts=- -o APT::Get::List-Cleanup=0 -o APT::Update::Error-Mode=any "$@" ||
     fail "The repository at $url cannot be reached, or does not match its signature. Nothing was installed."
 }
 
@@ -73,12 +86,15 @@ install_archive() {
   else
     unpack_archive
   fi
-  mkdir -p /usr/local/bin
-  [ -e /usr/local/bin/skein ] || ln -sf "$home/skein" /usr/local/bin/skein
+  # On RHEL and its clones, sudo does not search /usr/local/bin.
+  case :$PATH: in *:/usr/local/bin:*) commands=/usr/local/bin ;; *) commands=/usr/bin ;; esac
+  mkdir -p $commands
+  [ -e $commands/skein ] || ln -sf "$home/skein" $commands/skein
 }
 
 unpack_archive() {
   has curl || has wget || fail 'Install curl or wget, and run this script again.'
+  has tar && has gzip || fail 'Install tar and gzip, and run this script again.'
   has gpgv || fail 'Install gpgv, which is part of GnuPG, and run this script again. It checks the signature.'
   download SHA256SUMS
   download SHA256SUMS.sig

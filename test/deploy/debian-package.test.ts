@@ -120,7 +120,9 @@ describeWherePossible(lacking, 'the Debian package', () => {
       archive,
     ]).toString();
     expect(units).not.toContain('/opt/');
-    const programs = [...units.matchAll(/^ExecStart=(?:env \S+ )?(\S+)/gm)].map(([, path]) => path);
+    const programs = [...units.matchAll(/^Exec(?:Start=|Stop=-)(?:env \S+ )?(\S+)/gm)].map(
+      ([, path]) => path,
+    );
     expect(new Set(programs)).toEqual(
       new Set(['/usr/lib/skein/node', '/usr/lib/skein/nats/nats-server']),
     );

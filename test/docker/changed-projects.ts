@@ -131,6 +131,20 @@ export function describeChangedProjects(stack: () => DockerStack, path: string):
       await eventually(() => machines.skein('network delete mill-default --yes'));
     });
 
+    it('a host withdraws its backends before its engine stops', async () => {
+      const file = { services: { web: server }, networks: { default: documented } };
+      for (const host of ['h1', 'h2'] as const) await compose(host, file, 'up -d');
+      const ask = 'docker exec mill-web-1 nslookup -type=a tasks.web | grep -c "^Address: "';
+      await eventually(async () => expect(await machines.on('h1', ask)).toBe('2\n'));
+      await machines.skein(
+        `agent withdraw --folder ${identityDir(stack().stack.cluster.record.dataDir, 'h2')}`,
+      );
+      expect(await machines.on('h1', ask)).toBe('1\n');
+      expect(await machines.skein('service show mill-default web')).toMatch(/ h2 .* stopping/);
+      await Promise.all([compose('h1', file, 'down'), compose('h2', file, 'down')]);
+      await untilDeleted();
+    });
+
     it('proxies get a container in the network namespace of another, under both names of its network', async () => {
       const docker = stack();
       await docker.network('proxied', '10.76.0.0/24', { discovery: true });

@@ -85,4 +85,12 @@ export function registerAgentCommands(program: SkeinCommand): void {
       const { uninstall } = await import('./commands/agent');
       uninstall({ ...commonOf(given), home: homeFolder(), purge: given.purge === true });
     });
+  agent
+    .command('withdraw', { hidden: true })
+    .description("take Docker's containers on this host out of their services; systemd runs it")
+    .option('--folder <path>', "the agent's folder")
+    .examples('skein agent withdraw')
+    .action(async (given: { folder?: string }) =>
+      (await import('./commands/agent-withdraw')).withdraw(given),
+    );
 }

@@ -41,6 +41,7 @@ import { Sites } from './tunnel/sites';
 import { tunnelCheck, Underlay } from './underlay';
 import { UnsavedFiles } from './unsaved-files';
 import { HostServices } from './uplink/host-services';
+import { serveWithdrawals } from './withdraw-socket';
 
 export class HostAgent {
   readonly agent: Agent;
@@ -62,7 +63,7 @@ export class HostAgent {
   readonly #gossip: Gossip;
   readonly #publicAddress: PublicAddress;
   #managers: ManagerFollower | undefined;
-  #closeStatus: (() => void) | undefined;
+  #closeSockets: (() => void)[] = [];
   #started: Promise<void> | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -155,14 +156,21 @@ export class HostAgent {
     await Promise.all([this.#underlay.start(), this.#watch.start(), this.#firewallWatch.start()]);
     const sources = { ...this.agent, hostId, prober: this.#prober };
     if (identityDir !== undefined)
-      this.#closeStatus = await serveStatus(identityDir, sources, logger);
+      this.#closeSockets = await Promise.all([
+        serveStatus(identityDir, sources, logger),
+        serveWithdrawals(
+          identityDir,
+          (isHostStopping) => this.runtimes.withdraw(isHostStopping),
+          logger,
+        ),
+      ]);
     this.#prober.start();
     this.agent.start();
   }
 
   async #stop(): Promise<void> {
     await this.#started;
-    this.#closeStatus?.();
+    for (const close of this.#closeSockets) close();
     await Promise.all([this.runtimes.stop(), this.agent.heartbeats.announceStop()]);
     const parts = [this.agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.#names]) part.stop();

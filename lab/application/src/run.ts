@@ -16,6 +16,7 @@ import { laptop } from './laptop-step';
 import { loadBalancer } from './load-balancer-step';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
 import { monitoring } from './monitoring-step';
+import { patchNight } from './patch-night-step';
 import { podman } from './podman-step';
 import { policy } from './policy-step';
 import { proxy } from './proxy-step';
@@ -61,6 +62,7 @@ const steps = [
   busy,
   restartAgents,
   restartAll,
+  patchNight,
   upgrade,
   stopAgent,
   firstPing,

@@ -51,7 +51,10 @@ function moveUnits(root: string): void {
   renameSync(join(root, installedAt, 'deploy/systemd'), units);
   for (const path of filesBelow(units)) {
     const text = readFileSync(path, 'utf8')
-      .replace(/^(ExecStart=(?:env \S+ )?|ExecStartPre=-\+)node /gm, `$1${installedAt}/node `)
+      .replace(
+        /^(ExecStart=(?:env \S+ )?|ExecStartPre=-\+|ExecStop=-)node /gm,
+        `$1${installedAt}/node `,
+      )
       .replace(/^ExecStart=nats-server /m, `ExecStart=${installedAt}/nats/nats-server `)
       .replaceAll('/opt/skein/', `${installedAt}/`);
     put(path, text);

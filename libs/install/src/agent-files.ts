@@ -84,7 +84,7 @@ export function unitText(
   }
   return template
     .replaceAll('/opt/skein/', `${home}/`)
-    .replace(/^(ExecStart=(?:env \S+ )?|ExecStartPre=-\+)node /gm, `$1${node} `)
+    .replace(/^(ExecStart=(?:env \S+ )?|ExecStartPre=-\+|ExecStop=-)node /gm, `$1${node} `)
     .replace(/^ExecStart=nats-server /m, `ExecStart=${natsServer} `);
 }
 

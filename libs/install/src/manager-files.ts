@@ -106,6 +106,9 @@ export function managerFiles(
   } satisfies Files;
 }
 
+/** NATS tries to reach a dead manager every second. It logs the first failure, and then one in this many. */
+const routeErrorEvery = 600;
+
 /** Listens only on the machine's address, because a distribution's nats-server may listen on 127.0.0.1. */
 function natsConfiguration(place: ManagerPlace): string {
   const { hostId, address, managers, ports, hasRoutePings = false } = place;
@@ -121,6 +124,7 @@ max_payload: 4MB
 write_deadline: "5s"
 ping_interval: "1s"
 ping_max: ${pings}
+reconnect_error_reports: ${routeErrorEvery}
 lame_duck_duration: "30s"
 lame_duck_grace_period: "5s"
 tls { ${certificate}, timeout: 5 }

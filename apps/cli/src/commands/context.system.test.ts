@@ -79,7 +79,8 @@ it('uses the first context until another is chosen, and none after that is delet
 });
 
 it('is named by skein status, which then does not advise a local cluster', async () => {
-  expect(noClusterNote('skein')).toContain('skein up');
+  expect(noClusterNote('skein')).toMatch(/in no cluster.*skein init.*skein join/);
+  expect(noClusterNote('./skein')).toContain('start one with ./skein up');
   await addText('prod', login('prod'));
   expect(noClusterNote('skein')).toContain(`${gateways.ready} (context prod)`);
   expect(noClusterNote('skein')).not.toContain('skein up');

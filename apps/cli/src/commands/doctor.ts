@@ -176,6 +176,15 @@ async function hosts(api: Api): Promise<Finding[]> {
         const detail = `gets no gossip over UDP from ${from?.join(', ')}: open the gossip port for UDP`;
         return from === undefined ? [] : [finding(`host ${name}`, 'warning', detail)];
       }),
+      ...known
+        .filter(({ isDraining }) => isDraining)
+        .map(({ name }) =>
+          finding(
+            `host ${name}`,
+            'warning',
+            `is drained, so no container starts or restarts on it: skein host undrain ${name}`,
+          ),
+        ),
       ...versionFindings(known),
       ...managerFindings(managers, known),
       ...rolloutFindings(rollout),

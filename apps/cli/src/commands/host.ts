@@ -11,12 +11,21 @@ import { demandConsent, type Session } from '../session';
 export async function list({ api, out }: Session) {
   const hosts = await api.list('/v1/hosts', 'hosts');
   const { unregistered = [] } = await api.get('/v1/hosts', { limit: 1 });
-  out.show({ hosts, ...(unregistered.length > 0 && { unregistered }) }, () =>
+  // Only a cluster of `init` has a list of its managers.
+  const { managers } = await api.get('/v1/managers').catch(() => ({ managers: [] }));
+  const ids = managers.map(({ id }) => id);
+  const role = (text: string | undefined) => (ids.length > 0 ? [text] : []);
+  const more = {
+    ...(ids.length > 0 && { managers: ids }),
+    ...(unregistered.length > 0 && { unregistered }),
+  };
+  out.show({ hosts, ...more }, () =>
     out.table(
       [
         'name',
         'state',
         'vtep',
+        ...(ids.length > 0 ? ['role'] : []),
         'networks',
         'endpoints',
         'programmed',
@@ -29,6 +38,7 @@ export async function list({ api, out }: Session) {
           each.name,
           stateText(each),
           each.vtep,
+          ...role(ids.includes(each.id) ? 'manager' : 'worker'),
           each.networks,
           each.endpoints,
           each.programmed,
@@ -40,6 +50,7 @@ export async function list({ api, out }: Session) {
           id,
           'not registered',
           undefined,
+          ...role(undefined),
           0,
           0,
           0,

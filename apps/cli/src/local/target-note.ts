@@ -22,6 +22,8 @@ export function targetNote(
 /** `skein` is how people start this copy. */
 export function noClusterNote(skein: string): string {
   const { url, source } = findGateway(process.env, process.cwd());
+  if (source === 'default' && skein === 'skein')
+    return `this machine is in no cluster: create one with 'skein init', or join one with 'skein join TOKEN'. To try Skein without changing the machine, run 'skein up'`;
   if (source === 'default' || source.endsWith('client.json'))
     return `no local cluster is running; start one with ${skein} up`;
   return `commands use the cluster at ${url} (${source}); see its state with ${skein} top --once, or ${skein} doctor`;

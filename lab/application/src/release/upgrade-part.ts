@@ -52,7 +52,7 @@ export const upgradePart: Part = {
         for (const host of hostIds) await forgetMirrors(hosts, host);
         await hosts.onAll(
           `busybox wget -qO /usr/share/keyrings/skein.gpg ${downloadUrl}/skein.gpg
-           echo 'deb [signed-by=/usr/share/keyrings/skein.gpg] ${downloadUrl} ./' >/etc/apt/sources.list.d/skein.list
+           echo 'deb [signed-by=/usr/share/keyrings/skein.gpg] ${downloadUrl} /' >/etc/apt/sources.list.d/skein.list
            apt-get -q update`,
         );
       },

@@ -12,6 +12,8 @@ export interface RuntimePlugin {
   shareChanged?(changes?: ShareChanges | null): void;
   /** Called when the registry answers again after an outage. */
   resume?(): void;
+  /** Docker is about to stop, or with it the host. Resolves when no host sends new connections to the containers that will end. */
+  withdraw?(isHostStopping: boolean): Promise<void>;
   /** Called after a restore of the store, which may lack what the plugin has sent. */
   sendAgain?(): void;
   /** For a plugin that lists the networks that this host may attach to. The mark identifies its list, and is sent with heartbeats. */

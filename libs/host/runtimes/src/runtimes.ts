@@ -75,6 +75,10 @@ export class Runtimes implements Follower {
     for (const plugin of this.#plugins) plugin.resume?.();
   }
 
+  async withdraw(isHostStopping: boolean): Promise<void> {
+    await Promise.all(this.#plugins.map(async (plugin) => plugin.withdraw?.(isHostStopping)));
+  }
+
   restored(): void {
     for (const plugin of this.#plugins) plugin.sendAgain?.();
   }

@@ -1,6 +1,7 @@
 // Logs JSON lines to standard output, each with a constant message and its facts as fields. Nest's own messages are
 // logged one level lower.
 
+import { fstatSync } from 'node:fs';
 import type { LoggerService } from '@nestjs/common';
 import { forTerminal } from '@skein/machine';
 import { pino, type Logger } from 'pino';
@@ -11,17 +12,35 @@ export type ServiceLogger = Logger;
 export function createLogger(service: string, level: string): ServiceLogger {
   const destination = pino.destination({ fd: 1, sync: true });
   destination.on('error', () => undefined);
+  const isForJournal = writesToJournal();
   return pino(
     {
       level,
       base: { service, pid: process.pid },
       timestamp: pino.stdTimeFunctions.isoTime,
       // JSON leaves some control characters as they are, and logs are read on terminals.
-      hooks: { streamWrite: forTerminal },
+      hooks: { streamWrite: (line) => (isForJournal ? priorityOf(line) : '') + forTerminal(line) },
       formatters: { level: (label) => ({ level: label }) },
     },
     destination,
   );
+}
+
+/** systemd names the stream that it has connected. A child process may have the variable and another output. */
+function writesToJournal(): boolean {
+  const stream = process.env['JOURNAL_STREAM'];
+  if (stream === undefined) return false;
+  const { dev, ino } = fstatSync(1);
+  return stream === `${dev}:${ino}`;
+}
+
+/** Those of syslog. */
+const priorities: Readonly<Record<string, number>> = { fatal: 2, error: 3, warn: 4, info: 6 };
+
+/** The journal takes this prefix off, and `journalctl -p warning` then finds the line. */
+function priorityOf(line: string): string {
+  const [, level = ''] = /^\{"level":"(\w+)"/.exec(line) ?? [];
+  return `<${priorities[level] ?? 7}>`;
 }
 
 export function nestLogger(logger: ServiceLogger): LoggerService {

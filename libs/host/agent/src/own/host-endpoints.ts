@@ -66,7 +66,7 @@ const sharePollMs = 200;
 const busyPauseMs = 200;
 /** With less time left, no request is begun. */
 const lastTryMs = 2 * (busyPauseMs + answerMs);
-const introduceWaitMs = 3_000;
+const descriptionWaitMs = 3_000;
 /** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
 const storeWaitMs = 1_500;
 /** How long it then waits for the other hosts. One of them may be the manager that has just failed. */
@@ -302,7 +302,7 @@ export class HostEndpoints {
    * rules match it. Never rejects: the container then starts all the same, and is refused until its runtime reports it (P10).
    */
   async introduce(
-    { id: endpointId, networkId: network }: Pick<CommittedEndpoint, 'id' | 'networkId'>,
+    endpoint: Pick<CommittedEndpoint, 'id' | 'networkId'>,
     find: () => Promise<Partial<Description> | undefined>,
     limit: TimeLimit,
   ): Promise<void> {
@@ -310,17 +310,25 @@ export class HostEndpoints {
     try {
       const found = await find();
       if (found === undefined) return;
-      const body = { host, network, endpointId };
-      const waitForHosts = ({ messenger }: ClusterSide, timeoutMs: number) =>
-        messenger.request(describeOwnContract, { ...body, waitMs: introduceWaitMs }, { timeoutMs });
-      await this.describe({ ...found, ...body });
-      await this.#reachHosts(endpointId, limit, (whileUp) =>
-        this.cluster.ask(waitForHosts, whileUp),
-      );
+      await this.describe({ ...found, host, network: endpoint.networkId, endpointId: endpoint.id });
+      await this.untilKnown(endpoint, limit);
     } catch (thrown) {
-      const facts = { endpoint: endpointId, fault: String(thrown) };
+      const facts = { endpoint: endpoint.id, fault: String(thrown) };
       logger.warn(facts, 'the labels of a container are not known before its start');
     }
+  }
+
+  /** Waits until the other hosts of its network have the last description of an endpoint. */
+  untilKnown(
+    { id: endpointId, networkId: network }: Pick<CommittedEndpoint, 'id' | 'networkId'>,
+    limit: TimeLimit,
+  ): Promise<void> {
+    const body = { host: this.#options.hostId, network, endpointId, waitMs: descriptionWaitMs };
+    const waitForHosts = ({ messenger }: ClusterSide, timeoutMs: number) =>
+      messenger.request(describeOwnContract, body, { timeoutMs });
+    return this.#reachHosts(endpointId, limit, (whileUp) =>
+      this.cluster.ask(waitForHosts, whileUp),
+    );
   }
 
   /** Notes which container has the endpoint, so that it can get the addresses again. */

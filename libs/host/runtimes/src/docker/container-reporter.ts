@@ -1,6 +1,7 @@
 // Reports the engine's containers to the registry: their names, their sandboxes, and whether they can serve. An event only says which
 // container to inspect, and `EngineLink` regularly asks for all of them, so a missed event is corrected.
 
+import { constants } from 'node:os';
 import { isCommitted, type ClusterSide, type Description, type HostEndpoints } from '@skein/agent';
 import {
   asksForRetry,
@@ -107,6 +108,16 @@ export class ContainerReporter {
       if (isAttached) await this.#report(container.Id).catch(onFault);
     }
     await this.#reportStopped(containers);
+  }
+
+  /** As if each had got its stop signal. */
+  async reportStopping(containers: readonly ContainerSummary[]): Promise<void> {
+    const attached = containers.filter(
+      (each) => isRunning(each) && engineIdsOf(each).some((id) => this.#holdOf(id)),
+    );
+    for (const { Id } of attached)
+      this.#signals.note(Id, constants.signals.SIGTERM, systemTime.wallMs());
+    await Promise.all(attached.map(({ Id }) => this.#report(Id).catch(this.#options.onFault)));
   }
 
   #reportAfter(delayMs: number, containerId: string): void {

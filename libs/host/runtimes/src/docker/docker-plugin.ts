@@ -11,7 +11,7 @@ import {
   type TimeLimit,
 } from '@skein/agent';
 import { SkeinError } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
+import { Deadline, type Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
 import { systemTime } from '@skein/machine';
 import type { Sandbox } from '@skein/resolver';
@@ -145,6 +145,17 @@ export class DockerPlugin implements RuntimePlugin {
     const options = listed.map(({ id, discoveryEnv }) => `${id} ${discoveryEnv}`).join();
     if (options !== this.#discoveryOptions) this.#cluster?.engine?.compare();
     this.#discoveryOptions = options;
+  }
+
+  async withdraw(isHostStopping: boolean): Promise<void> {
+    if ((await this.#cluster?.engine?.withdraw(isHostStopping)) !== true) return;
+    const { endpoints } = this.#options;
+    const limit = Deadline.after(callLimitMs);
+    const told = [...this.#plugin.pluginState.holds.values()].map(({ id, network }) =>
+      endpoints.untilKnown({ id, networkId: network }, limit),
+    );
+    // A container may have ended meanwhile.
+    await Promise.allSettled(told);
   }
 
   sendAgain(): void {

@@ -16,14 +16,16 @@ const infoSchema = z
   .object({
     ServerVersion: z.string(),
     DockerRootDir: z.string().optional(),
+    LiveRestoreEnabled: z.boolean().optional(),
     /** The enabled network plugins, with those that are built in. */
     Plugins: z.object({ Network: z.array(z.string()).nullish() }).nullish(),
     Swarm: z.object({ ControlAvailable: z.boolean().default(false) }).nullish(),
     DefaultAddressPools: z.array(z.object({ Base: z.string(), Size: z.int() })).nullish(),
   })
-  .transform(({ ServerVersion: version, Plugins, Swarm, DefaultAddressPools, DockerRootDir }) => ({
+  .transform(({ ServerVersion: version, Plugins, Swarm, DefaultAddressPools, ...more }) => ({
     version,
-    folder: DockerRootDir,
+    folder: more.DockerRootDir,
+    ...(more.LiveRestoreEnabled === true && { hasLiveRestore: true }),
     listsEveryGateway: Number.parseInt(version) >= 29,
     pools: (DefaultAddressPools ?? []).map(({ Base: base, Size: size }) => ({ base, size })),
     hasSwarmPlugin: Plugins?.Network?.includes(swarmDriver) === true,

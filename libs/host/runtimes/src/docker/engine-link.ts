@@ -152,6 +152,14 @@ export class EngineLink {
     return (await this.#promptApi.containerNamesOn(NetworkID)).get(EndpointID);
   }
 
+  /** An engine that stops sends no events for the signals to its containers. Returns false if they will go on running. */
+  async withdraw(isHostStopping: boolean): Promise<boolean> {
+    const engine = await this.#promptApi.infoIfRunning();
+    if (engine === null || (engine.hasLiveRestore === true && !isHostStopping)) return false;
+    await this.#reporter.reportStopping(await this.#promptApi.containers());
+    return true;
+  }
+
   /** Sends the names of all containers again. */
   describeAgain(): void {
     this.#reporter.forgetSent();

@@ -4,14 +4,23 @@
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 
 const retryMs = 50;
+const quietMs = 1_000;
 /** Needed because the engine waits for an answer without a timeout, and holds a lock meanwhile. */
 const callLimitMs = 120_000;
 
+export type Proxy = Server & { readonly isIdle: () => boolean };
+
 /** Returns a server, to listen on the socket that the engine calls. */
-export function proxyTo(agentSocket: string): Server {
-  const server = createServer((engine) => void new EngineConnection(engine, agentSocket));
+export function proxyTo(agentSocket: string): Proxy {
+  const connections = new Set<EngineConnection>();
+  const server = createServer((engine) => {
+    const connection = new EngineConnection(engine, agentSocket);
+    connections.add(connection);
+    engine.on('close', () => connections.delete(connection));
+  });
   // If a connection cannot be accepted, the engine retries.
-  return server.on('error', () => undefined);
+  server.on('error', () => undefined);
+  return Object.assign(server, { isIdle: () => [...connections].every((each) => each.isIdle) });
 }
 
 /** Handles one call at a time, as in HTTP/1.1: data that arrives after an answer starts the next call. */
@@ -29,6 +38,11 @@ class EngineConnection {
     engine.on('data', (chunk: Buffer) => this.#receive(chunk));
     engine.on('error', () => engine.destroy());
     engine.on('close', () => this.#agent?.destroy());
+  }
+
+  /** An engine makes the calls for one container right after each other, and would repeat one without its body if the connection broke. */
+  get isIdle(): boolean {
+    return this.#isAnswered && performance.now() - this.#beganAt > quietMs;
   }
 
   #receive(chunk: Buffer): void {

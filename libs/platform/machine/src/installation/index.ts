@@ -51,3 +51,4 @@ export function remedyFor(program: string, home: string): string {
 
 /** In the agent's identity folder. The agent writes its status as JSON to each connection, and closes it. */
 export const statusSocketName = 'status.sock';
+export const withdrawSocketName = 'withdraw.sock';
