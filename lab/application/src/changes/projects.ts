@@ -48,6 +48,9 @@ export const nameServer = '192.0.2.254';
 export const nameInSkein = ({ name }: Project, key: NetworkKey): string =>
   key === 'wide' ? key : `${name}-${key}`;
 
+/** The bridge's host may be in the cluster, and then has Skein's network too. */
+export const externalName = (isSkein: boolean): string => (isSkein ? 'wide' : 'wide-bridge');
+
 export const networksOf = (service: Service): NetworkKey[] =>
   networkKeys.filter((key) => service.networks[key] !== undefined);
 
@@ -101,7 +104,7 @@ export function composeFileOf(project: Project, { runtime, image, place }: FileO
   const defined = {
     default: driver,
     private: { ...driver, internal: project.isInternal },
-    wide: { external: true },
+    wide: { external: true, name: externalName(place !== undefined) },
   };
   const networks = own.flatMap(networksOf).map((key) => [key, defined[key]]);
   return JSON.stringify({

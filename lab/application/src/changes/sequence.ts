@@ -4,7 +4,7 @@ import { Random } from '@skein/simulation';
 import { lastingProblems } from '@skein/waiting';
 import { addService, nextStep, type Step } from './changes';
 import { expectedOf, missingIn, observe } from './observe';
-import type { Runtime, World } from './projects';
+import { externalName, type Runtime, type World } from './projects';
 import { Side, type Machines } from './side';
 
 export interface SequenceOptions {
@@ -67,9 +67,9 @@ export async function runSequence(options: SequenceOptions): Promise<SequenceRep
       await take(nextStep(world, random));
   } finally {
     const failed = await onBoth((side) =>
-      side.removeAll(side.isSkein ? networks : `${networks}|wide`),
+      side.removeAll(side.isSkein ? networks : `${networks}|${externalName(false)}`),
     );
-    if (failed.length === 0) await skein.deleteNetworks((name) => name === 'wide');
+    if (failed.length === 0) await skein.deleteNetworks((name) => name === externalName(true));
     report.problems = [...report.problems, ...failed];
   }
   return report;
@@ -79,7 +79,7 @@ function firstStep(world: World, random: Random): Step {
   const [shop, blog] = world.projects;
   const added = [shop, shop, blog].map((project) => addService({ world, project, random })?.title);
   const run = async (side: Side): Promise<void> => {
-    await side.createNetwork('wide');
+    await side.createNetwork(externalName(side.isSkein));
     for (const project of world.projects) await side.deploy(project);
   };
   return { title: added.join('; '), run };

@@ -4,6 +4,7 @@ import { soon } from '../checks';
 import {
   composeFileOf,
   containerOf,
+  externalName,
   nameInSkein,
   places,
   serve,
@@ -98,7 +99,7 @@ export class Side {
     if (pod === undefined) return;
     await this.on(
       pod.place,
-      `podman pod create --name pod --network wide --network-alias ${pod.alias}
+      `podman pod create --name pod --network ${externalName(this.isSkein)} --network-alias ${pod.alias}
        podman run -d --pod pod --stop-signal KILL ${this.machines.image} sh -c '${serve('pod')}'`,
     );
   }

@@ -1,7 +1,7 @@
 // When the holder of a shared name is detached or renamed, gives the name to an endpoint that shares it. So a container that replaces
 // another gets its name, in every runtime. Resolvers do not wait for this: they answer with shared names too.
 
-import { describeOwnContract } from '@skein/contracts';
+import { describeOwnContract, SkeinError } from '@skein/contracts';
 import { Deadline, type Logger } from '@skein/messaging';
 import { sharedNamesOf } from '@skein/share';
 import { Rounds, type Time } from '@skein/basics';
@@ -48,6 +48,7 @@ export class NameHandover {
       await ownEndpoints
         .describe({ host, network, endpointId }, context)
         .catch((thrown: unknown) => {
+          if (SkeinError.from(thrown).code === 'endpoint_not_found') return;
           const facts = { endpoint: endpointId, error: String(thrown) };
           logger.warn(facts, 'failed to give an endpoint a name that is free: trying again');
         });

@@ -9,7 +9,9 @@ import {
   mkdirSync,
   readdirSync,
   rmSync,
+  watch,
   writeFileSync,
+  type FSWatcher,
 } from 'node:fs';
 import { join } from 'node:path';
 import { cniConfigurationOf } from '@skein/basics';
@@ -41,6 +43,8 @@ const fileSchema = z.object({
 /** It has no file. */
 const defaultNetwork: PodmanNetwork = { name: 'podman', network: undefined, isKept: false };
 
+const isNetworkFile = (file: string): boolean => /\.(json|conflist|conf)$/.test(file);
+
 export class PodmanFolder {
   constructor(private readonly setup: PodmanSetup) {}
 
@@ -48,9 +52,21 @@ export class PodmanFolder {
     return existsSync(this.setup.folder);
   }
 
+  /** Undefined if the folder does not exist, or the kernel allows no more watches. */
+  watch(onChange: () => void): FSWatcher | undefined {
+    try {
+      // Podman also keeps a lock file there, and the agent its unfinished files.
+      const onEvent = (_: string, file: string | null): void =>
+        void (isNetworkFile(file ?? '') && onChange());
+      return watch(this.setup.folder, { persistent: false }, onEvent).on('error', () => undefined);
+    } catch {
+      return undefined;
+    }
+  }
+
   list(): PodmanNetwork[] {
     const files = this.exists ? readdirSync(this.setup.folder) : [];
-    const found = files.filter((file) => /\.(json|conflist|conf)$/.test(file));
+    const found = files.filter(isNetworkFile);
     return [defaultNetwork, ...found.flatMap((file) => this.#read(file) ?? [])];
   }
 

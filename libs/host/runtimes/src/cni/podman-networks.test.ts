@@ -18,6 +18,7 @@ import { cniConfigurationOf, type Time } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
+import { eventually } from '@skein/waiting';
 import { PodmanNetworks } from './podman-networks';
 
 const network = (name: string, labels = {}) => ({ id: `n-${name}`, name, labels });
@@ -114,7 +115,8 @@ it('lists a network of podman-compose as used until Podman has removed it, even 
   await filesWith([ofCompose]);
   expect(sent).toHaveLength(2);
   rmSync(join(folder, 'shop_default.json'));
-  await filesWith([ofCompose]);
+  // No timer runs in this test.
+  await eventually(() => sent.length === 3);
   expect(sent).toMatchObject([
     { verb: 'declare-network', engine: 'podman', network: { name: 'shop-default' } },
     { verb: 'use-networks', engine: 'podman', networks: [ofCompose.id] },

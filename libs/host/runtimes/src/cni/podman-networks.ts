@@ -1,8 +1,8 @@
 // Keeps Podman's networks in line with the cluster: gives it one for each network that the host may attach to, creates the networks that
 // podman-compose declares, and tells the registry which of those Podman still has. Podman tells no plugin when it removes a network, so
-// its folder is read regularly.
+// its folder is watched, and also read regularly.
 
-import { existsSync } from 'node:fs';
+import { existsSync, type FSWatcher } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
 import { Mutex, Rounds, type Time } from '@skein/basics';
@@ -41,6 +41,8 @@ export class PodmanNetworks {
   readonly #options: PodmanNetworksOptions;
   #cluster: { readonly side: ClusterSide; readonly enrolment: Enrolment } | undefined;
   #isOutdated = true;
+  /** `down` and `up` may follow each other within a second. If that is missed, the network keeps the options of the former file. */
+  #watcher: FSWatcher | undefined;
   /** The last list of used networks that the registry has confirmed. */
   #reported: string | undefined;
   /** One task at a time: a list from before a declaration would delete the new network. */
@@ -75,6 +77,7 @@ export class PodmanNetworks {
 
   stop(): void {
     void this.#passes.stop();
+    this.#watcher?.close();
     this.#cluster = undefined;
   }
 
@@ -132,6 +135,7 @@ export class PodmanNetworks {
     const setup = this.#readSetup();
     const folder = new PodmanFolder(setup ?? usualSetup);
     if (setup === undefined && (this.#options.podmanSocket === undefined || !folder.exists)) return;
+    this.#watcher ??= folder.watch(() => void this.#passes.run());
     if (this.#isOutdated) {
       this.#isOutdated = false;
       await enrolment.refresh().catch((thrown: unknown) => {

@@ -236,6 +236,7 @@ it('reports a container as stopped whose endpoint the engine has not released', 
 
 it('restores an endpoint that a lost file had, but not one that the engine has just deleted', async () => {
   pluginState.holds.delete('own-vault');
+  pluginState.bindings.set('vault', { network: 'vault', claims: false });
   link.start();
   await compared();
   const { engineId, ...deleted } = pluginState.holds.get('own-vault')!;
