@@ -18,7 +18,6 @@ import { cniConfigurationOf, type Time } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
-import { eventually } from '@skein/waiting';
 import { PodmanNetworks } from './podman-networks';
 
 const network = (name: string, labels = {}) => ({ id: `n-${name}`, name, labels });
@@ -28,6 +27,7 @@ let folder: string;
 let enrolled: object[] | SkeinError;
 let joined: object[];
 let sent: object[];
+let onSent = (): void => undefined;
 let networks: PodmanNetworks;
 
 beforeEach(() => {
@@ -36,7 +36,7 @@ beforeEach(() => {
   mkdirSync(folder);
   [enrolled, joined, sent] = [[network('web')], [], []];
   const request = async ({ verb }: { verb: string }, body: object): Promise<object> => {
-    if (verb !== 'enrolment') return (sent.push({ verb, ...body }), {});
+    if (verb !== 'enrolment') return (sent.push({ verb, ...body }), onSent(), {});
     if (enrolled instanceof SkeinError) throw enrolled;
     return { networks: enrolled, mark: 'm' };
   };
@@ -116,7 +116,7 @@ it('lists a network of podman-compose as used until Podman has removed it, even 
   expect(sent).toHaveLength(2);
   rmSync(join(folder, 'shop_default.json'));
   // No timer runs in this test.
-  await eventually(() => sent.length === 3);
+  await new Promise<void>((resolve) => (onSent = resolve));
   expect(sent).toMatchObject([
     { verb: 'declare-network', engine: 'podman', network: { name: 'shop-default' } },
     { verb: 'use-networks', engine: 'podman', networks: [ofCompose.id] },
