@@ -151,7 +151,8 @@ export class HostEndpoints {
     await this.#shareKnown(limit);
     const known = own.find(id);
     if (known?.id === id && known.state === 'running') return known;
-    const networkId = this.network(request.network)?.id ?? request.network;
+    const networkId =
+      this.network(request.network)?.id ?? (await this.#leftNetworkId(request, limit));
     const starting: Starting = { networkId, engine, containers, addresses, ranges };
     const choose = (): OwnEndpoint | undefined => chooseKept(starting, own.stopped, own.records);
     // A new container may have got its addresses by a guess, and gives them back when it is refused.
@@ -163,6 +164,21 @@ export class HostEndpoints {
     const description = engine ? undefined : { name, aliases, labels, container, sandbox };
     reports.starting.set(id, undefined);
     return own.resume(kept, { id, mac, description, isGuessed: isGuess });
+  }
+
+  /** The share lacks a network whose last address this host has released. Its id is needed only to ask for former addresses. */
+  async #leftNetworkId(
+    { network, containers = [] }: AttachRequest,
+    limit: TimeLimit,
+  ): Promise<string> {
+    const former = this.#options.own.records.filter((own) => isOfOne(own, containers));
+    if (former.length === 0 || former.some(({ networkId }) => networkId === network))
+      return network;
+    // The attach itself tells what is wrong.
+    return this.cluster.findNetwork(network, limit).then(
+      ({ id }) => id,
+      () => network,
+    );
   }
 
   /** The first share has the addresses that this host keeps. It follows the registration within a moment, unless the manager fails then. */
