@@ -60,3 +60,15 @@ it('takes no further addresses from a statement (P1)', () => {
 it('prefers a share that has an endpoint which the sender does not know', () => {
   expect(believed({ storedIds: ['older'], endpoint: restarted }, false)).toEqual([]);
 });
+
+it.each([
+  [undefined, [{ networkId: 'n1', replaces: 'old' }]],
+  [true, []],
+])(
+  'takes a container that is left out as stopped, unless the statement is partial: %s (P4)',
+  (isPartial, corrections) => {
+    const statement = { host: 'h2', networkId: 'n1', entries: [], isPartial };
+    const trust = { isNewer: true, isRevived: false };
+    expect(new KnownNetwork(share, 'n1').correctionsBy(statement, trust)).toEqual(corrections);
+  },
+);

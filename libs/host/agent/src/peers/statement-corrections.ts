@@ -43,7 +43,9 @@ export class KnownNetwork {
     }
   }
 
-  correctionsBy({ host, entries }: Statement, trust: Trust): Correction[] {
+  correctionsBy({ host, entries, isPartial }: Statement, trust: Trust): Correction[] {
+    // Invariant (P4): the sender has missed that this host has endpoints here. What it leaves out has not stopped.
+    if (isPartial === true && !this.#isEntry) return [];
     const told = new Map(entries.map((entry) => [entry.address, entry]));
     // Those that the sender has released while this host was away.
     for (const [address, holder] of trust.isNewer ? this.#holders : []) {

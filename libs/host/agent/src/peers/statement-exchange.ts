@@ -267,7 +267,7 @@ export class StatementExchange {
       }));
     const whole = entriesOf(addresses, current.share, networkId);
     const entries = isEntry ? publishedEntries(whole, current.committed.share, networkId) : whole;
-    const text = JSON.stringify({ host, networkId, entries });
+    const text = JSON.stringify({ host, networkId, entries, ...(isEntry && { isPartial: true }) });
     const prepared = { version: hashToHex(hashText(text)), text };
     this.#prepared.set(`${networkId} ${isEntry}`, prepared);
     return prepared;

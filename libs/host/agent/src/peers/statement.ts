@@ -23,6 +23,8 @@ export const statementSchema = z.object({
   host: z.string(),
   networkId: z.string(),
   entries: z.array(entrySchema),
+  /** The sender takes the receiver for a host that only publishes ports, and tells it only of their backends. */
+  isPartial: z.boolean().optional(),
 });
 export type Statement = z.output<typeof statementSchema>;
 
