@@ -35,6 +35,7 @@ export class KeepsRunning {
   private readonly owed = new Set<Container>();
   /** Hosts on which containers may have exchanged their addresses after a guess. */
   private readonly mayHaveSwapped = new Set<Host>();
+  private readonly withoutService = new Set<string>();
   /** What is wrong at this look and was at the last, and since when. */
   private suspects = new Map<string, number>();
   private formerSuspects = new Map<string, number>();
@@ -55,6 +56,11 @@ export class KeepsRunning {
   /** An operator has taken the addresses of this host's containers, or the disk has lost them. */
   excuse(host: Host): void {
     for (const container of this.owed) if (container.host === host) this.owed.delete(container);
+  }
+
+  /** The network has no address left for a service of this endpoint, so the registry has refused its names. */
+  lacksService(endpointId: string | undefined): void {
+    if (endpointId !== undefined) this.withoutService.add(endpointId);
   }
 
   /** To be called when the host loses power. */
@@ -138,6 +144,7 @@ export class KeepsRunning {
       .containers()
       .some((each) => each !== target && addressesOf(each)[0] === addressesOf(target)[0]);
     if (front === undefined || serviceOn(target.host, target) === undefined || isShared) return;
+    if (this.withoutService.has(run?.id ?? '')) return;
     const targets = targetsIn(host.kernel.objectsIn(`${netnsPrefix}${vni}`), [front]).get(front);
     const serves = run?.state === 'running' && target.isHealthy;
     this.counts.backends += 1;

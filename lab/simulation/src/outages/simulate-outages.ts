@@ -244,6 +244,10 @@ class Outages implements World<OutageFaultKind, Details> {
           if (push.revision >= this.restoredAt) this.current.set(host.id, host);
         },
         repaired: () => undefined,
+        refused: (request, { code }) => {
+          const { endpointId } = request as { endpointId?: string };
+          if (code === 'pool_exhausted') keepsRunning.lacksService(endpointId);
+        },
         restored: () => runtime.describeAgain(),
         askedToRelease: () => keepsRunning.excuse(host),
       },

@@ -10,7 +10,7 @@ import {
   type ProgramReply,
   type ProgramRequest,
 } from '@skein/agent';
-import { featureNeeds, type Opinion } from '@skein/contracts';
+import { featureNeeds, SkeinError, type Opinion } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { ServiceTransport } from '@skein/service-boot';
 import { createSwim, seededRandom, swimConfig } from '@skein/swim';
@@ -61,6 +61,8 @@ export interface HostObserver {
   pushed(host: Host, push: ProgramRequest): void;
   programmed(host: Host, push: ProgramRequest, reply: ProgramReply): void;
   repaired(host: Host, kind: string, count: number): void;
+  /** A request of an agent has failed. */
+  refused?(request: unknown, error: SkeinError): void;
   /** The store was restored, and may lack what the host has said. */
   restored?(host: Host): void;
   /** The registry asks for the addresses of a stopped container. */
@@ -152,7 +154,11 @@ export class Host implements KernelPlace {
     const isConnected = (): boolean => nats.isConnected(this.id);
     const agent = assembleAgent(
       this.ports({
-        request: (contract, body, options) => messenger.request(contract, body, options),
+        request: (contract, body, options) => {
+          const answer = messenger.request(contract, body, options);
+          answer.catch((thrown: unknown) => observer.refused?.(body, SkeinError.from(thrown)));
+          return answer;
+        },
         get connected() {
           return isConnected();
         },
