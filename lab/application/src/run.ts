@@ -16,7 +16,6 @@ import { laptop } from './laptop-step';
 import { loadBalancer } from './load-balancer-step';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
 import { monitoring } from './monitoring-step';
-import { patchNight } from './patch-night-step';
 import { podman } from './podman-step';
 import { policy } from './policy-step';
 import { proxy } from './proxy-step';
@@ -62,7 +61,6 @@ const steps = [
   busy,
   restartAgents,
   restartAll,
-  patchNight,
   upgrade,
   stopAgent,
   firstPing,
