@@ -89,8 +89,9 @@ export function registerAgentCommands(program: SkeinCommand): void {
     .command('withdraw', { hidden: true })
     .description("take Docker's containers on this host out of their services; systemd runs it")
     .option('--folder <path>', "the agent's folder")
+    .option('--host', 'during a shutdown: all containers, and the published ports')
     .examples('skein agent withdraw')
-    .action(async (given: { folder?: string }) =>
+    .action(async (given: { folder?: string; host?: boolean }) =>
       (await import('./commands/agent-withdraw')).withdraw(given),
     );
 }

@@ -49,13 +49,18 @@ export function registerHostCommands(program: SkeinCommand): void {
   host
     .command('drain <host>')
     .description('stop placing new endpoints on a host, and list those it has')
-    .examples('skein host drain h3')
-    .runs(load, 'drain');
+    .option(
+      '--traffic',
+      'also take its backends out of services and proxies, unless they are the last ones, and wait for their connections',
+    )
+    .option('--timeout <duration>', 'with --traffic: how long to wait; default 2m')
+    .examples('skein host drain h3', 'skein host drain h3 --traffic --timeout 10m')
+    .runs(() => import('./commands/host-drain'), 'drain');
   host
     .command('undrain <host>')
-    .description('allow new endpoints on a drained host again')
+    .description('end a drain, and start the containers that it has refused')
     .examples('skein host undrain h3')
-    .runs(load, 'undrain');
+    .runs(() => import('./commands/host-drain'), 'undrain');
   host
     .command('networks <host>')
     .description('list the networks that a host has endpoints on')

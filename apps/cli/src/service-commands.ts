@@ -75,4 +75,13 @@ export function registerServiceCommands(program: SkeinCommand): void {
     .yesOption()
     .examples('skein service delete web api --yes')
     .runs(load, 'withdraw');
+  program
+    .command('forward <network> <target> <ports...>')
+    .description('reach a service or a container from this machine, through a local port')
+    .addHelpText(
+      'after',
+      '\nA port is REMOTE, LOCAL:REMOTE, or :REMOTE for any free local port. The command listens\non localhost until you stop it. With --json, it prints one line for each event.',
+    )
+    .examples('skein forward shop-back db 5432', 'skein forward shop-back db 15432:5432')
+    .runs(() => import('./forward/forward'), 'forward');
 }

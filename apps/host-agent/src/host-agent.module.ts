@@ -15,6 +15,8 @@ import type { Meter } from '@skein/telemetry';
 import { measureAgent } from './agent-metrics';
 import { AgentTestController } from './cluster-test/cluster-test.controller';
 import { TestSandboxes } from './cluster-test/test-sandboxes';
+import { Forwards } from './forwards/forwards';
+import { AgentForwardsController } from './forwards/forwards.controller';
 import { HostAgent } from './host-agent';
 import { KeptEndpointsController } from './kept-endpoints.controller';
 import { HeartbeatController } from './membership/heartbeat.controller';
@@ -39,6 +41,7 @@ function partOfAgent(
     KeptEndpointsController,
     AgentRuntimesController,
     AgentTestController,
+    AgentForwardsController,
   ],
   providers: [
     TestSandboxes,
@@ -46,6 +49,7 @@ function partOfAgent(
     partOfAgent(HeartbeatLoop, ({ agent }) => agent.heartbeats),
     partOfAgent(Tunnel, ({ agent }) => agent.tunnel),
     partOfAgent(HostEndpoints, ({ agent }) => agent.endpoints),
+    partOfAgent(Forwards, ({ forwards }) => forwards),
     partOfAgent(Runtimes, ({ runtimes }) => runtimes),
   ],
 })

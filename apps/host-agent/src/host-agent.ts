@@ -19,13 +19,15 @@ import { resolverPrefix } from '@skein/names';
 import { hostNetns, tunnelNetns } from '@skein/kernel';
 import { buildInfo, systemTime as time } from '@skein/machine';
 import { tunnelMtuOf } from '@skein/share';
-import { isNamespace } from '@skein/netlink';
+import { isNamespace, tcpSocketIn } from '@skein/netlink';
 import { NameFeed } from '@skein/resolver';
 import { isOfRuntime, Runtimes } from '@skein/runtimes';
 import { agentFiles, type AgentFiles } from './agent-files';
 import { AgentReport } from './agent-report';
+import { Forwards } from './forwards/forwards';
 import type { HostAgentConfig } from './host-agent.config';
 import { LateMessenger } from './late-messenger';
+import { serveStatus, serveWithdrawals } from './local-sockets';
 import { watchAddress } from './managers/address-watch';
 import { ManagerFolder } from './managers/manager-folder';
 import { ManagerFollower } from './managers/manager-follower';
@@ -35,13 +37,11 @@ import { sealingWith } from './membership/statement-sealing';
 import { NetlinkWatch } from './netlink-watch';
 import { AnnouncingKernel } from './overlay/announcing-kernel';
 import { hasIpv6, probeSockets } from './overlay/overlay-probes';
-import { serveStatus } from './status-socket';
 import { PublicAddress } from './tunnel/public-address';
 import { Sites } from './tunnel/sites';
 import { tunnelCheck, Underlay } from './underlay';
 import { UnsavedFiles } from './unsaved-files';
 import { HostServices } from './uplink/host-services';
-import { serveWithdrawals } from './withdraw-socket';
 
 export class HostAgent {
   readonly agent: Agent;
@@ -49,6 +49,7 @@ export class HostAgent {
   readonly unsaved: UnsavedFiles;
   readonly flows: FlowCollector;
   readonly report: AgentReport;
+  readonly forwards: Forwards;
   readonly #messenger = new LateMessenger();
   readonly #files: AgentFiles;
   readonly #kernel: AnnouncingKernel;
@@ -89,6 +90,14 @@ export class HostAgent {
       const checkSuspects = () => this.#gossip.checkSuspects();
       this.#discovery = new DiscoveryFeed({ server, share, checkSuspects, time });
     }
+    this.forwards = new Forwards({
+      hostId,
+      time,
+      share,
+      endpoint: (id) => this.agent.current.endpoint(id),
+      socketIn: (vni, address) => tcpSocketIn(kernel.pathOf(`${netnsPrefix}${vni}`), address),
+      flush: async () => this.#messenger.current?.flush(),
+    });
     this.agent = assembleAgent(this.#ports());
     this.#sites = new Sites({
       tunnel: this.agent.tunnel,
@@ -160,7 +169,7 @@ export class HostAgent {
         serveStatus(identityDir, sources, logger),
         serveWithdrawals(
           identityDir,
-          (isHostStopping) => this.runtimes.withdraw(isHostStopping),
+          (what) => (what === 'host' ? this.agent.withdrawHost() : this.runtimes.withdraw()),
           logger,
         ),
       ]);
@@ -171,6 +180,7 @@ export class HostAgent {
   async #stop(): Promise<void> {
     await this.#started;
     for (const close of this.#closeSockets) close();
+    this.forwards.stop();
     await Promise.all([this.runtimes.stop(), this.agent.heartbeats.announceStop()]);
     const parts = [this.agent, this.#underlay, this.#hostServices, this.flows, this.#prober];
     for (const part of [...parts, this.#watch, this.#firewallWatch, this.#names]) part.stop();
@@ -248,6 +258,7 @@ export class HostAgent {
       { connect: (peers) => (peers ? this.#gossip.join(peers) : void this.#gossip.search()) },
       this.runtimes,
       { share: (changes) => this.flows.follow(changes) },
+      { share: () => this.forwards.closeForbidden() },
       {
         share: (changes) => discovery?.follow(changes?.endpoints ?? null),
         programmed: () => discovery?.started(),

@@ -5,10 +5,12 @@ import {
   agentFlowsContract,
   agentStatusContract,
   agentTrafficContract,
+  countConnectionsContract,
   reportEndpointsContract,
   reportServicesContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
+import { acceptedConnections } from '@skein/netlink';
 import { Serve } from '@skein/service-boot';
 import { HostAgent } from './host-agent';
 
@@ -29,6 +31,17 @@ export class AgentStatusController {
   @Serve(agentFlowsContract)
   flows({ networkId }: ParsedRequestOf<typeof agentFlowsContract>) {
     return this.host.flows.report(networkId);
+  }
+
+  @Serve(countConnectionsContract)
+  async countConnections({ endpointIds }: ParsedRequestOf<typeof countConnectionsContract>) {
+    const connections: number[] = [];
+    for (const id of endpointIds) {
+      const { sandbox, addresses = [] } = this.host.agent.current.endpoint(id) ?? {};
+      const plain = addresses.map((text) => text.replace(/\/.*/, ''));
+      connections.push(sandbox === undefined ? 0 : await acceptedConnections(sandbox.netns, plain));
+    }
+    return { connections };
   }
 
   @Serve(reportEndpointsContract)

@@ -1,7 +1,7 @@
 // Composition root of the registry's domain. The store, agents, ipam and the clock are passed in, so that the service and the simulation
 // run the same code.
 
-import type { Logger, Messenger } from '@skein/messaging';
+import type { Logger, Messenger, RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { Time } from '@skein/basics';
 import { ClusterTests } from './cluster-test/cluster-tests';
@@ -17,6 +17,7 @@ import { NameHandover } from './endpoints/name-handover';
 import { Explainer } from './explain/explainer';
 import { Feeds } from './feeds/feeds';
 import type { Program } from './feeds/agent-programs';
+import { ForwardOpener } from './forwards/forward-opener';
 import { Enrolments } from './hosts/enrolments';
 import { DownSightings } from './hosts/down-sightings';
 import { FenceReclaim } from './hosts/fence-reclaim';
@@ -49,6 +50,7 @@ import { EncryptionStages } from './tunnel/encryption-stages';
 import { HostKeys } from './tunnel/host-keys';
 import { defaultMaxKeyAgeMs, KeyRotation } from './tunnel/key-rotation';
 import { Handshakes } from './tunnel/tunnel-status';
+import { hostBackends } from './views/host-backends';
 import { Queries } from './views/queries';
 import { ReachabilityMatrix } from './views/reachability-matrix';
 import { TrafficQuery } from './views/traffic-query';
@@ -226,6 +228,9 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
     flows,
+    hostBackends: (host: string, context: RequestContext) =>
+      hostBackends({ view, feeds, messenger }, host, context),
+    forwards: new ForwardOpener({ view, store, messenger, fence }),
     traffic: new TrafficQuery({ view, messenger, time }),
     queries: new Queries({ view, allowances, roster, feeds, time, leaseMs, registry, restore }),
     services,

@@ -56,6 +56,7 @@ export interface HostFact {
   /** By slot: the port of its tunnel outside its NAT. Absent: the same as inside. */
   readonly publicPorts?: Readonly<Partial<Record<'0' | '1', number>>> | undefined;
   readonly isRelay?: true | undefined;
+  readonly isTrafficDrained?: true | undefined;
 }
 
 export type UnreadyFact = 'starting' | 'unhealthy' | 'paused' | 'stopping' | 'stopped';
@@ -148,6 +149,8 @@ export interface SharedNetwork extends HostOptions {
   subnets: SubnetFact[];
   /** The hosts that accept a published port of this network, sorted. Absent: none. */
   entryHosts?: string[] | undefined;
+  /** Its hosts whose traffic is drained, sorted. Absent: none. */
+  drainedHosts?: string[] | undefined;
   /** Only with `discovery`: the name under which an engine has declared it. */
   engineName?: string | undefined;
   /** Only with `discovery`: its hosts whose agents are too old to report listings, sorted. Absent: none. */

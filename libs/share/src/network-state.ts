@@ -118,6 +118,8 @@ export class NetworkState<
     this.shared = this.record && sharedNetwork(this.record, networkMtu(this.record, hosts));
     if (this.shared && this.entryHosts.size > 0)
       this.shared.entryHosts = [...this.entryHosts].sort();
+    const drained = hosts.flatMap(({ id, isTrafficDrained }) => (isTrafficDrained ? id : []));
+    if (this.shared && drained.length > 0) this.shared.drainedHosts = [...new Set(drained)].sort();
     if (this.shared && this.#floating.size > 0) this.shared.hasFloatingAddresses = true;
     if (this.shared && this.record?.discovery === true) {
       const withEndpoints = hosts.filter(({ id }) => this.participants.has(id));

@@ -24,6 +24,7 @@ const explanations: Readonly<Record<LeftOutReason, string>> = {
   stopped: 'it has ended',
   check_failing: "the check of its service fails; see 'skein service show'",
   host_lost: 'its host does not answer',
+  host_drained: 'its host is drained, and another host has a replica',
   older_agent: "its host's agent is too old to report all labels; upgrade it",
   not_reported:
     "its labels are not known; only Docker, and Podman with its API's socket, tell them",

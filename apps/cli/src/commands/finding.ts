@@ -12,6 +12,7 @@ const warningCodes = [
   'firewall_may_block',
   'firewall_closes_port',
   'host_access_overlaps',
+  'host_draining',
 ];
 
 export const stateOfFault = ({ code }: { readonly code: string }): Finding['state'] =>

@@ -174,17 +174,6 @@ export async function readmit({ api, out }: Session, host: string) {
   out.show(done, () => `${host} may register again; its former endpoints stay removed`);
 }
 
-export async function drain({ api, out }: Session, host: string) {
-  const done = await api.post('/v1/hosts/{host}:drain', {}, { host });
-  const held = (): string => holdingsText(out, done.remaining, 'it has no endpoints left');
-  out.show(done, () => `${done.host.name} accepts no new endpoints\n${held()}`);
-}
-
-export async function undrain({ api, out }: Session, host: string) {
-  const done = await api.post('/v1/hosts/{host}:undrain', {}, { host });
-  out.show(done, () => `${done.host.name} accepts new endpoints again`);
-}
-
 export async function relay({ api, out }: Session, host: string, { off }: { off?: boolean }) {
   const done = await api.post(
     `/v1/hosts/{host}:${off === true ? 'stop' : 'start'}-relay`,
@@ -198,7 +187,7 @@ export async function relay({ api, out }: Session, host: string, { off }: { off?
   );
 }
 
-function holdingsText(
+export function holdingsText(
   out: Session['out'],
   held: HostHoldings | undefined,
   nothing: string,
@@ -240,10 +229,12 @@ function blockedText(from: readonly string[] | undefined): string | undefined {
   );
 }
 
-function stateText({ state, isDraining, isRelay, brokenPathsTo }: HostView): string {
+function stateText(host: HostView): string {
+  const { state, isDraining, isTrafficDrained, isRelay, brokenPathsTo } = host;
+  const drained = isTrafficDrained ? 'drained with traffic' : 'drained';
   const broken = brokenPathsTo && colors.red(`, ${counted(brokenPathsTo.length, 'broken path')}`);
   const text = state === 'up' ? colors.green(state) + (broken ?? '') : colors.red(state);
-  return [text, ...(isDraining ? ['drained'] : []), ...(isRelay ? ['relay'] : [])].join(', ');
+  return [text, ...(isDraining ? [drained] : []), ...(isRelay ? ['relay'] : [])].join(', ');
 }
 
 function opinionsText(opinions: HostView['opinions']): string | undefined {

@@ -8,6 +8,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
     'service',
     'policy',
     'endpoint',
+    'forward',
     'status',
     'top',
     'doctor',

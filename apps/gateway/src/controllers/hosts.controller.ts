@@ -3,6 +3,7 @@
 import { Controller, Inject } from '@nestjs/common';
 import {
   drainHostContract,
+  hostBackendsContract,
   getHostContract,
   hostChangeSchema,
   hostNetworksContract,
@@ -65,6 +66,13 @@ const holdingsExample = {
     { id: 'e-81c0', network: 'web', name: 'a', addresses: ['10.1.0.5/24'], names: ['a', 'first'] },
   ],
 };
+
+const drainBody = z.strictObject({
+  traffic: z.boolean().optional().meta({
+    description:
+      "Also take the host's backends out of their services, unless they are the last ones.",
+  }),
+});
 
 function drainOptions(isDraining: boolean) {
   return {
@@ -223,17 +231,38 @@ export class HostsController {
   @Route('POST', '/v1/hosts/{host}:drain', {
     summary: 'Drains a host: it accepts no new endpoints and keeps those it has, which are listed.',
     ...drainOptions(true),
+    body: drainBody,
+    bodyExample: { traffic: true },
   })
-  drainHost({ params }: OfHost, { ask }: RouteContext) {
-    return ask(drainHostContract, { ...params, isDraining: true });
+  drainHost({ params, body }: OfHost & Body<typeof drainBody>, { ask }: RouteContext) {
+    return ask(drainHostContract, { ...params, ...body, isDraining: true });
   }
 
   @Route('POST', '/v1/hosts/{host}:undrain', {
-    summary: 'Allows new endpoints on a drained host again.',
+    summary: 'Ends a drain: the host gets new endpoints and traffic again.',
     ...drainOptions(false),
   })
   undrainHost({ params }: OfHost, { ask }: RouteContext) {
     return ask(drainHostContract, { ...params, isDraining: false });
+  }
+
+  @Route('GET', '/v1/hosts/{host}/backends', {
+    summary:
+      'Lists the backends of a host that still serve, and the open connections of those that a drain has withdrawn.',
+    role: 'viewer',
+    params: hostParams,
+    returns: 'The traffic has left when `connections` is 0 and `behind` is empty.',
+    reply: hostBackendsContract.reply,
+    example: {
+      serving: [{ network: 'shop', service: 'db', endpoint: 'shop-db-1' }],
+      withdrawn: [{ network: 'shop', service: 'web', endpoint: 'shop-web-1', connections: 2 }],
+      connections: 2,
+      behind: [],
+    },
+    errors: ['host_not_found'],
+  })
+  listHostBackends({ params }: OfHost, { ask }: RouteContext) {
+    return ask(hostBackendsContract, params);
   }
 
   @Route('POST', '/v1/hosts/{host}:start-relay', {

@@ -9,6 +9,7 @@ import { ClusterController } from './cluster.controller';
 import { EndpointsController } from './endpoints.controller';
 import { EnrolmentsController } from './enrolments.controller';
 import { FlowsController } from './flows.controller';
+import { ForwardsController } from './forwards.controller';
 import { HistoryController } from './history.controller';
 import { HostKeysController } from './host-keys.controller';
 import { HostsController } from './hosts.controller';
@@ -34,6 +35,7 @@ export const apiControllers = [
   BackupScheduleController,
   AddressesController,
   EndpointsController,
+  ForwardsController,
   ServicesController,
   PortsController,
   FlowsController,

@@ -48,7 +48,9 @@ export class HttpHooks {
       done();
     });
     fastify.addHook('onResponse', (request, reply, done) => {
-      if (request.method !== 'GET' && !request.is404) this.#logWrite(request, reply);
+      const isWrite = request.method !== 'GET' && !request.is404;
+      if (isWrite && request.routeOptions.config.route?.isUnlogged !== true)
+        this.#logWrite(request, reply);
       done();
     });
   }

@@ -87,6 +87,8 @@ export interface RouteOptions<
    * full or has no leader, and for answers with a secret that must not be stored.
    */
   readonly isUnkeyed?: boolean;
+  /** A POST that only carries data is left out of the log of write requests. */
+  readonly isUnlogged?: boolean;
   /** The method commits the idempotency key together with the result, so the key needs no claim. */
   readonly commitsKey?: boolean;
   /** Called instead of the method if an earlier request with the idempotency key has no answer. That one may still be running. */

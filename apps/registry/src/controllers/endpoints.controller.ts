@@ -19,6 +19,7 @@ import {
   unpublishPortsContract,
   updateServiceContract,
   withdrawServiceContract,
+  openForwardContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import { answerEach, type RequestContext } from '@skein/messaging';
@@ -123,5 +124,10 @@ export class RegistryEndpointsController {
   @Serve(withdrawServiceContract, { role: 'active' })
   withdraw(request: ParsedRequestOf<typeof withdrawServiceContract>, context: RequestContext) {
     return this.current.domain.services.withdraw(request, context);
+  }
+
+  @Serve(openForwardContract, { role: 'active' })
+  openForward(request: ParsedRequestOf<typeof openForwardContract>, context: RequestContext) {
+    return this.current.domain.forwards.open(request, context);
   }
 }

@@ -8,6 +8,7 @@ import {
   getHostContract,
   getNetworkContract,
   getServiceContract,
+  hostBackendsContract,
   hostNetworksContract,
   listEndpointsContract,
   listHostsContract,
@@ -89,6 +90,11 @@ export class QueriesController {
     { deadline }: RequestContext,
   ) {
     return this.current.domain.queries.hostNetworks(await this.state.view.findHost(host, deadline));
+  }
+
+  @Serve(hostBackendsContract, { role: 'active' })
+  backendsOf({ host }: ParsedRequestOf<typeof hostBackendsContract>, context: RequestContext) {
+    return this.current.domain.hostBackends(host, context);
   }
 
   @Serve(listServicesContract, { role: 'active' })

@@ -5,6 +5,8 @@ import {
   endpointAttachedEvent,
   endpointDetachedEvent,
   endpointUpdatedEvent,
+  forwardOpenedEvent,
+  forwardRecordSchema,
   hostDownEvent,
   hostKeyRotatedEvent,
   hostRemovedEvent,
@@ -73,6 +75,7 @@ function factOf(event: StoreEvent): FactContent | FactContent[] | null {
   if (event.kv.key.startsWith(keys.allPorts)) return portFacts(read<PortsRecord>(event));
   if (event.kv.key.startsWith(keys.allServices)) return serviceFact(read<ServiceRecord>(event));
   if (event.kv.key.startsWith(keys.policies)) return policyFacts(read<PolicyRecord>(event));
+  if (event.kv.key === keys.lastForward) return forwardFact(event);
   switch (parseStateKey(event.kv.key).kind) {
     case 'network':
       return networkFact(read<NetworkRecord>(event));
@@ -184,6 +187,16 @@ function serviceFact({ before, after }: Change<ServiceRecord>): FactContent | nu
   const { networkId, name, addresses = [], options, isImplied = false } = service;
   const facts = { networkId, name, addresses, isDeclared: !isImplied, ...(options && { options }) };
   return { event, subject: networkId, facts };
+}
+
+function forwardFact({ kv }: StoreEvent): FactContent | null {
+  try {
+    const facts = forwardRecordSchema.parse(JSON.parse(kv.value));
+    return { event: forwardOpenedEvent, subject: facts.endpointId, facts };
+  } catch {
+    // The key was deleted, or its value is invalid.
+    return null;
+  }
 }
 
 function keyFact(before: HostRecord, { id, tunnel }: HostRecord): FactContent | null {

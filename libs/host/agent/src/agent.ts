@@ -266,6 +266,7 @@ export function assembleAgent(ports: AgentPorts) {
     reports,
     exchange,
     isShareKnown: () => committed.isKnown,
+    isDrained: () => heartbeats.isDrained,
     savedStartMs: () => savedStart.withinMs,
     random: ports.random,
     onDetach: (id) => ledger.release(id),
@@ -319,6 +320,11 @@ export function assembleAgent(ports: AgentPorts) {
     /** The cluster does not know this host's key. What an earlier boot has saved must not run then, since the host may have been removed. */
     disown: (refusal: SkeinError): void => {
       if (saved.loaded !== undefined && !saved.isConfirmed) withdraw(refusal);
+    },
+    /** The first step of a shutdown. Resolves when no new connection goes to this host's containers, or through this host. */
+    withdrawHost: async (): Promise<void> => {
+      endpoints.isHostStopping = true;
+      await Promise.all([endpoints.withdraw(() => true), programmer.closePorts()]);
     },
     /** Leaves the kernel as it is, since the data plane outlives the agent (P4). */
     stop: (): void => {

@@ -62,7 +62,8 @@ export class HeartbeatLoop {
   /** Number of failed attempts in a row. */
   #failures = 0;
   #lastFailure = 'not registered yet';
-  #isHeldBack = false;
+  #lastCode: string | undefined;
+  #isDrained = false;
   /** The boot id that the registry has for this host instead of the current one. */
   #replaces: string | undefined;
   /** `news` is that of the last heartbeat. */
@@ -80,6 +81,16 @@ export class HeartbeatLoop {
     return this.#isRegistered && this.#failures < 2 ? undefined : this.#lastFailure;
   }
 
+  /** The code of the error behind `trouble`, if there is one. */
+  get troubleCode(): string | undefined {
+    return this.trouble === undefined ? undefined : this.#lastCode;
+  }
+
+  /** As the registry has said last. */
+  get isDrained(): boolean {
+    return this.#isDrained;
+  }
+
   /** Whether the last heartbeat was answered by a registry that takes reports and sends shares. */
   get isAnswered(): boolean {
     return this.#isRegistered && this.#failures === 0 && !this.#isRestored;
@@ -87,7 +98,7 @@ export class HeartbeatLoop {
 
   /** The registry keeps this host down because it is flapping. */
   get isHeldBack(): boolean {
-    return this.#isHeldBack;
+    return this.#lastCode === 'host_held_back';
   }
 
   /** The registry answers, but waits for other hosts after a restore. */
@@ -171,14 +182,14 @@ export class HeartbeatLoop {
       if (this.#isRegistered) await this.#heartbeat();
       else await this.#register();
       this.#failures = 0;
-      this.#isHeldBack = false;
+      this.#lastCode = undefined;
       this.#lastFailure = 'registering again';
       if (!this.#isStopped) this.#options.onAnswer?.();
       this.#after(this.#isRegistered ? heartbeatMs : 0);
     } catch (thrown) {
       const refusal = SkeinError.from(thrown);
       this.#rest = undefined;
-      this.#isHeldBack = refusal.code === 'host_held_back';
+      this.#lastCode = refusal.code;
       this.#lastFailure = `${refusal.message} (${refusal.code})`;
       if (dismissals.has(refusal.code)) {
         this.#dismissed(refusal);
@@ -235,6 +246,7 @@ export class HeartbeatLoop {
     const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - heartbeatMs;
     this.#rest = reply.restMs === undefined ? undefined : { untilMs, news };
     this.#isRestored = reply.isRestored === true;
+    this.#isDrained = reply.isDraining === true;
     if (reply.isEnrolmentNew === true && !this.#isStopped) onEnrolment?.();
     if (!this.#isStopped) this.#options.onManagers?.(reply.areManagersNew === true);
     if (reply.registerAgain) this.#isRegistered = false;

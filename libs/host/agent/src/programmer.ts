@@ -92,8 +92,8 @@ export class Programmer {
   #waiting: Waiting[] = [];
   /** Calls of `refresh` that wait for the next round. */
   #refreshing: (() => void)[] = [];
-  /** The lost hosts have changed, and are not programmed yet. */
-  #isAvoidDue = false;
+  /** The lost hosts have changed, or the ports were closed, and that is not programmed yet. */
+  #isWholeDue = false;
   /** The same for the plan of the tunnel. */
   #isPlanDue = false;
   /** True while the kernel is being changed. */
@@ -207,9 +207,16 @@ export class Programmer {
   avoid(lostHosts: ReadonlySet<string>): void {
     this.#options.reconciler.lostHosts = lostHosts;
     if (this.#isStopped || !this.#intake.isKnown) return;
-    this.#isAvoidDue = true;
+    this.#isWholeDue = true;
     this.#pushes += 1;
     void this.#work();
+  }
+
+  /** Refuses new connections to this host's published ports, so that a load balancer turns to other hosts. Open ones go on. */
+  closePorts(): Promise<void> {
+    this.#options.reconciler.arePortsClosed = true;
+    this.#isWholeDue = this.#intake.isKnown;
+    return this.refresh();
   }
 
   /** Programs the new plan of the tunnel. */
@@ -247,7 +254,7 @@ export class Programmer {
 
   get #hasWork(): boolean {
     return (
-      this.#waiting.length + this.#refreshing.length > 0 || this.#isAvoidDue || this.#isPlanDue
+      this.#waiting.length + this.#refreshing.length > 0 || this.#isWholeDue || this.#isPlanDue
     );
   }
 
@@ -256,7 +263,7 @@ export class Programmer {
     this.#isBusy = true;
     while (this.#hasWork) {
       if (this.#isPlanDue) await this.#programPlan();
-      if (this.#isAvoidDue) await this.#programLostHosts();
+      if (this.#isWholeDue) await this.#programWhole();
       const [batch, refreshing] = [this.#waiting, this.#refreshing];
       [this.#waiting, this.#refreshing] = [[], []];
       await this.#programBatch(batch, refreshing.length > 0);
@@ -280,11 +287,11 @@ export class Programmer {
     }
   }
 
-  async #programLostHosts(): Promise<void> {
+  async #programWhole(): Promise<void> {
     const { reconciler, logger } = this.#options;
-    this.#isAvoidDue = false;
+    this.#isWholeDue = false;
     await reconciler.program(this.#wholeShare).catch((thrown: unknown) => {
-      logger.error({ fault: String(thrown) }, 'failed to avoid the backends of lost hosts');
+      logger.error({ fault: String(thrown) }, 'failed to program the share');
     });
   }
 

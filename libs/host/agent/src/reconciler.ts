@@ -79,6 +79,7 @@ const resolverDelayMs = 100;
 const resolverWaitMs = 250;
 
 export class Reconciler {
+  arePortsClosed: true | undefined;
   /** The balancer avoids their backends, from the next whole share on. */
   lostHosts: ReadonlySet<string> = new Set();
   /** Takes effect with the next share or changes, or with `programTunnel`. */
@@ -131,7 +132,7 @@ export class Reconciler {
     const wasInStep = this.#isInStep;
     this.#isInStep = false;
     if (!wasInStep) this.#desired = new DesiredState(settings);
-    this.#desired.setGsoMaxBytes(this.#options.gsoMaxBytes?.());
+    this.#followSettings();
     this.#downHosts = new Set(share.hosts.flatMap(({ id, live }) => (live ? [] : id)));
     this.#mapping = share.endpoints.filter((each) => mappedPortsOf(each).length > 0);
     this.#portFaults.clear();
@@ -224,11 +225,16 @@ export class Reconciler {
         await this.#endForbidden({ netns, isNew: true });
     }
     // In a pass of its own, since these changes are no repairs.
-    if (this.#desired.setGsoMaxBytes(this.#options.gsoMaxBytes?.())) await this.#pass();
+    if (this.#followSettings()) await this.#pass();
     for (const netns of look.keys()) this.#schedule.done(netns);
     void this.#options.names.openAll();
     const ids = new Map(this.#desired.networks.map(({ netns, network }) => [netns, network.id]));
     return [...made].flatMap(([netns, changes]) => repairsOf(changes, ids.get(netns) ?? null));
+  }
+
+  #followSettings(): boolean {
+    const gsoMaxBytes = this.#options.gsoMaxBytes?.();
+    return this.#desired.setSettings({ gsoMaxBytes, arePortsClosed: this.arePortsClosed });
   }
 
   /** The service without the backends and ports that this host cannot use. */

@@ -150,9 +150,14 @@ export class DesiredState {
     this.#followTunnel();
   }
 
-  /** Returns whether it differs from the one before. */
-  setGsoMaxBytes(gsoMaxBytes: number | undefined): boolean {
-    if (gsoMaxBytes === this.#settings.gsoMaxBytes) return false;
+  /** For the settings that change while the agent runs. Returns whether they differ from those before. */
+  setSettings({
+    gsoMaxBytes,
+    arePortsClosed,
+  }: Pick<OverlaySettings, 'gsoMaxBytes' | 'arePortsClosed'>): boolean {
+    const before = this.#settings;
+    if (gsoMaxBytes === before.gsoMaxBytes && arePortsClosed === before.arePortsClosed)
+      return false;
     const hosts = [...this.#hosts.values()];
     const networks = this.networks.map(({ network }) => network);
     const endpoints = [...this.#endpoints.values()];
@@ -160,7 +165,7 @@ export class DesiredState {
     const members = this.#members;
     // Objects must be dropped with the settings from which they were derived.
     this.setShare({ hosts: [], networks: [], endpoints: [] });
-    this.#settings = { ...this.#settings, gsoMaxBytes };
+    this.#settings = { ...before, gsoMaxBytes, arePortsClosed };
     this.setShare({ hosts, networks, endpoints, services, members });
     return true;
   }

@@ -124,6 +124,8 @@ export interface OverlaySettings {
   readonly anycast?: readonly string[];
   /** The largest packet on the devices between endpoints and the underlay (BIG TCP). Default: left as it is. */
   readonly gsoMaxBytes?: number | undefined;
+  /** The host shuts down, so its published ports take no new connections from other machines. */
+  readonly arePortsClosed?: true | undefined;
   /** The devices from which the host would not forward without Skein. Only for parts of the type `network`. Default: none. */
   readonly lanDevices?: Readonly<Partial<Record<Family, readonly LanDevice[]>>>;
 }

@@ -1,5 +1,5 @@
 // The containers of this host's networks with `discovery`, and which of them proxies get. Pure. A change of endpoints costs the same among
-// any number of containers.
+// any number of containers, except while a host is drained.
 
 import type {
   DiscoveredContainer,
@@ -7,7 +7,7 @@ import type {
   ShareEndpoint,
   ShareNetwork,
 } from '@skein/contracts';
-import { isOneOff, namedVariables, type Listing } from '@skein/share';
+import { composeLabel, isOneOff, namedVariables, projectOf, type Listing } from '@skein/share';
 
 /** Absent fields stay as they are. */
 export interface CatalogUpdate {
@@ -75,11 +75,29 @@ export class Catalog {
     const touched = new Set<string>((networks ?? lostHosts) && this.#endpointIds.keys());
     for (const id of [...removed, ...put.map((endpoint) => endpoint.id)]) this.#remove(id, touched);
     for (const endpoint of put) this.#add(endpoint, touched);
-    return [...touched].map((id) => {
-      const change = { before: this.#containers.get(id), after: this.#containerOf(id) };
-      if (change.after === undefined) this.#containers.delete(id);
-      else this.#containers.set(id, change.after);
-      return change;
+    const before = new Map([...touched].map((id) => [id, this.#containers.get(id)]));
+    for (const id of touched) {
+      const container = this.#containerOf(id);
+      if (container === undefined) this.#containers.delete(id);
+      else this.#containers.set(id, container);
+    }
+    for (const container of this.#changedByDrain()) {
+      if (!before.has(container.id)) before.set(container.id, this.#containers.get(container.id));
+      this.#containers.set(container.id, container);
+    }
+    return [...before].map(([id, known]) => ({ before: known, after: this.#containers.get(id) }));
+  }
+
+  /** A container of a drained host is left out for as long as proxies get one of its replicas on another host. */
+  #changedByDrain(): Container[] {
+    const drained = new Set(this.networks.flatMap(({ drainedHosts = [] }) => drainedHosts));
+    if (drained.size === 0) return [];
+    const staying = new Set(this.offered.filter(({ host }) => !drained.has(host)).map(replicaKey));
+    return [...this.#containers.values()].flatMap((container): Container[] => {
+      const { host, reason: before } = container;
+      if (!drained.has(host) || (before ?? 'host_drained') !== 'host_drained') return [];
+      const reason = staying.has(replicaKey(container)) ? 'host_drained' : undefined;
+      return reason === before ? [] : [{ ...container, reason }];
     });
   }
 
@@ -153,6 +171,11 @@ function reasonOf(attachments: readonly Attachment[]): LeftOutReason | undefined
   const unready = attachments.find(({ endpoint }) => endpoint.unready)?.endpoint.unready;
   if (unready !== undefined) return unready;
   return attachments.some(({ endpoint }) => endpoint.failsCheck) ? 'check_failing' : undefined;
+}
+
+/** Equal for the containers of one Compose service, and for other containers that have the same name. */
+function replicaKey(container: Container): string {
+  return `${projectOf(container)} ${composeLabel(container, 'service') ?? container.name}`;
 }
 
 function listingsOf(endpoint: ShareEndpoint | undefined): readonly Listing[] {

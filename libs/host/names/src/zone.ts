@@ -18,6 +18,7 @@ import { labelOf } from '@skein/share';
 export interface NamedNetwork {
   readonly name: string;
   readonly subnets: readonly { readonly cidr: string; readonly gateway: string }[];
+  readonly drainedHosts?: readonly string[] | undefined;
 }
 
 interface Names {
@@ -27,6 +28,7 @@ interface Names {
 }
 
 export interface NamedEndpoint extends Names {
+  readonly host?: string;
   /** The original names. Elsewhere, characters that DNS labels don't allow are replaced by dashes. */
   readonly given?: Names | undefined;
   /** Why it cannot serve. Absent: it can. */
@@ -268,12 +270,20 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     const backends = isOwnName ? [] : (this.#services.get(name) ?? []);
     if (named.length === 1 && backends.length === 0) return named;
     if (named.length + backends.length > 0) {
-      return serving([...new Set([...backends, ...named])], name, asker);
+      return this.#undrained(serving([...new Set([...backends, ...named])], name, asker));
     }
     const others = name.startsWith(tasksPrefix)
       ? this.#services.get(name.slice(tasksPrefix.length))
       : this.#dashed.get(name);
-    return others && serving(others, name, asker);
+    return others && this.#undrained(serving(others, name, asker));
+  }
+
+  /** Those of drained hosts stay if they are the last ones. */
+  #undrained(endpoints: readonly Endpoint[]): readonly Endpoint[] {
+    const { drainedHosts } = this.#network;
+    if (drainedHosts === undefined) return endpoints;
+    const others = endpoints.filter(({ host = '' }) => !drainedHosts.includes(host));
+    return others.length > 0 ? others : endpoints;
   }
 
   #pointer(name: string, type: string, network: string): ZoneAnswer {

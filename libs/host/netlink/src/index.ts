@@ -3,10 +3,12 @@
 export { attribute, be32, nested, NLM_F, text, type Request } from './codec';
 export { defaultRoutesOf } from './default-routes';
 export {
+  acceptedConnections,
   changeLoopbackAddress,
   forwardChains,
   hostRoutes,
   interfacesOf,
+  tcpSocketIn,
   type SandboxInterface,
 } from './inspect';
 export {

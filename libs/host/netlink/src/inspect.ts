@@ -1,13 +1,16 @@
 // Small questions about the host's own namespace and about sandboxes. They are asked in the calling thread.
 
+import { Socket } from 'node:net';
 import { cidr, containsCidr, isCatchAll } from '@skein/ip';
 import { deleteAddress, getAddresses, parseAddress, putAddress } from './address-messages';
-import { loadLibc, ownNamespace, type Libc } from './libc';
+import { familyOf } from './codec';
+import { inNamespace, loadLibc, openSocket, ownNamespace, type Libc } from './libc';
 import { loopbackIndex } from './link-messages';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
 import { forwardChainsOf } from './nftables-messages';
 import { OpenNamespace } from './open-namespace';
 import { getRoutes, parseRoute } from './route-messages';
+import { socketsOf, TCP } from './socket-messages';
 
 export interface SandboxInterface {
   readonly name: string;
@@ -16,6 +19,9 @@ export interface SandboxInterface {
   /** With prefix length. */
   readonly addresses: readonly string[];
 }
+
+// From the Linux headers.
+const SOCK_STREAM = 1;
 
 /** A host with more, for example a full internet routing table, has a route to everything anyway. */
 export const maxHostRoutes = 256;
@@ -49,6 +55,31 @@ export function interfacesOf(sandbox: string): Promise<SandboxInterface[] | null
       return { name, mac, isUp, addresses };
     });
   });
+}
+
+/** The number of open TCP connections that programs in the sandbox have accepted at these addresses. */
+export async function acceptedConnections(
+  sandbox: string,
+  addresses: readonly string[],
+): Promise<number> {
+  const states = [TCP.LISTEN, TCP.SYN_RECV, TCP.ESTABLISHED, TCP.CLOSE_WAIT];
+  const sockets = (await inspect(sandbox, (at) => socketsOf(at, 'tcp', states))) ?? [];
+  const listening = sockets.filter(({ state }) => state === TCP.LISTEN);
+  const ports = new Set(listening.map(({ local }) => local.port));
+  return sockets.filter(
+    ({ state, local, remote }) =>
+      state !== TCP.LISTEN &&
+      ports.has(local.port) &&
+      addresses.includes(local.address) &&
+      !addresses.includes(remote.address),
+  ).length;
+}
+
+/** A socket in a namespace, which can then be connected to this address. Node would create it in the host's namespace. */
+export async function tcpSocketIn(netns: string, address: string): Promise<Socket> {
+  const libc = await loadLibc();
+  const fd = inNamespace(libc, netns, () => openSocket(libc, familyOf(address), SOCK_STREAM));
+  return new Socket({ fd, allowHalfOpen: true });
 }
 
 /** The prefixes of the host's main table without Skein's own, which no network may use. Null if they could not be read. */

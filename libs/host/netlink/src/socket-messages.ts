@@ -13,7 +13,14 @@ const sockidBytes = 48;
 const diagMessageBytes = 72;
 const protocolNumbers = { tcp: 6, udp: 17 };
 /** UDP uses them too. */
-export const TCP = { ESTABLISHED: 1, CLOSE: 7, LISTEN: 10, BOUND_INACTIVE: 13 };
+export const TCP = {
+  ESTABLISHED: 1,
+  SYN_RECV: 3,
+  CLOSE: 7,
+  CLOSE_WAIT: 8,
+  LISTEN: 10,
+  BOUND_INACTIVE: 13,
+};
 
 export interface FoundSocket {
   readonly state: number;

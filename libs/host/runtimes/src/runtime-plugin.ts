@@ -12,8 +12,10 @@ export interface RuntimePlugin {
   shareChanged?(changes?: ShareChanges | null): void;
   /** Called when the registry answers again after an outage. */
   resume?(): void;
-  /** Docker is about to stop, or with it the host. Resolves when no host sends new connections to the containers that will end. */
-  withdraw?(isHostStopping: boolean): Promise<void>;
+  /** Docker is about to stop. Resolves when no host sends new connections to the containers that will end. */
+  withdraw?(): Promise<void>;
+  /** The containers whose start was refused, and is tried again when the host is no longer drained. */
+  readonly waiting?: readonly string[] | undefined;
   /** Called after a restore of the store, which may lack what the plugin has sent. */
   sendAgain?(): void;
   /** For a plugin that lists the networks that this host may attach to. The mark identifies its list, and is sent with heartbeats. */

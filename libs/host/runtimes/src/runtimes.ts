@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import type { Follower, HostEndpoints, ShareChanges, TimeLimit } from '@skein/agent';
-import type { ShareEndpoint } from '@skein/contracts';
+import { noNetwork, type AgentFault, type ShareEndpoint } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import type { NameFeed } from '@skein/resolver';
@@ -35,6 +35,9 @@ const pluginTable: readonly OpenPlugin[] = [
     return new ServiceChecks({ hostId, namespaceOf, run: runCheck, logger, time: systemTime });
   },
 ];
+
+/** A fault is shown in one line. */
+const maxNamed = 10;
 
 /** Whether one of the plugins has attached the endpoint. */
 export function isOfRuntime({ engine, id }: ShareEndpoint): boolean {
@@ -75,8 +78,16 @@ export class Runtimes implements Follower {
     for (const plugin of this.#plugins) plugin.resume?.();
   }
 
-  async withdraw(isHostStopping: boolean): Promise<void> {
-    await Promise.all(this.#plugins.map(async (plugin) => plugin.withdraw?.(isHostStopping)));
+  async withdraw(): Promise<void> {
+    await Promise.all(this.#plugins.map(async (plugin) => plugin.withdraw?.()));
+  }
+
+  faults(): AgentFault[] {
+    const waiting = this.#plugins.flatMap((plugin) => plugin.waiting ?? []).sort();
+    if (waiting.length === 0) return [];
+    const more = waiting.length > maxNamed ? ` and ${waiting.length - maxNamed} more` : '';
+    const message = `These containers start when the drain ends: ${waiting.slice(0, maxNamed).join(', ')}${more}`;
+    return [{ vni: noNetwork, code: 'host_draining', message }];
   }
 
   restored(): void {

@@ -141,7 +141,7 @@ export const userPermissions: Readonly<Record<UserName, Permissions>> = {
         anyInbox,
       ],
       // The gateway may ask hosts for their status, but only the registry may program them, or make them send traffic.
-      deny: ['program', 'open-test', 'probe-test', 'close-test'].map(
+      deny: ['program', 'connect-forward', 'open-test', 'probe-test', 'close-test'].map(
         (verb) => `${subjectPrefix}.host-agent.*.${verb}`,
       ),
     },

@@ -5,6 +5,7 @@ import type { UnreadyFact } from '@skein/share';
 export type LeftOutReason =
   | UnreadyFact
   | 'host_lost'
+  | 'host_drained'
   | 'older_agent'
   | 'not_reported'
   | 'too_large'

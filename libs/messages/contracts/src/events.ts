@@ -3,6 +3,7 @@
 import { serviceOptionsSchema } from '@skein/share';
 import * as z from 'zod';
 import { defineEvent, subjectPrefix, type EventContract } from './contract';
+import { forwardRecordSchema } from './forwards';
 import { idSchema, revisionSchema, timeSchema } from './names';
 import { ruleTextSchema } from './policies';
 
@@ -136,6 +137,13 @@ export const policyChangedEvent = defineEvent({
   }),
 });
 
+/** Somebody has connected to a container with `skein forward`. */
+export const forwardOpenedEvent = defineEvent({
+  noun: 'forward',
+  verb: 'opened',
+  body: forwardRecordSchema.extend(committed),
+});
+
 const hostBody = z.object({ ...committed, hostId: idSchema, reason: z.string().optional() });
 export const hostUpEvent = defineEvent({ noun: 'host', verb: 'up', body: hostBody });
 export const hostDownEvent = defineEvent({ noun: 'host', verb: 'down', body: hostBody });
@@ -161,7 +169,7 @@ export const kernelRepairedEvent = defineEvent({
   }),
 });
 
-const historyNouns = ['network', 'endpoint', 'service', 'policy', 'host', 'history'];
+const historyNouns = ['network', 'endpoint', 'service', 'policy', 'forward', 'host', 'history'];
 
 /** Whether the history includes events of this type. Others are published but not stored. */
 export function isInHistory(type: string): boolean {

@@ -1,7 +1,7 @@
 // Requests to `registry` about hosts: registration, heartbeats, status, draining and removal.
 
 import * as z from 'zod';
-import { defineContract } from './contract';
+import { defineContract, type ReplyOf } from './contract';
 import { agentFaultSchema, hostFaultSchema, maxListedFaults } from './faults';
 import {
   addressSchema,
@@ -162,6 +162,8 @@ export const heartbeatContract = defineContract({
     areManagersNew: z.literal(true).optional(),
     /** The store was restored, so no host gets its share until all have reported their endpoints. */
     isRestored: z.literal(true).optional(),
+    /** The host is drained. */
+    isDraining: z.literal(true).optional(),
     /** The next heartbeat may wait this long, unless it has news or the registry calls for it. Absent: it is due in half a second. */
     restMs: z.int().min(1).optional(),
   }),
@@ -269,9 +271,48 @@ export const drainHostContract = defineContract({
   verb: 'drain-host',
   description:
     'Drains a host, or ends the drain: a drained host accepts no new endpoints and keeps those it has. Lists them.',
-  request: z.strictObject({ host: referenceSchema, isDraining: z.boolean() }),
+  request: z.strictObject({
+    host: referenceSchema,
+    isDraining: z.boolean(),
+    /** Also takes its backends out of their services, until the drain ends. */
+    traffic: z.boolean().optional(),
+  }),
   reply: z.object({ host: hostViewSchema, remaining: hostHoldingsSchema }),
   idempotent: true,
+});
+const backendOfHostSchema = z.object({
+  network: nameSchema,
+  service: endpointNameSchema,
+  endpoint: endpointNameSchema,
+});
+export const hostBackendsContract = defineContract({
+  service,
+  verb: 'host-backends',
+  description:
+    'Lists the backends of a host that still serve, and the open connections of those that a drain has withdrawn.',
+  request: z.strictObject({ host: referenceSchema }),
+  /** Each list has at most `maxListedHoldings`. */
+  reply: z.object({
+    serving: z.array(backendOfHostSchema),
+    /** Those with the most connections come first. */
+    withdrawn: z.array(backendOfHostSchema.extend({ connections: z.int() })),
+    /** The TCP connections that all withdrawn backends have accepted, and that are still open. */
+    connections: z.int(),
+    /** Hosts that are up, and may still send new connections to withdrawn backends. */
+    behind: z.array(idSchema),
+  }),
+  idempotent: true,
+});
+export type HostBackends = ReplyOf<typeof hostBackendsContract>;
+export const countConnectionsContract = defineContract({
+  service: 'host-agent',
+  verb: 'count-connections',
+  description: 'Counts the open TCP connections that endpoints of this host have accepted.',
+  request: z.strictObject({ endpointIds: z.array(idSchema) }),
+  /** In the order of the request. */
+  reply: z.object({ connections: z.array(z.int()) }),
+  idempotent: true,
+  perInstance: true,
 });
 export const setRelayContract = defineContract({
   service,

@@ -7,6 +7,9 @@ export interface LocalStatus {
   readonly host: string;
   /** Why the host is not up. Absent: the registry answers it, and has sent its share. */
   readonly trouble?: string | undefined;
+  /** The code of the error with which its last request to the registry has failed. */
+  readonly troubleCode?: string | undefined;
+  readonly isDrained?: true;
   /** The registry answers it, but sends no share until all hosts have reported their endpoints. */
   readonly awaitsRestore?: true;
   /** No manager answers, and the host runs from its saved state. Milliseconds since the epoch. */

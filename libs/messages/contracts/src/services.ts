@@ -36,7 +36,7 @@ export const backendSchema = z.object({
   state: z.enum(['live', 'suspended']),
   /** Why it is suspended. */
   reason: z
-    .enum(['host_down', ...unreadySchema.options, 'check_failing', 'check_pending'])
+    .enum(['host_down', 'host_drained', ...unreadySchema.options, 'check_failing', 'check_pending'])
     .optional(),
   /** Why its health check fails. */
   detail: z.string().optional(),

@@ -38,6 +38,8 @@ export const shareNetworkSchema = z.object({
   timesDecrypted: z.int().optional(),
   /** The hosts that accept a published port of this network. */
   entryHosts: z.array(idSchema).optional(),
+  /** Its hosts whose traffic is drained. */
+  drainedHosts: z.array(idSchema).optional(),
   /** Only with `discovery`: the name under which an engine has declared it. */
   engineName: z.string().optional(),
   /** Only with `discovery`: its hosts whose agents are too old to report listings. */

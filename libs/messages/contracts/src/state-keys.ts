@@ -64,6 +64,8 @@ export const keys = {
   /** Exists from a restore or a recovery that may have opened something until an operator confirms it. */
   reopened: `${stateRoot}reopened`,
   managers: `${stateRoot}managers`,
+  /** The last connection of `skein forward`. */
+  lastForward: `${stateRoot}last-forward`,
   backupSchedule: `${stateRoot}backup-schedule`,
   /** The public half, to which managers encrypt the cluster's keys in backups. */
   recoveryKey: `${stateRoot}recovery-key`,

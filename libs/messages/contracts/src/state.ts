@@ -142,6 +142,8 @@ export const hostRecordSchema = z.object({
   isRelay: z.literal(true).optional(),
   /** It accepts no new endpoints. */
   isDraining: z.literal(true).optional(),
+  /** Only with `isDraining`: its backends get no new connections, unless they are the last ones. */
+  isTrafficDrained: z.literal(true).optional(),
   /** How often it went down recently. Decreases while it stays up. */
   flaps: z.int().min(1).optional(),
   /** Earlier boot ids, the newest last. They can't register again. */

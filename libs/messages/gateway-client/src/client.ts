@@ -89,6 +89,18 @@ export class GatewayClient {
     return this.#repeat('POST', path, { body, key }) as Promise<PostReplies[Route]>;
   }
 
+  /** A POST that is sent only once, and that the caller can cancel. */
+  send<Route extends keyof PostReplies>(
+    route: Route,
+    body: BodyOf<Route>,
+    values: Values<Route>,
+    signal: AbortSignal,
+  ): Promise<PostReplies[Route]> {
+    const headers = { 'x-request-id': this.#newRequestId() };
+    const answer = this.#once('POST', pathOf(route, values), { body, headers, signal });
+    return answer as Promise<PostReplies[Route]>;
+  }
+
   patch<Route extends keyof PatchReplies>(
     route: Route,
     body: object,

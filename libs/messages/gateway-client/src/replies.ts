@@ -20,6 +20,9 @@ import type {
   deleteEndpointContract,
   deleteNetworkContract,
   drainHostContract,
+  ForwardChunk,
+  HostBackends,
+  OpenedForward,
   setRelayContract,
   EndpointView,
   EnrolmentReply,
@@ -106,6 +109,7 @@ export interface GetReplies {
   '/v1/host-keys': ReplyOf<typeof listHostKeysContract>;
   '/v1/hosts': ReplyOf<typeof listHostsContract>;
   '/v1/hosts/{host}': HostView;
+  '/v1/hosts/{host}/backends': HostBackends;
   '/v1/hosts/{host}/networks': ReplyOf<typeof hostNetworksContract>;
   '/v1/join-tokens': Paged<ReplyOf<typeof listJoinTokensContract>>;
   '/v1/kv': Paged<ReplyOf<typeof rangeContract>>;
@@ -143,6 +147,8 @@ export interface PostReplies {
   '/v1/enrolments': EnrolmentReply;
   '/v1/exclusions': ReplyOf<typeof excludeContract>;
   '/v1/host-keys:rotate': ReplyOf<typeof rotateHostKeysContract>;
+  '/v1/hosts/{host}/forwards/{forward}:read': ForwardChunk;
+  '/v1/hosts/{host}/forwards/{forward}:write': { readonly isWritten: boolean };
   '/v1/hosts/{host}:demote': ReplyOf<typeof changeRoleContract>;
   '/v1/hosts/{host}:drain': ReplyOf<typeof drainHostContract>;
   '/v1/hosts/{host}:promote': ReplyOf<typeof changeRoleContract>;
@@ -162,6 +168,7 @@ export interface PostReplies {
   '/v1/managers:secrets': { readonly secrets: unknown };
   '/v1/networks': NetworkView;
   '/v1/networks/{network}/endpoints': AttachedEndpoint;
+  '/v1/networks/{network}/forwards': OpenedForward;
   '/v1/networks/{network}/policy': ReplyOf<typeof changePolicyContract>;
   '/v1/networks/{network}/policy/rules': ReplyOf<typeof changePolicyContract>;
   '/v1/networks/{network}/services': ServiceView;
@@ -173,7 +180,7 @@ export interface PostReplies {
 /** Bodies of requests that are written by hand. Other bodies are created from a command's options. */
 export interface PostBodies {
   '/v1/cluster/leader': RequestOf<typeof transferLeadershipContract>;
-  '/v1/hosts/{host}:drain': Record<string, never>;
+  '/v1/hosts/{host}:drain': { readonly traffic?: boolean };
   '/v1/hosts/{host}:start-relay': Record<string, never>;
   '/v1/hosts/{host}:stop-relay': Record<string, never>;
   '/v1/hosts/{host}:undrain': Record<string, never>;
@@ -197,6 +204,7 @@ export interface DeleteReplies {
   '/v1/cluster/members/{member}': ReplyOf<typeof changeMembersContract>;
   '/v1/exclusions': ReplyOf<typeof includeContract>;
   '/v1/hosts/{host}': ReplyOf<typeof removeHostContract>;
+  '/v1/hosts/{host}/forwards/{forward}': Record<string, never>;
   '/v1/join-tokens/{token}': ReplyOf<typeof revokeJoinTokenContract>;
   '/v1/leases/{lease}': ReplyOf<typeof revokeLeaseContract>;
   '/v1/networks/{network}': ReplyOf<typeof deleteNetworkContract>;

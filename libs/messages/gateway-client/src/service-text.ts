@@ -5,6 +5,7 @@ import { formatPort, type PublishedPort } from '@skein/share';
 
 const reasons: Readonly<Record<NonNullable<Backend['reason']>, string>> = {
   host_down: 'its host is down',
+  host_drained: 'its host is drained',
   starting: 'starting: its health check has not passed yet',
   unhealthy: 'unhealthy: its health check fails',
   paused: 'paused',

@@ -90,6 +90,8 @@ export class HeartbeatPace {
       ...(enrolments.isNew(heartbeat) && { isEnrolmentNew: true }),
       ...(managers?.isNewFor(heartbeat.host) === true && { areManagersNew: true }),
       ...(view.isRestored && { isRestored: true }),
+      // So a drained host does not rest, and learns at once that its containers may start again.
+      ...(view.state.host(heartbeat.host)?.isDraining && { isDraining: true }),
     };
   }
 

@@ -47,12 +47,14 @@ function carriedOver(
   known: HostEntry,
   { publicAddress }: Partial<Registration>,
 ): Partial<HostRecord> {
-  const { isDraining, flaps, routes, tunnel, isRelay, publicPorts, trustedLabels } = known;
+  const { isDraining, isTrafficDrained, flaps, routes, tunnel } = known;
+  const { isRelay, publicPorts, trustedLabels } = known;
   return {
     ...(trustedLabels === undefined ? {} : { trustedLabels }),
     ...(isRelay === undefined ? {} : { isRelay }),
     ...(publicPorts === undefined || publicAddress !== known.publicAddress ? {} : { publicPorts }),
     ...(isDraining === undefined ? {} : { isDraining }),
+    ...(isTrafficDrained === undefined ? {} : { isTrafficDrained }),
     ...(flaps === undefined ? {} : { flaps }),
     ...(routes === undefined ? {} : { routes }),
     ...(tunnel === undefined ? {} : { tunnel }),

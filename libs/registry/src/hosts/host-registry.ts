@@ -176,9 +176,11 @@ export class HostRegistry {
 
   /** Starts or ends draining, and returns the host. A drained host accepts no new endpoints, also after a restart. */
   drain(request: Drain, context: RequestContext): Promise<HostEntry> {
-    return this.change(request.host, context, ({ isDraining: _, ...kept }) =>
-      request.isDraining ? { ...kept, isDraining: true } : kept,
-    );
+    return this.change(request.host, context, ({ isDraining: _, isTrafficDrained, ...kept }) => {
+      if (!request.isDraining) return kept;
+      const hasTraffic = request.traffic === true || isTrafficDrained === true;
+      return { ...kept, isDraining: true, ...(hasTraffic && { isTrafficDrained: true }) };
+    });
   }
 
   update(

@@ -1,7 +1,14 @@
 // Which selectors match an endpoint. The registry decides that for all hosts, so they get the keys of selectors and no labels.
 
 import type { EndpointFact } from '../facts';
-import { isGroup, selectorKey, type GroupSelector, type PolicyRule, type Selector } from './policy';
+import {
+  isForward,
+  isGroup,
+  selectorKey,
+  type GroupSelector,
+  type PolicyRule,
+  type Selector,
+} from './policy';
 
 export type SelectedFacts = Pick<
   EndpointFact,
@@ -41,7 +48,8 @@ function aliasesOf(aliases: string[], shared: SelectedFacts['shared']): string[]
 export function groupsOf(rules: Iterable<PolicyRule>): Map<string, GroupSelector> {
   const groups = new Map<string, GroupSelector>();
   for (const { from, to } of rules) {
-    for (const side of [from, to]) if (isGroup(side)) groups.set(selectorKey(side), side);
+    for (const side of [from, to])
+      if (isGroup(side) && !isForward(side)) groups.set(selectorKey(side), side);
   }
   return groups;
 }

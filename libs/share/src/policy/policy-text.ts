@@ -5,6 +5,7 @@ import { plainValue } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { cidrText, parseCidr } from '@skein/ip';
 import { canonicalJson } from '../digest';
+import { forwardKey, forwardSelector, isForward } from './policy';
 import { policyLimits, selectorKey, selectsEndpoints } from './policy';
 import type { GroupSelector, PolicyRule, RulePort, Selector } from './policy';
 import { composeLabelPrefix } from '../services/compose-labels';
@@ -35,7 +36,8 @@ function failing(kind: string, text: string, field: string): Fail {
   };
 }
 
-const selectorForms = 'service=NAME, name=NAME, label:KEY=VALUE, any, host, outside or a prefix';
+const selectorForms =
+  'service=NAME, name=NAME, label:KEY=VALUE, any, host, outside, a prefix or via=forward';
 const words: ReadonlyMap<string, Selector> = new Map<string, Selector>([
   ['any', { any: true }],
   ['*', { any: true }],
@@ -66,6 +68,10 @@ function parseTerm(term: string, fail: Fail): Selector {
       return { service: endpointName(value, fail) };
     case 'name':
       return { name: endpointName(value, fail) };
+    case 'via':
+      return plainValue(value).toLowerCase() === 'forward'
+        ? forwardSelector
+        : fail(`expected ${forwardKey}`);
     case 'project':
       return { labels: label(`${composeLabelPrefix}project=${value.trim()}`, fail) };
     case 'label':
@@ -119,6 +125,7 @@ function combined(one: Selector, other: Selector, fail: Fail): GroupSelector {
   const single = kinds.filter((kind) => kind !== 'labels');
   const isRepeated = (all: string[]): boolean => new Set(all).size < all.length;
   if (
+    [one, other].some(isForward) ||
     single.some((kind) => kind !== 'service' && kind !== 'name') ||
     [single, keys].some(isRepeated)
   ) {
@@ -225,7 +232,9 @@ export function parseRuleName(text: string, field: string): string {
 export function parseRule(given: GivenRule, at = ''): UnnamedRule & { name?: string } {
   const name = given.name === undefined ? undefined : parseRuleName(given.name, `${at}name`);
   const [from, to] = [parseSelector(given.from, `${at}from`), parseSelector(given.to, `${at}to`)];
-  if (!selectsEndpoints(from) && !selectsEndpoints(to)) {
+  if (isForward(to))
+    failing('selector', given.to, `${at}to`)('it can only be the source of a rule');
+  if ((isForward(from) || !selectsEndpoints(from)) && !selectsEndpoints(to)) {
     failing('selector', given.to, `${at}to`)('one side of a rule must select endpoints');
   }
   const ports = given.ports && parseRulePorts(given.ports, `${at}ports`);
@@ -283,7 +292,7 @@ export function newRuleName(rule: UnnamedRule, taken: { has(name: string): boole
   const short = (text: string, length: number): string =>
     (text.toLowerCase().match(/[a-z0-9]+([_.][a-z0-9]+)*/g) ?? ['x']).join('-').slice(0, length);
   const side = (selector: Selector): string =>
-    short(selectorKey(selector).replace(/(^|,)(service=|name=|label:|outside=)/g, ' '), 48);
+    short(selectorKey(selector).replace(/(^|,)(service=|name=|label:|outside=|via=)/g, ' '), 48);
   const ports = (rule.ports ?? []).slice(0, 2).map((port) => short(formatRulePort(port), 10));
   const name = [side(rule.from), 'to', side(rule.to), ...ports].join('-').slice(0, 120);
   if (!taken.has(name)) return name;

@@ -2,7 +2,15 @@
 
 import { cidr, containsCidr, parseCidr } from '@skein/ip';
 import { prefixOfPeer } from './flows';
-import { prefixesOf, selectorKey, type PolicyRule, type RulePort, type Selector } from './policy';
+import {
+  forwardKey,
+  isForward,
+  prefixesOf,
+  selectorKey,
+  type PolicyRule,
+  type RulePort,
+  type Selector,
+} from './policy';
 import { append, groupsOf, SelectorIndex, type SelectedFacts } from './policy-match';
 
 /** One end of a connection. An endpoint or a backend of a share is one as it is. */
@@ -10,7 +18,8 @@ export type Peer =
   | { readonly selectors?: readonly string[] | undefined }
   /** An address, or a prefix, which one rule must allow as a whole. */
   | { readonly outside: string }
-  | { readonly host: true };
+  | { readonly host: true }
+  | { readonly forward: true };
 
 /** In the direction of its first packet, after the translation of service addresses and published ports. */
 export interface Connection {
@@ -63,12 +72,26 @@ export class RuleIndex<Rule extends PolicyRule = PolicyRule> {
   }
 }
 
+/** Whether `skein forward` may connect to the port of an endpoint with these selectors. */
+export function allowsForward(
+  { policy }: { readonly policy?: string | undefined },
+  rules: readonly PolicyRule[],
+  { selectors, port }: { readonly selectors: readonly string[] | undefined; readonly port: number },
+): boolean {
+  if (policy !== 'deny') return true;
+  const connection = { from: { forward: true }, to: { selectors }, protocol: 'tcp', port } as const;
+  return (
+    new RuleIndex(rules.filter(({ from }) => isForward(from))).allowing(connection) !== undefined
+  );
+}
+
 function sideKey(selector: Selector): string {
   return 'outside' in selector ? 'outside' : selectorKey(selector);
 }
 
 function keysOf(peer: Peer): readonly string[] {
   if ('outside' in peer) return ['outside'];
+  if ('forward' in peer) return [forwardKey];
   // An endpoint of a share has the id of its host in this field.
   if ('host' in peer && peer.host === true) return ['host'];
   return ['any', ...(('selectors' in peer && peer.selectors) || [])];

@@ -50,6 +50,17 @@ export const policyRuleSchema = z.object({
 });
 export type PolicyRule = z.output<typeof policyRuleSchema>;
 
+/**
+ * The clients of `skein forward`. It has the form of a name that no endpoint can have, so kernels and older releases take it for a selector
+ * that matches nothing.
+ */
+export const forwardSelector = { name: 'via:forward' } as const;
+export const forwardKey = 'via=forward';
+
+export function isForward(selector: Selector): boolean {
+  return 'name' in selector && selector.name === forwardSelector.name;
+}
+
 export function isGroup(selector: Selector): selector is GroupSelector {
   return !('any' in selector || 'outside' in selector || 'host' in selector);
 }
@@ -71,6 +82,7 @@ export function prefixesOf({ outside }: { readonly outside: string }): string[] 
 export function selectorKey(selector: Selector): string {
   if ('any' in selector) return 'any';
   if ('host' in selector) return 'host';
+  if (isForward(selector)) return forwardKey;
   if ('outside' in selector) {
     return selector.outside === 'any' ? 'outside' : `outside=${selector.outside}`;
   }

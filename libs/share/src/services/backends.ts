@@ -5,8 +5,13 @@ import { sharedNamesOf } from '../items';
 import { isNamedByCompose, isOneOff } from './compose-labels';
 import type { ServiceOptions } from './service-options';
 
-/** `check_pending`: its check has no result yet, and another backend passes. */
-export type BackendReason = 'host_down' | UnreadyFact | 'check_failing' | 'check_pending';
+/** `check_pending`: its check has no result yet, and another backend passes. `host_drained`: a backend on another host serves. */
+export type BackendReason =
+  | 'host_down'
+  | 'host_drained'
+  | UnreadyFact
+  | 'check_failing'
+  | 'check_pending';
 
 export interface ServiceBackend<Endpoint extends EndpointFact = EndpointFact> {
   readonly endpoint: Endpoint;
@@ -76,9 +81,14 @@ export function backendStates<Endpoint extends EndpointFact>(
     hostOf(endpoint.host)?.state === 'up' ? ownFaultOf(endpoint) : 'host_down';
   const onePasses = endpoints.some((each) => resultOf(each) === 'passing' && !faultOf(each));
   const oneServes = endpoints.some((each) => !faultOf(each));
+  const reasonOf = (endpoint: Endpoint): BackendReason | undefined =>
+    faultOf(endpoint) ??
+    (onePasses && resultOf(endpoint) === undefined ? 'check_pending' : undefined);
+  const isDrained = ({ host }: Endpoint): boolean => hostOf(host)?.isTrafficDrained === true;
+  const oneStays = endpoints.some((each) => !isDrained(each) && !reasonOf(each));
   return endpoints.map((endpoint) => {
-    const isPending = onePasses && resultOf(endpoint) === undefined;
-    const reason = faultOf(endpoint) ?? (isPending ? 'check_pending' : undefined);
+    const reason =
+      reasonOf(endpoint) ?? (oneStays && isDrained(endpoint) ? 'host_drained' : undefined);
     if (reason === undefined) return { endpoint, state: 'serving' };
     if (endpoint.unready === 'stopped') return { endpoint, state: 'gone', reason };
     // A host is also down if only its agent has ended, and its containers then run on (P4). Nothing watches them, so they are the last

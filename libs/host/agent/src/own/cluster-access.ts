@@ -42,6 +42,7 @@ export const noLimit: TimeLimit = { remainingMs: () => Infinity };
 export interface ClusterAccessOptions {
   readonly hostId: string;
   readonly link: Pick<ManagerLink, 'isUp' | 'untilOutageMs'>;
+  readonly isDrained?: (() => boolean) | undefined;
   /** How long the host may take to run from its saved state. */
   readonly savedStartMs: () => number;
   /** Spreads the repetitions of requests. Default: `Math.random`. */
@@ -73,6 +74,10 @@ export class ClusterAccess {
 
   get hasManager(): boolean {
     return this.options.link.isUp;
+  }
+
+  get isDrained(): boolean {
+    return this.options.isDrained?.() === true;
   }
 
   /** How much longer the registry may be silent until that counts as an outage. 0 during an outage. */

@@ -75,6 +75,8 @@ const peersWaitMs = 300;
 export class HostEndpoints {
   readonly side: ClusterSide;
   readonly cluster: ClusterAccess;
+  /** While the host shuts down, no report of a runtime puts a container back into its services. */
+  isHostStopping = false;
   readonly #options: HostEndpointsOptions;
   /** The registry's answers to attaches between their two steps, by the endpoint's id. Undefined if the answer was lost. */
   readonly #answers = new Map<string, Promise<AttachReply | undefined>>();
@@ -347,6 +349,20 @@ export class HostEndpoints {
     );
   }
 
+  /** Takes running containers out of their services, and waits until the other hosts have done that. Never rejects. */
+  async withdraw(isStopping: (endpoint: OwnEndpoint) => boolean): Promise<void> {
+    const { hostId: host, own, time } = this.#options;
+    const endMs = time.monotonicMs() + registryTimeoutMs;
+    const limit = { remainingMs: () => endMs - time.monotonicMs() };
+    const tell = async ({ id, networkId }: OwnEndpoint): Promise<void> => {
+      await this.describe({ host, network: networkId, endpointId: id, readiness: 'stopping' });
+      await this.untilKnown({ id, networkId }, limit);
+    };
+    const running = own.records.filter((each) => each.state === 'running' && isStopping(each));
+    // A container may end meanwhile.
+    await Promise.allSettled(running.map(tell));
+  }
+
   /** Notes which container has the endpoint, so that it can get the addresses again. */
   name(endpointId: string, container: Container): void {
     const known = this.#options.own.find(endpointId);
@@ -361,6 +377,7 @@ export class HostEndpoints {
   async describe(description: Description): Promise<TakenName[]> {
     const { own, reports, messenger } = this.#options;
     const { host: _host, network: _network, endpointId, waitMs: _waitMs, ...said } = description;
+    if (this.isHostStopping && said.readiness === 'ready') said.readiness = 'stopping';
     const known = own.find(endpointId);
     // The share of a slow host may still lack a new endpoint.
     if (known === undefined) return (await describeEndpoint(messenger, description)).taken;

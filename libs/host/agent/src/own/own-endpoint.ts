@@ -99,9 +99,18 @@ export function correctionOf(
   if (own.state !== 'running') return correction;
   const services = committed.share.services?.filter((each) => each.networkId === own.networkId);
   const endpoint = itemOf(own, stored, committed.share, services ?? []);
+  const network = committed.share.networks.find(({ id }) => id === own.networkId);
+  const isDrained = network?.drainedHosts?.includes(stored.host) === true;
+  const stateIn = (service: ShareService): BackendState => {
+    const state = backendState(own, endpoint, stored, service);
+    const oneStays = service.backends.some(
+      (each) => each.host !== stored.host && each.state === 'serving',
+    );
+    return state === 'serving' && isDrained && oneStays ? 'draining' : state;
+  };
   const states = (services ?? [])
     .filter((service) => isOfProject(own, service) && isBackend(endpoint, service, committed))
-    .map((service) => [service.name, backendState(own, endpoint, stored, service)] as const);
+    .map((service) => [service.name, stateIn(service)] as const);
   return { ...correction, endpoint, backendOf: Object.fromEntries(states) };
 }
 

@@ -43,7 +43,7 @@ export function hostSide(
       })),
   );
   return [
-    ...firewall(table),
+    ...firewall(table, settings),
     ...entries.flatMap((entry) => ofEntry(table, serviceId, entry)),
     ...routes,
   ];
@@ -80,11 +80,11 @@ const translating = families.flatMap((family) => {
   });
 });
 
-function firewall(table: string): KernelObject[] {
+function firewall(table: string, { arePortsClosed }: OverlaySettings): KernelObject[] {
   const own = { netns: hostNetns, purpose, table };
   return [
     ...tableWith(own, {
-      prerouting: ['nat', 'prerouting', priorities.publishedPorts, arriving],
+      prerouting: ['nat', 'prerouting', priorities.publishedPorts, arePortsClosed ? [] : arriving],
       output: ['nat', 'output', priorities.publishedPorts, fromHost],
       postrouting: ['filter', 'postrouting', priorities.filter, leaving],
     }),

@@ -74,7 +74,8 @@ export class CniPlugin implements RuntimePlugin {
     this.#networks = new PodmanNetworks(options);
     const isClusterUp = (): boolean =>
       endpoints.cluster.isConnected && endpoints.cluster.untilOutageMs > 0;
-    this.#restarts = new PodmanRestarts({ ...options, isClusterUp });
+    const isDrained = (): boolean => endpoints.cluster.isDrained;
+    this.#restarts = new PodmanRestarts({ ...options, isClusterUp, isDrained });
     this.#folder = new CallFolder({
       path,
       logger,
@@ -85,6 +86,10 @@ export class CniPlugin implements RuntimePlugin {
 
   get enrolmentMark(): string | undefined {
     return this.#networks.enrolmentMark;
+  }
+
+  get waiting(): readonly string[] {
+    return this.#restarts.waiting;
   }
 
   start(): void {

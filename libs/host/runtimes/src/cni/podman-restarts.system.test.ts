@@ -38,7 +38,14 @@ function newAgent(): PodmanRestarts {
     return () => clearImmediate(timer);
   };
   const [podmanSocket, time] = [join(stateDir, 'podman.sock'), { ...systemTime, after }];
-  return new PodmanRestarts({ podmanSocket, stateDir, isClusterUp, time, logger: silentLogger });
+  return new PodmanRestarts({
+    podmanSocket,
+    stateDir,
+    isClusterUp,
+    isDrained: () => false,
+    time,
+    logger: silentLogger,
+  });
 }
 
 function answer(method: string, url: string): unknown {

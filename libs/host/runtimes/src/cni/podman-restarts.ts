@@ -13,6 +13,7 @@ export interface PodmanRestartsOptions {
   readonly podmanSocket?: string | undefined;
   readonly stateDir: string;
   readonly isClusterUp: () => boolean;
+  readonly isDrained: () => boolean;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -49,6 +50,11 @@ export class PodmanRestarts {
     if (this.#waiting.size > 0) this.#retrying = this.#retry();
   }
 
+  /** The short ids of the containers that wait for the end of a drain. */
+  get waiting(): string[] {
+    return this.#options.isDrained() ? [...this.#waiting].map((id) => id.slice(0, 12)) : [];
+  }
+
   stop(): void {
     this.#isStopped = true;
   }
@@ -73,11 +79,11 @@ export class PodmanRestarts {
   }
 
   async #retry(): Promise<void> {
-    const { podmanSocket, isClusterUp, time, logger } = this.#options;
+    const { podmanSocket, isClusterUp, isDrained, time, logger } = this.#options;
     do {
       await elapsed(time, retryMs);
       if (this.#isStopped || podmanSocket === undefined) return;
-      if (!isClusterUp() || !existsSync(podmanSocket)) continue;
+      if (!isClusterUp() || isDrained() || !existsSync(podmanSocket)) continue;
       const client = new Client('http://podman', { socketPath: podmanSocket });
       try {
         await this.#startWaiting(client);

@@ -11,7 +11,7 @@ import {
   type TimeLimit,
 } from '@skein/agent';
 import { SkeinError } from '@skein/contracts';
-import { Deadline, type Logger } from '@skein/messaging';
+import type { Logger } from '@skein/messaging';
 import { hasPolicy } from '@skein/share';
 import { systemTime } from '@skein/machine';
 import type { Sandbox } from '@skein/resolver';
@@ -93,7 +93,13 @@ export class DockerPlugin implements RuntimePlugin {
     this.#failedStarts =
       dockerSocket === undefined
         ? undefined
-        : new FailedStarts({ socket: dockerSocket, isClusterUp, time: systemTime, logger });
+        : new FailedStarts({
+            socket: dockerSocket,
+            isClusterUp,
+            isDrained: () => endpoints.cluster.isDrained,
+            time: systemTime,
+            logger,
+          });
     this.#reached = new Promise((resolve) => (this.#resolveReached = resolve));
     this.#server = new PluginServer({
       socket,
@@ -147,15 +153,13 @@ export class DockerPlugin implements RuntimePlugin {
     this.#discoveryOptions = options;
   }
 
-  async withdraw(isHostStopping: boolean): Promise<void> {
-    if ((await this.#cluster?.engine?.withdraw(isHostStopping)) !== true) return;
-    const { endpoints } = this.#options;
-    const limit = Deadline.after(callLimitMs);
-    const told = [...this.#plugin.pluginState.holds.values()].map(({ id, network }) =>
-      endpoints.untilKnown({ id, networkId: network }, limit),
-    );
-    // A container may have ended meanwhile.
-    await Promise.allSettled(told);
+  get waiting(): readonly string[] | undefined {
+    return this.#failedStarts?.waiting;
+  }
+
+  async withdraw(): Promise<void> {
+    if ((await this.#cluster?.engine?.withdraw()) !== true) return;
+    await this.#options.endpoints.withdraw(({ engine }) => engine === 'docker');
   }
 
   sendAgain(): void {

@@ -153,9 +153,9 @@ export class EngineLink {
   }
 
   /** An engine that stops sends no events for the signals to its containers. Returns false if they will go on running. */
-  async withdraw(isHostStopping: boolean): Promise<boolean> {
+  async withdraw(): Promise<boolean> {
     const engine = await this.#promptApi.infoIfRunning();
-    if (engine === null || (engine.hasLiveRestore === true && !isHostStopping)) return false;
+    if (engine === null || engine.hasLiveRestore === true) return false;
     await this.#reporter.reportStopping(await this.#promptApi.containers());
     return true;
   }

@@ -1,5 +1,5 @@
-// Starts containers with a restart policy that got no address because the cluster was away, and then those that have waited for them. The
-// engine tries such a start only once. It keeps the error with the container, so the agent needs no list of its own.
+// Starts containers with a restart policy that got no address because the cluster was away or the host was drained, and then those that
+// have waited for them. The engine tries such a start only once. It keeps the error with the container, so the agent needs no list of its own.
 
 import { errorCodes } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
@@ -9,6 +9,7 @@ import { EngineApi, type ContainerSummary, type LastStart } from './engine-api';
 export interface FailedStartsOptions {
   readonly socket: string;
   readonly isClusterUp: () => boolean;
+  readonly isDrained: () => boolean;
   readonly time: Time;
   readonly logger: Logger;
 }
@@ -22,6 +23,8 @@ const startsAtOnce = 4;
 const idleStates = ['created', 'exited'];
 
 export class FailedStarts {
+  /** The names of the containers that the last check has left alone, since the host is drained. */
+  waiting: readonly string[] = [];
   readonly #options: FailedStartsOptions;
   readonly #api: EngineApi;
   /** Containers that it has started. They stay here until a whole check has looked for those that depend on them. */
@@ -65,11 +68,12 @@ export class FailedStarts {
     }
   }
 
-  /** Returns the number of containers that it has tried to start. */
+  /** Returns the number of containers that it has tried to start, or that must wait. */
   async #startFailed(): Promise<number> {
     const needed = [...this.#started];
     const all = await this.#api.containers();
     const idle = all.filter(({ State }) => idleStates.includes(State));
+    const waiting: string[] = [];
     let tried = 0;
     const lane = async (): Promise<void> => {
       for (let next = idle.pop(); next !== undefined; next = idle.pop()) {
@@ -79,10 +83,12 @@ export class FailedStarts {
         const isDependent = needed.some((each) => awaitsContainer(container, last, each, all));
         if (!isDependent && !awaitsCluster(last)) continue;
         tried += 1;
-        await this.#start(container, last.name);
+        if (this.#options.isDrained()) waiting.push(last.name.replace(/^\//, ''));
+        else await this.#start(container, last.name);
       }
     };
     await Promise.all(Array.from({ length: startsAtOnce }, lane));
+    this.waiting = waiting;
     for (const each of needed) this.#started.delete(each);
     return tried;
   }
@@ -102,7 +108,7 @@ export class FailedStarts {
 /** The host is down for a moment when the cluster returns. */
 export const passingCodes: ReadonlySet<string> = new Set([
   ...Object.entries(errorCodes).flatMap(([code, { retryable }]) => (retryable ? code : [])),
-  ...['deadline_exceeded', 'unknown_outcome', 'host_not_up'],
+  ...['deadline_exceeded', 'unknown_outcome', 'host_not_up', 'host_draining'],
 ]);
 
 /** The engine's error contains the plugin's, which begins with its code. Otherwise the agent itself was away. */

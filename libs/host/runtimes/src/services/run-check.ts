@@ -2,8 +2,8 @@
 // cannot lead it anywhere else.
 
 import { once } from 'node:events';
-import { Socket } from 'node:net';
-import { inNamespace, loadLibc, openSocket } from '@skein/netlink';
+import type { Socket } from 'node:net';
+import { tcpSocketIn } from '@skein/netlink';
 import type { ServiceCheck } from '@skein/share';
 
 export interface CheckTarget {
@@ -13,10 +13,6 @@ export interface CheckTarget {
   readonly check: ServiceCheck & { readonly timeoutMs: number };
 }
 
-// From the Linux headers.
-const AF_INET = 2;
-const AF_INET6 = 10;
-const SOCK_STREAM = 1;
 /** Only the status counts. The rest of a small answer is read, so that the server logs no broken connection. */
 const maxAnswerBytes = 65_536;
 const statusBytes = 'HTTP/1.1 200'.length;
@@ -30,11 +26,7 @@ const reasons: Readonly<Record<string, string>> = {
 /** Why the check has failed, or null if it has passed. Rejects if this host cannot run it. */
 export async function runCheck(target: CheckTarget): Promise<string | null> {
   const { netns, address, check } = target;
-  const libc = await loadLibc();
-  const family = address.includes(':') ? AF_INET6 : AF_INET;
-  // Node would create the socket later, in the host's namespace.
-  const fd = inNamespace(libc, netns, () => openSocket(libc, family, SOCK_STREAM));
-  return checkThrough(new Socket({ fd }), { address, check });
+  return checkThrough(await tcpSocketIn(netns, address), { address, check });
 }
 
 /** `socket` is not connected yet, and is closed afterwards. */

@@ -1,0 +1,125 @@
+// Routes for `skein forward`. The gateway keeps nothing about a connection, so its client can go on with another gateway.
+
+import { Controller, Inject } from '@nestjs/common';
+import {
+  closeForwardContract,
+  forwardLimits,
+  idSchema,
+  openForwardContract,
+  readForwardContract,
+  SkeinError,
+  writeForwardContract,
+  type Contract,
+  type ReplyOf,
+  type RequestOf,
+} from '@skein/contracts';
+import { Messenger } from '@skein/messaging';
+import * as z from 'zod';
+import type { Body, Params, RouteContext } from '../http/route';
+import { Route, Tag } from '../http/route.decorator';
+import { networkParams, type InNetwork } from '../http/shapes';
+import { TokenCache } from '../http/token-cache';
+
+const { chunkBytes, readsAtOnce, waitMs, idleMs } = forwardLimits;
+const openBody = openForwardContract.request.pick({ target: true, port: true, dryRun: true });
+const readBody = readForwardContract.request.pick({ chunk: true });
+const writeBody = writeForwardContract.request.pick({ chunk: true, data: true, isEnd: true });
+const forwardParams = z.strictObject({
+  host: idSchema.meta({ description: 'The `host` of the connection.', example: 'h1' }),
+  forward: idSchema.meta({ description: 'The `id` of the connection.', example: 'k3x9d0qa' }),
+});
+type OfForward = Params<typeof forwardParams>;
+
+const ofConnection = {
+  role: 'operator',
+  params: forwardParams,
+  errors: ['forward_not_found'],
+  isUnkeyed: true,
+} as const;
+
+@Controller()
+@Tag('endpoints')
+export class ForwardsController {
+  constructor(
+    @Inject(Messenger) private readonly messenger: Pick<Messenger, 'request'>,
+    @Inject(TokenCache) private readonly tokens: Pick<TokenCache, 'onEnd'>,
+  ) {}
+
+  @Route('POST', '/v1/networks/{network}/forwards', {
+    summary: 'Opens a TCP connection to a service or a container, as `skein forward` does.',
+    description: `Opens a TCP connection to a service or a container, as \`skein forward\` does. Only the token that has opened it can use it. It is closed after ${idleMs / 1_000} s without a read or a write.`,
+    role: 'operator',
+    params: networkParams,
+    body: openBody,
+    bodyExample: { target: 'db', port: 5432 },
+    returns: 'The connection, and the endpoint that has accepted it.',
+    reply: openForwardContract.reply,
+    example: { id: 'k3x9d0qa', host: 'h1', endpoint: 'shop-db-1', address: '10.1.0.5' },
+    errors: ['network_not_found', 'endpoint_not_found', 'connect_failed', 'limit_reached'],
+    isUnkeyed: true,
+  })
+  openForward({ params, body }: InNetwork & Body<typeof openBody>, context: RouteContext) {
+    const { ask, newId, caller, request } = context;
+    const who = { token: caller.id, by: caller.name, from: request.ip };
+    return ask(openForwardContract, { ...params, ...body, ...who, forward: newId() });
+  }
+
+  @Route('POST', '/v1/hosts/{host}/forwards/{forward}:read', {
+    summary: 'Waits for a chunk of what the container has sent.',
+    description: `Waits up to ${waitMs / 1_000} s for a chunk of what the container has sent. Chunks are numbered from 0. A client may wait for ${readsAtOnce} at once, and asks for chunk N + ${readsAtOnce} only when it has chunk N.`,
+    ...ofConnection,
+    isUnlogged: true,
+    body: readBody,
+    bodyExample: { chunk: 0 },
+    returns: 'The data in base64, or `isEnd`. If the answer has neither, ask again.',
+    reply: readForwardContract.reply,
+    example: { data: 'K1BPTkcNCg==' },
+  })
+  readForward({ params, body }: OfForward & Body<typeof readBody>, context: RouteContext) {
+    return this.#askAgent(readForwardContract, params, body, context);
+  }
+
+  @Route('POST', '/v1/hosts/{host}/forwards/{forward}:write', {
+    summary: 'Sends the next chunk to the container.',
+    description: `Sends the next chunk to the container: up to ${chunkBytes / 1_024} KiB in base64. Chunks are numbered from 0. \`isEnd\` closes this direction, and an empty chunk only keeps the connection open.`,
+    ...ofConnection,
+    isUnlogged: true,
+    body: writeBody,
+    bodyExample: { chunk: 0, data: 'UElORw0K' },
+    returns: 'Whether the container has taken the chunk. If not, repeat the request.',
+    reply: writeForwardContract.reply,
+    example: { isWritten: true },
+  })
+  writeForward({ params, body }: OfForward & Body<typeof writeBody>, context: RouteContext) {
+    return this.#askAgent(writeForwardContract, params, body, context);
+  }
+
+  @Route('DELETE', '/v1/hosts/{host}/forwards/{forward}', {
+    summary: 'Closes a forwarded connection.',
+    role: 'operator',
+    params: forwardParams,
+    returns: 'Nothing, also if it was closed already.',
+    reply: closeForwardContract.reply,
+    example: {},
+  })
+  closeForward({ params }: OfForward, context: RouteContext) {
+    return this.#askAgent(closeForwardContract, params, {}, context);
+  }
+
+  /** A request that waits fails as soon as its token is revoked. */
+  #askAgent<C extends Contract>(
+    contract: C,
+    { host, forward }: OfForward['params'],
+    body: Omit<RequestOf<C>, 'forward' | 'token'>,
+    { caller, requestId }: RouteContext,
+  ): Promise<ReplyOf<C>> {
+    const request = { ...body, forward, token: caller.id } as RequestOf<C>;
+    return new Promise((resolve, reject) => {
+      const cancel = this.tokens.onEnd(caller, 'operator', reject);
+      this.messenger
+        .request(contract, request, { instance: host, requestId })
+        .then(resolve, (thrown: unknown) => reject(SkeinError.from(thrown)))
+        .finally(cancel);
+    });
+  }
+}

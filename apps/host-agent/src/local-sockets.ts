@@ -1,0 +1,91 @@
+// The agent's sockets for root on its own machine: one tells the status, and one takes the calls of `skein agent withdraw`.
+
+import { once } from 'node:events';
+import { createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { HeartbeatLoop, Programmer } from '@skein/agent';
+import type { LocalStatus, Reachability } from '@skein/contracts';
+import { listenAt, statusSocketName, withdrawSocketName } from '@skein/machine';
+import type { Logger } from '@skein/messaging';
+
+export interface StatusSources {
+  readonly hostId: string;
+  readonly programmer: Pick<Programmer, 'share' | 'programmed' | 'faults'>;
+  readonly heartbeats: Pick<
+    HeartbeatLoop,
+    'trouble' | 'troubleCode' | 'awaitsRestore' | 'isDrained'
+  >;
+  readonly link: { readonly aloneSince: number | undefined };
+  readonly prober: { report(): Reachability[] };
+}
+
+export function serveStatus(
+  folder: string,
+  sources: StatusSources,
+  logger: Logger,
+): Promise<() => void> {
+  return serve(join(folder, statusSocketName), logger, (socket) =>
+    socket.end(JSON.stringify(statusOf(sources))),
+  );
+}
+
+/** The caller sends a line with what is stopping, `engine` or `host`. The answer comes when the other hosts have withdrawn the backends. */
+export function serveWithdrawals(
+  folder: string,
+  withdraw: (what: string) => Promise<void>,
+  logger: Logger,
+): Promise<() => void> {
+  return serve(join(folder, withdrawSocketName), logger, (socket) =>
+    createInterface(socket)
+      .on('error', () => undefined)
+      .once('line', (what) => {
+        void withdraw(what).then(
+          () => socket.end('done'),
+          (thrown: unknown) => socket.end(String(thrown)),
+        );
+      }),
+  );
+}
+
+/** Returns a function that closes the socket. Never rejects: the host works without it. */
+async function serve(
+  path: string,
+  logger: Logger,
+  answer: (socket: Socket) => unknown,
+): Promise<() => void> {
+  const server = createServer((socket) => answer(socket.on('error', () => undefined)));
+  server.on('error', () => undefined);
+  try {
+    await listenAt(path, (shortPath) => once(server.listen(shortPath), 'listening'));
+  } catch (thrown) {
+    logger.warn({ path, fault: String(thrown) }, 'failed to open a socket');
+  }
+  return () => void server.close();
+}
+
+function statusOf({ hostId, programmer, heartbeats, link, prober }: StatusSources): LocalStatus {
+  const { share, programmed, faults } = programmer;
+  const nameOf = (id: string): string => share.networks.find((each) => each.id === id)?.name ?? id;
+  const { awaitsRestore, isDrained } = heartbeats;
+  const reason = awaitsRestore
+    ? "the cluster was restored, and waits for other hosts: 'skein doctor' on a manager names them"
+    : 'the registry has sent no state yet';
+  const withoutShare = programmed.revision > 0 ? undefined : reason;
+  return {
+    host: hostId,
+    trouble: heartbeats.trouble ?? withoutShare,
+    troubleCode: heartbeats.troubleCode,
+    ...(awaitsRestore && { awaitsRestore }),
+    ...(isDrained && { isDrained }),
+    withoutManagerSince: link.aloneSince,
+    faults: faults.map(({ endpointId, vni, code, message }) => {
+      const endpoint = share.endpoints.find(({ id }) => id === endpointId);
+      const network = share.networks.find(
+        (each) => each.vni === vni || each.id === endpoint?.networkId,
+      );
+      return { network: network?.name, endpoint: endpoint?.name, code, message };
+    }),
+    paths: prober.report().map((path) => ({ ...path, network: nameOf(path.network) })),
+  };
+}

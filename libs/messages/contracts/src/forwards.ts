@@ -1,0 +1,106 @@
+// Forwarded connections of `skein forward`. The agent of the container's host holds the TCP connection, and the client reads and writes it
+// in numbered chunks. Each request can be repeated, so a connection outlives the gateway and the NATS server that it goes through.
+
+import * as z from 'zod';
+import { defineContract, type ReplyOf } from './contract';
+import { addressSchema, endpointNameSchema, idSchema, referenceSchema } from './names';
+
+export const forwardLimits = {
+  /** With base64 and four reads at once, a connection has less on its way than one message of NATS may have. */
+  chunkBytes: 128 * 1_024,
+  /** A read of chunk N confirms all chunks up to N minus this. */
+  readsAtOnce: 4,
+  /** How long a read waits for data, and a write for the container. It is below the limit of usual HTTP proxies. */
+  waitMs: 10_000,
+  /** A connection is closed after this long without a request. That leaves a client time to find another gateway. */
+  idleMs: 90_000,
+  /** It bounds the agent's memory at about 50 MiB. */
+  connectionsOfHost: 64,
+} as const;
+
+const portSchema = z.int().min(1).max(65_535);
+/** Not `z.base64()`, which would decode each chunk once more. */
+const dataSchema = z.string().max(Math.ceil(forwardLimits.chunkBytes / 3) * 4);
+/** `token` is the id of the token that has opened it. No other one can use it. */
+const ofConnection = { forward: idSchema, token: z.string().max(128) };
+const chunkNumber = z.int().min(0);
+const ofAgent = { service: 'host-agent', idempotent: true, perInstance: true } as const;
+const timeoutMs = forwardLimits.waitMs + 5_000;
+
+export const openForwardContract = defineContract({
+  service: 'registry',
+  verb: 'open-forward',
+  description:
+    'Opens a TCP connection to a container or a backend of a service, and records who has done that.',
+  request: z.strictObject({
+    ...ofConnection,
+    network: referenceSchema,
+    /** The name of a service, or of an endpoint. */
+    target: z.string().min(1).max(320),
+    port: portSchema,
+    /** Only checks that the target exists, and that the policy allows the connection. */
+    dryRun: z.boolean().optional(),
+    /** The name of the token, and the address of its client. */
+    by: z.string().max(128),
+    from: z.string().max(64),
+  }),
+  reply: z.object({ id: idSchema, host: idSchema, endpoint: z.string(), address: addressSchema }),
+  idempotent: true,
+  timeoutMs,
+});
+export type OpenedForward = ReplyOf<typeof openForwardContract>;
+
+export const connectForwardContract = defineContract({
+  ...ofAgent,
+  verb: 'connect-forward',
+  description: 'Opens a TCP connection to an endpoint of this host.',
+  request: z.strictObject({ ...ofConnection, endpointId: idSchema, port: portSchema }),
+  reply: z.object({ address: addressSchema }),
+});
+
+export const readForwardContract = defineContract({
+  ...ofAgent,
+  verb: 'read-forward',
+  description: 'Waits for a chunk of what the container has sent on a forwarded connection.',
+  request: z.strictObject({ ...ofConnection, chunk: chunkNumber }),
+  /** Without `data` and `isEnd`, nothing has arrived in time. */
+  reply: z.object({ data: dataSchema.optional(), isEnd: z.literal(true).optional() }),
+  timeoutMs,
+});
+export type ForwardChunk = ReplyOf<typeof readForwardContract>;
+
+export const writeForwardContract = defineContract({
+  ...ofAgent,
+  verb: 'write-forward',
+  description: 'Sends the next chunk to the container of a forwarded connection.',
+  request: z.strictObject({
+    ...ofConnection,
+    chunk: chunkNumber,
+    data: dataSchema.optional(),
+    isEnd: z.literal(true).optional(),
+  }),
+  /** False: the container has not taken the chunk in time. The same request waits again. */
+  reply: z.object({ isWritten: z.boolean() }),
+  timeoutMs,
+});
+
+export const closeForwardContract = defineContract({
+  ...ofAgent,
+  verb: 'close-forward',
+  description: 'Closes a forwarded connection.',
+  request: z.strictObject(ofConnection),
+  reply: z.object({}),
+});
+
+/** The last connection that was opened. It is stored so that the history has an event for each. */
+export const forwardRecordSchema = z.object({
+  networkId: idSchema,
+  target: z.string(),
+  endpointId: idSchema,
+  name: endpointNameSchema,
+  host: idSchema,
+  port: portSchema,
+  by: z.string(),
+  from: z.string(),
+});
+export type ForwardRecord = z.output<typeof forwardRecordSchema>;
