@@ -1,12 +1,13 @@
 // The internet of `skein verify application`: a name server that knows one name, and a client that sends requests all the time.
-// `node internet.mjs ADDRESS NAME URL` reads the number of requests a second from its input. For each request it prints `NUMBER MS sent`,
-// and later `NUMBER MS ok` or the reason of its failure.
+// `node internet.mjs ADDRESS NAME URL` reads the number of requests a second from its input, perhaps with another URL. For each request it
+// prints `NUMBER MS sent`, and later `NUMBER MS ok` or the reason of its failure.
 import { createSocket } from 'node:dgram';
 import { get } from 'node:http';
 import { createInterface } from 'node:readline';
 import dns from 'dns-packet';
 
-const [address, name, url] = process.argv.slice(2);
+const [address, name, firstUrl] = process.argv.slice(2);
+let url = firstUrl;
 const tickMs = 10;
 const timeoutMs = 10_000;
 const nameError = 3;
@@ -44,7 +45,9 @@ const print = (number, text) => console.log(`${number} ${Math.round(performance.
 let sent = 0;
 let everyMs = Infinity;
 let lastAt = 0;
-createInterface(process.stdin).on('line', (rate) => {
+createInterface(process.stdin).on('line', (line) => {
+  const [rate, otherUrl = url] = line.split(' ');
+  url = otherUrl;
   everyMs = 1_000 / Number(rate);
   lastAt = performance.now();
 });

@@ -22,8 +22,8 @@ arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping
 cloud) base=$("$0" host "$suite") packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
 # As in examples/shop/Dockerfile, which needs a registry.
 image) packages='nginx-light redis-server python3 python3-redis curl iputils-ping' ;;
-# Both ends of an SSH tunnel, and a client of the example's database.
-ssh) packages='openssh-client openssh-server redis-tools' ;;
+# A laptop with clients of databases. It also has the servers of PostgreSQL and SSH, for the other end.
+laptop) packages='openssh-client openssh-server redis-tools postgresql libatomic1' ;;
 esac
 root=$cache/$kind-$suite-$(echo "${base:+${base##*/} }$packages" | sha256sum | cut -c -8)
 

@@ -47,7 +47,11 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein network create': 'test/docker/podman-networks.ts',
     'podman run': 'test/docker/podman-networks.ts',
   },
-  'docs/guides/database-from-a-laptop.md': { skein: 'lab/application/src/laptop-step.ts' },
+  'docs/guides/database-from-a-laptop.md': {
+    'npm install --global': 'test/deploy/npm-package.trial.test.ts',
+    'skein policy allow': 'test/stack/forward.test.ts',
+    skein: 'lab/application/src/laptop-steps.ts',
+  },
   'docs/guides/discovery.md': { skein: 'test/docker/discovery.ts' },
   'docs/guides/https-for-many-applications.md': { '': 'lab/application/src/proxy-step.ts' },
   'docs/guides/monitoring.md': { '': 'lab/application/src/monitoring-step.ts' },

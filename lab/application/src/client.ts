@@ -10,6 +10,7 @@ import { addressOf, internetAddress, type HostId, type Hosts } from './hosts';
 export const outsideName = 'www.example.test';
 /** The client's requests go to this host, which has no endpoint in nginx's network. */
 export const entryHost: HostId = 'h3';
+const entryUrl = `http://${addressOf(entryHost)}/`;
 /** Requests a second. */
 export const rates = { usual: 20, busy: 200 } as const;
 
@@ -40,7 +41,7 @@ export class Client {
 
   constructor(hosts: Hosts, home: string) {
     const program = join(home, 'lab/application/internet.mjs');
-    const args = [internetAddress, outsideName, `http://${addressOf(entryHost)}/`];
+    const args = [internetAddress, outsideName, entryUrl];
     const { stdin, stdout } = hosts.startOutside([process.execPath, program, ...args]);
     // A client that has ended is noticed by its missing requests.
     this.#input = stdin.on('error', () => undefined);
@@ -60,6 +61,14 @@ export class Client {
   setRate(rate: number): void {
     this.#rate = rate;
     this.#input.write(`${rate}\n`);
+  }
+
+  /** Resolves when the requests to the former address have ended. */
+  async sendTo(url = entryUrl): Promise<void> {
+    this.#input.write(`${this.#rate} ${url}\n`);
+    const from = this.sent;
+    await soon(async () => demand(this.sent > from + 1, 'the client hangs'));
+    await this.since(0);
   }
 
   /** Waits for the requests from number `from` up to now. */

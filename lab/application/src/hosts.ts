@@ -176,6 +176,17 @@ export class Hosts {
     return spawn(program, args, { env: this.#env, stdio: ['pipe', 'pipe', 'inherit'] });
   }
 
+  /** Starts a shell script in the internet, which should end with `exec`. Returns a function that stops it. */
+  startScript(script: string, ...args: readonly string[]): () => Promise<void> {
+    const untilClosed = `(${script}) >/dev/null & cat; kill $! 2>/dev/null; wait`;
+    const child = this.startOutside(['sh', '-c', untilClosed, 'sh', ...args]);
+    const ended = once(child, 'exit');
+    return async () => {
+      child.stdin.end();
+      await ended;
+    };
+  }
+
   /** Starts a web server in the internet, which answers with the address of its client. */
   serveOutside(): void {
     const server = `http.createServer((request, reply) => reply.end(request.socket.remoteAddress)).listen(80, '${internetAddress}')`;

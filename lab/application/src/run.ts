@@ -12,10 +12,11 @@ import { warningsOf } from './host-setup';
 import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
 import { install, reachDockerPort } from './install';
-import { laptop } from './laptop-step';
+import { dump, laptop } from './laptop-steps';
 import { loadBalancer } from './load-balancer-step';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
 import { monitoring } from './monitoring-step';
+import { patchNight } from './patch-night-step';
 import { podman } from './podman-step';
 import { policy } from './policy-step';
 import { proxy } from './proxy-step';
@@ -58,6 +59,7 @@ const steps = [
   killReplica,
   cutOff,
   controlPlane,
+  patchNight,
   busy,
   restartAgents,
   restartAll,
@@ -83,6 +85,7 @@ const siteSteps = [
   restartAgents,
   stopAgent,
   monitoring,
+  dump,
   slowLinks,
 ];
 export const stepNamesOf = ({ sites }: Pick<Variant, 'sites'>): string[] =>
@@ -110,7 +113,7 @@ export async function runApplication(options: ApplicationOptions): Promise<Appli
   const { variant, only, signal } = options;
   const programs = variant.sites
     ? ['tcpdump']
-    : (only?.includes(loadBalancer.name) ?? true)
+    : [loadBalancer, patchNight].some(({ name }) => only?.includes(name) ?? true)
       ? ['haproxy']
       : [];
   await demandMachine('application', programs, signal);
@@ -127,10 +130,10 @@ export async function runSteps(
   const hosts = new Hosts({ home, system: hostSystem, hasSites: variant.sites, signal });
   return withPackage(options, async (debianPackage) => {
     await hosts.start();
-    const sshSystem = () => system('ssh', 'debian-12', { ...options, step: () => undefined });
+    const laptopSystem = () => system('laptop', 'debian-12', { ...options, step: () => undefined });
     const provide = (program: string) => provided(program, options);
     const example = join(home, 'examples/shop');
-    const sources = { debianPackage, image, example, home, provide, sshSystem };
+    const sources = { debianPackage, image, example, home, provide, laptopSystem };
     const operator = new Operator(hosts, new Client(hosts, home), variant, sources);
     const startedAt = performance.now();
     const { seen, problems } = await install(operator, say).catch(async (thrown: unknown) => {

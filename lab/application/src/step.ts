@@ -39,8 +39,8 @@ export interface Sources {
   readonly home: string;
   /** Returns the path of a program of tools/setup/provide.mjs. */
   readonly provide: (program: string) => Promise<string>;
-  /** Root file system with both ends of SSH. It is made at the first call. */
-  readonly sshSystem: () => Promise<string>;
+  /** Root file system of a laptop. It is made at the first call. */
+  readonly laptopSystem: () => Promise<string>;
 }
 
 /** For a long step that reports each of its parts when that has ended, and goes on after one has failed. */
@@ -138,6 +138,10 @@ export class Operator {
       hosts: HostState[];
     };
     return hosts.map(({ id, state, since }) => `${id} ${state} since ${since}`).join(', ');
+  }
+
+  async gatewayUnit(_host: HostId): Promise<string> {
+    return 'skein@gateway';
   }
 
   /** Starts a container that does nothing. */

@@ -125,6 +125,24 @@ describe('the list', () => {
     expect(catalog.rows().map((row) => row.reason)).toEqual([undefined, reason]);
   });
 
+  it('loses the containers of a drained host while their own project has a replica elsewhere', async () => {
+    const of = (project: string, name: string, host: string): ShareEndpoint => {
+      const labels = { 'com.docker.compose.project': project, 'com.docker.compose.service': 'web' };
+      return endpoint(name, { host }, { labels });
+    };
+    const [drained, other] = [
+      [of('shop', 'a', 'h2'), of('blog', 'b', 'h2')],
+      of('shop', 'c', 'h3'),
+    ];
+    await take([...drained, other], [{ ...web, drainedHosts: ['h2'] }]);
+    expect(listed()).toEqual(['/b', '/c']);
+    feed.follow([{ before: other, after: undefined }]);
+    expect(listed()).toEqual(['/a', '/b']);
+    feed.follow([{ before: undefined, after: other }]);
+    await take([...drained, other]);
+    expect(events).toEqual(['die c', 'start a', 'start c', 'die a', 'start a']);
+  });
+
   it('loses the containers of a lost host, and gets them back', async () => {
     await take([endpoint('a'), endpoint('b', { host: 'h3' })]);
     feed.avoid(new Set(['h3']));

@@ -268,3 +268,29 @@ describe('a container', () => {
     });
   });
 });
+
+it.each([
+  [['h1'], ['10.1.0.3']],
+  [
+    ['h1', 'h2'],
+    ['10.1.0.2', '10.1.0.3'],
+  ],
+])(
+  'with %j drained, a service resolves to %j, and a container keeps its name',
+  (drainedHosts, wanted) => {
+    const backends = [1, 2].map((at) => ({
+      name: `api-${at}`,
+      aliases: [],
+      service: 'api',
+      host: `h${at}`,
+      addresses: [`10.1.0.${at + 1}/24`],
+    }));
+    const zone = new Zone({ name: 'web', subnets: [], drainedHosts }, backends);
+    const records = (addresses: string[]) => ({
+      code: 'found',
+      records: addresses.map((data) => ({ type: 'A', data })),
+    });
+    expect(zone.answer({ name: 'api', type: 'A' })).toEqual(records(wanted));
+    expect(zone.answer({ name: 'api-1', type: 'A' })).toEqual(records(['10.1.0.2']));
+  },
+);

@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { parseAllowedList } from '../overlay/allowed-addresses';
 import { parsePorts } from '../services/port-text';
 import { matches, type SelectedFacts } from './policy-match';
-import { parseRulePorts, parseSelector } from './policy-text';
+import { parseRule, parseRulePorts, parseSelector, ruleText } from './policy-text';
 
 const one = fc.constantFrom;
 
@@ -230,4 +230,20 @@ it('tells the same service of two Compose projects apart', () => {
     service: 'app',
     labels: { 'com.docker.compose.project': 'shop' },
   });
+});
+
+it.each([
+  [{ from: 'db', to: 'via=forward' }, 'only be the source'],
+  [{ from: 'via=forward', to: 'outside' }, 'must select endpoints'],
+  [{ from: 'via=forward,label:a', to: 'db' }, 'commas join'],
+  [{ from: 'via=ssh', to: 'db' }, 'expected via=forward'],
+])('refuses the rule %j', (rule, reason) => {
+  expect(() => parseRule(rule)).toThrow(reason);
+});
+
+it('keeps `forward` for a service of that name', () => {
+  const texts = ['forward', ' VIA = Forward '].map(
+    (from) => ruleText({ name: 'a', ...parseRule({ from, to: 'db' }) }).from,
+  );
+  expect(texts).toEqual(['service=forward', 'via=forward']);
 });

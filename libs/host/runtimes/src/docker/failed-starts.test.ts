@@ -10,6 +10,7 @@ it.each([
   ['refused during an outage', 'exited', 'unless-stopped', away, true],
   ['refused when it crashed during an outage', 'exited', 'on-failure', away, true],
   ['refused while its host was down', 'exited', 'always', 'remote: host_not_up: Host h1', true],
+  ['refused by a drain', 'exited', 'always', 'remote: host_draining: Host h1', true],
   ['started without an agent', 'exited', 'always', 'plugin "skein" not found', true],
   ['without a restart policy', 'exited', 'no', away, false],
   ['stopped by a user', 'exited', 'unless-stopped', '', false],

@@ -1,0 +1,189 @@
+// A laptop reaches databases with `skein forward`, and with the commands of docs/guides/database-from-a-laptop.md.
+
+import { demand, demandEqual, soon } from './checks';
+import { Guide } from './guide';
+import { addressOf, hostIds, privateAddressOf, type HostId } from './hosts';
+import { createNetwork } from './install';
+import { Laptop } from './laptop';
+import type { Operator, Step } from './step';
+
+const guide = new Guide('database-from-a-laptop.md');
+const token = 'alice';
+
+async function withLaptop(
+  operator: Operator,
+  work: (laptop: Laptop) => Promise<string[]>,
+): Promise<string[]> {
+  const laptop = new Laptop(operator);
+  try {
+    await laptop.start(token);
+    return await work(laptop);
+  } finally {
+    await laptop.stop();
+    await operator.trySkein(`token revoke ${token} --yes`);
+  }
+}
+
+const untilSaid = (laptop: Laptop, file: string, text: string): Promise<void> =>
+  soon(async () => {
+    const said = await laptop.run(`cat ${file}`);
+    demand(said.includes(text), `expected '${text}' in: ${said}`);
+  });
+
+export const laptop: Step = {
+  name: 'laptop',
+  title: 'reach the database from a laptop',
+  run: (operator) =>
+    withLaptop(operator, async (own) => {
+      const { hosts } = operator;
+      await own.forward(guide.command(operator, 'skein forward shop-back redis 6379'));
+      demandEqual('the answer', await own.run(guide.command(operator, 'redis-cli ping')), 'PONG');
+      // Unlike a ping, a subscription does not connect again.
+      own.startProgram('exec redis-cli subscribe news >news 2>&1');
+      await untilSaid(own, 'news', 'subscribe');
+      for (const host of hostIds)
+        await hosts.on(host, `systemctl restart ${await operator.gatewayUnit(host)}`);
+      await hosts.on(
+        'h3',
+        `docker exec ${operator.containerOf('redis')} redis-cli publish news restarted`,
+      );
+      await untilSaid(own, 'news', 'restarted');
+      const events = await guide.type(operator, 'h1', 'skein events --prefix forward');
+      demand(events.includes(`by=${token}`), `no event names the token: ${events}`);
+      await guide.type(operator, 'h1', `skein token revoke ${token} --yes`);
+      await untilSaid(own, 'forward', 'unauthenticated');
+      await soon(() => own.run('! kill -0 $(cat pid)'));
+      return ['an open connection outlived a restart of each gateway, and ended with its token'];
+    }),
+};
+
+/** Each row has 1 KiB in the dump. */
+const rows = 1_000_000;
+/** Of the dump. A process that kept even a fifth of it would not be bounded. */
+const maxGrowthMiB = 200;
+const database = '-h localhost -U postgres';
+
+/** PostgreSQL on h3, which is behind NAT, in a network that allows nothing yet. */
+async function startDatabase(operator: Operator): Promise<void> {
+  const { hosts, sources } = operator;
+  await createNetwork(operator, 'data');
+  await operator.skein('network update data --policy deny --yes');
+  const archive = 'tar -C "$1" -cf "$world.disk/h3/postgres.tar" .';
+  await hosts.outside(archive, await sources.laptopSystem());
+  const server = `PATH=$(echo /usr/lib/postgresql/*/bin):$PATH; initdb -A trust -N /data
+    echo "host all all all trust" >>/data/pg_hba.conf; exec postgres -D /data -F -h "*" -k /tmp`;
+  await hosts.on(
+    'h3',
+    `docker import /disk/postgres.tar postgres; rm /disk/postgres.tar; install -d -m 777 /disk/data
+     docker run --rm -v /disk/data:/data postgres chown postgres /data
+     docker run -d --name db --network data --user postgres -v /disk/data:/data postgres sh -ec '${server}'`,
+  );
+  await soon(() => hosts.on('h3', 'docker exec db pg_isready -h localhost'));
+}
+
+/** The private memory of the processes that carry the data, in MiB. */
+async function memoryOf(operator: Operator, own: Laptop): Promise<Record<string, number>> {
+  const read = (pid: string): string => `awk '/RssAnon/ { print $2 }' /proc/${pid}/status`;
+  const ofUnit = (host: HostId, unit: string): Promise<string> =>
+    operator.hosts.on(host, read(`$(systemctl show --value -p MainPID ${unit})`));
+  const found = {
+    command: await own.run(read('$(cat pid)')),
+    gateway: await ofUnit('h1', await operator.gatewayUnit('h1')),
+    NATS: await ofUnit('h1', 'skein@nats'),
+    agent: await ofUnit('h3', 'skein-agent'),
+  };
+  return Object.fromEntries(
+    Object.entries(found).map(([name, kib]) => [name, Math.round(Number(kib) / 1_024)]),
+  );
+}
+
+/** `--restrict-key` of newer releases is random, so those lines are left out. */
+const dumpCommand = (port: number, reader = 'cat'): string =>
+  `pg_dump ${database} -p ${port} | ${reader} | grep -v '^.u\\?n\\?restrict' | cksum`;
+
+async function timed(work: Promise<string>): Promise<{ sum: string; rate: number }> {
+  const startedAt = performance.now();
+  const sum = await work;
+  return {
+    sum,
+    rate: Math.round(Number(sum.split(' ')[1]) / 1_000 / (performance.now() - startedAt)),
+  };
+}
+
+/** Reads the memory, and attaches a container on the sending host, until the work has ended. */
+async function observed(
+  operator: Operator,
+  own: Laptop,
+  work: Promise<unknown>,
+): Promise<string[]> {
+  const before = await memoryOf(operator, own);
+  const most = { ...before };
+  const attachMs: number[] = [];
+  const progress = { isRunning: true };
+  const end = (): boolean => (progress.isRunning = false);
+  work.then(end, end);
+  while (progress.isRunning) {
+    for (const [name, mib] of Object.entries(await memoryOf(operator, own)))
+      most[name] = Math.max(most[name] ?? 0, mib);
+    const startedAt = performance.now();
+    await operator.hosts.on('h3', 'docker network connect shop_front db');
+    attachMs.push(Math.round(performance.now() - startedAt));
+    await operator.hosts.on('h3', 'docker network disconnect shop_front db; sleep 2');
+  }
+  const memory = Object.entries(most).map(([name, mib]) => {
+    demand(mib - (before[name] ?? 0) < maxGrowthMiB, `the ${name} has grown to ${mib} MiB`);
+    return `${name} ${before[name]} → ${mib}`;
+  });
+  return [
+    `private memory in MiB, before and at most: ${memory.join(', ')}`,
+    `${attachMs.length} attaches on the database's host took ${Math.min(...attachMs)} to ${Math.max(...attachMs)} ms; the first ones ran while the reader was stalled`,
+  ];
+}
+
+async function dumpThroughSsh(operator: Operator, own: Laptop): ReturnType<typeof timed> {
+  await operator.hosts.site('forward', 'h3', privateAddressOf('h3'), '22');
+  await operator.skein('network update data --host-access');
+  await operator.skein('policy allow data --from host --to db --port 5432');
+  await own.serveSsh('h3');
+  const tunnel = `15432:${await operator.addressOf('h3', 'db', 'data')}:5432 root@${addressOf('h3')}`;
+  own.startProgram(
+    `exec ssh -N -i key -o UserKnownHostsFile=known -o ConnectionAttempts=10 -L ${tunnel} 2>ssh`,
+  );
+  await soon(() => own.run(`pg_isready ${database} -p 15432 || { cat ssh; false; }`));
+  return timed(own.run(dumpCommand(15_432)));
+}
+
+export const dump: Step = {
+  name: 'dump',
+  title: 'dump 1 GB of PostgreSQL from a host behind NAT to a laptop',
+  prepare: startDatabase,
+  run: (operator, { saw }) =>
+    withLaptop(operator, async (own) => {
+      const forward = 'skein forward data db 5432';
+      const refusal = await own.run(`! ${forward} 2>&1`);
+      const [allow] = /skein policy allow .*/.exec(refusal) ?? [];
+      demand(allow !== undefined, `without a rule, it says: ${refusal}`);
+      await own.run(allow);
+      await own.forward(forward);
+      const create = `create unlogged table t as select i, repeat(md5(i::text), 32) from generate_series(1, ${rows}) i`;
+      await own.run(`psql ${database} -c '${create}'`);
+      const states = await operator.hostStates();
+      const forwarded = await timed(own.run(dumpCommand(5_432)));
+      const stalled = own.run(dumpCommand(5_432, '{ sleep 10; cat; }'));
+      for (const line of await observed(operator, own, stalled)) saw(line);
+      demandEqual('the checksum with a stalled reader', await stalled, forwarded.sum);
+      demandEqual('the state of the hosts', await operator.hostStates(), states);
+      const late =
+        "journalctl -q -u skein-agent --since -3min | grep -c 'request to the registry failed' || true";
+      demandEqual('failed heartbeats', await operator.hosts.on('h3', late), '0');
+      const ssh = await dumpThroughSsh(operator, own);
+      demandEqual('the checksum', forwarded.sum, ssh.sum);
+      return [
+        `checksum and size ${ssh.sum}: ${forwarded.rate} MB/s with skein forward, ${ssh.rate} MB/s with ssh -L`,
+      ];
+    }),
+  tidy: async (operator) => {
+    await operator.hosts.on('h3', 'docker rm -f db; docker rmi postgres; rm -r /disk/data');
+    await soon(() => operator.skein('network delete data --yes'));
+  },
+};
