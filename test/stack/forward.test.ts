@@ -95,8 +95,8 @@ async function nameBehind(socket: Socket): Promise<string> {
   return name;
 }
 
-async function newToken(name: string, role: string): Promise<string> {
-  return (await stack.call('POST', '/v1/tokens', { name, role })).body.token;
+async function newToken(name: string, role: string): Promise<{ id: string; token: string }> {
+  return (await stack.call('POST', '/v1/tokens', { name, role })).body;
 }
 
 it('carries both directions whole and in order, also while the gateway restarts', async () => {
@@ -157,7 +157,7 @@ it('follows a service away from a drained host, whose drain waits for the connec
 it('needs a rule of its own under deny, and ends when that rule goes', async () => {
   await stack.skein('policy allow back --from any --to any');
   await stack.skein('policy allow back --from host --to any');
-  await stack.skein('network update back --policy deny --yes');
+  await stack.skein('network update back --policy deny');
   try {
     const rule = 'policy allow back --from via=forward --to db --port 8';
     expect(await stack.skein('forward back db :8')).toContain(`skein ${rule}`);
@@ -171,14 +171,15 @@ it('needs a rule of its own under deny, and ends when that rule goes', async () 
     );
     expect(await ended).toBe('ECONNRESET');
   } finally {
-    await stack.skein('network update back --policy allow --yes');
+    await stack.skein('network update back --policy allow');
   }
 });
 
 it('leaves an event, serves only the token that has opened it, and ends with that token', async () => {
-  const viewer = { authorization: `Bearer ${await newToken('forward-viewer', 'viewer')}` };
+  const [bob, alice] = [await newToken('forward-bob', 'viewer'), await newToken('forward-alice', 'operator')];
+  const viewer = { authorization: `Bearer ${bob.token}` };
   expect((await open({ target: 'db', port: 8 }, viewer)).status).toBe(403);
-  const token = await newToken('forward-alice', 'operator');
+  const { token } = alice;
   const { id, host } = (await open({ target: 'db', port: 8 }, { authorization: `Bearer ${token}` }))
     .body;
   const read = await stack.call('POST', `/v1/hosts/${host}/forwards/${id}:read`, { chunk: 0 });
@@ -191,8 +192,7 @@ it('leaves an event, serves only the token that has opened it, and ends with tha
     /forward\.opened .*target=Forward-A .*name=forward-a host=h1 port=8 by=forward-alice from=/,
   );
   const ends = Promise.all([reset(socket), once(command, 'exit')]);
-  for (const name of ['forward-alice', 'forward-viewer'])
-    await stack.skein(`token revoke ${name} --yes`);
+  for (const each of [alice, bob]) await stack.skein(`token revoke ${each.id} --yes`);
   expect((await ends)[0]).toBe('ECONNRESET');
   expect([command.exitCode === 0, said()]).toEqual([
     false,

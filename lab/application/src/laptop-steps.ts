@@ -10,6 +10,14 @@ import type { Operator, Step } from './step';
 const guide = new Guide('database-from-a-laptop.md');
 const token = 'alice';
 
+async function revoke(operator: Operator): Promise<void> {
+  const { tokens } = JSON.parse(await operator.skein('token list --json')) as {
+    tokens: { id: string; name: string }[];
+  };
+  for (const { id } of tokens.filter(({ name }) => name === token))
+    await operator.skein(`token revoke ${id} --yes`);
+}
+
 async function withLaptop(
   operator: Operator,
   work: (laptop: Laptop) => Promise<string[]>,
@@ -20,7 +28,7 @@ async function withLaptop(
     return await work(laptop);
   } finally {
     await laptop.stop();
-    await operator.trySkein(`token revoke ${token} --yes`);
+    await revoke(operator);
   }
 }
 
@@ -50,7 +58,7 @@ export const laptop: Step = {
       await untilSaid(own, 'news', 'restarted');
       const events = await guide.type(operator, 'h1', 'skein events --prefix forward');
       demand(events.includes(`by=${token}`), `no event names the token: ${events}`);
-      await guide.type(operator, 'h1', `skein token revoke ${token} --yes`);
+      await revoke(operator);
       await untilSaid(own, 'forward', 'unauthenticated');
       await soon(() => own.run('! kill -0 $(cat pid)'));
       return ['an open connection outlived a restart of each gateway, and ended with its token'];
@@ -67,7 +75,7 @@ const database = '-h localhost -U postgres';
 async function startDatabase(operator: Operator): Promise<void> {
   const { hosts, sources } = operator;
   await createNetwork(operator, 'data');
-  await operator.skein('network update data --policy deny --yes');
+  await operator.skein('network update data --policy deny');
   const archive = 'tar -C "$1" -cf "$world.disk/h3/postgres.tar" .';
   await hosts.outside(archive, await sources.laptopSystem());
   const server = `PATH=$(echo /usr/lib/postgresql/*/bin):$PATH; initdb -A trust -N /data
