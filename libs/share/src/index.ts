@@ -7,6 +7,7 @@ export { lackedForPorts, selects } from './services/entry-hosts';
 export * from './services/ignored-options';
 export * from './overlay/allowed-addresses';
 export * from './discovery/listing';
+export { parseVariableNames } from './discovery/variable-names';
 export * from './declared-options';
 export * from './facts';
 export * from './policy/flows';

@@ -5,6 +5,7 @@ import type { AttachedEndpoint } from '@skein/gateway-client';
 import { colors, fields, time } from '@skein/cli-output';
 import { faultsOfLabels, ignoredOptionWarnings, shownNameOf } from '@skein/share';
 import { SkeinError } from '@skein/errors';
+import { programmedText } from '../output/programmed-text';
 import { demandConsent, type Session } from '../session';
 
 export interface AttachOptions {
@@ -172,8 +173,4 @@ function behindText(behind: readonly string[]): string {
 
 function stateText(state: string): string {
   return state === 'live' ? colors.green(state) : colors.yellow(state);
-}
-
-export function programmedText(behind: readonly string[]): string {
-  return behind.length === 0 ? 'on all live hosts' : `not yet on ${behind.join(', ')}`;
 }

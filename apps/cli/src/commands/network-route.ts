@@ -5,7 +5,7 @@ import { colors } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { routePrefixOf } from '@skein/share';
 import type { Session } from '../session';
-import { programmedText } from './endpoint';
+import { programmedText } from '../output/programmed-text';
 import { change } from './network';
 
 export async function add(

@@ -4,7 +4,7 @@ import type { NetworkInRuntimes, NetworkView } from '@skein/contracts';
 import { colors, fields, time } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import type { HostOptions } from '@skein/share';
-import { programmedText } from './endpoint';
+import { programmedText } from '../output/programmed-text';
 import { labelChanges } from '../command-options';
 import { invalidField } from '../invalid-field';
 import { optionLines } from '../network-options';

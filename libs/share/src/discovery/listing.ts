@@ -2,6 +2,7 @@
 // Invariant: a listing is whole or absent. It is one field, which an older release drops as a whole.
 
 import * as z from 'zod';
+import { variableNames } from './variable-names';
 
 /** Label of a network that is deleted when no engine has an object for it. The value is the object's name. */
 export const dockerNetworkLabel = 'skein.docker-network';
@@ -38,14 +39,8 @@ export type Listings = z.output<typeof listingsSchema>;
 
 export const variableNamesSchema = z
   .string()
-  .max(1_024)
-  .regex(/^([\w.-]+(,[\w.-]+)*)?$/, 'expected names of variables, separated by commas');
-
-/** Accepts spaces too, and sorts the names, so that hosts that declare them in another order agree. Undefined if the text is invalid. */
-export function parseVariableNames(text: string): string | undefined {
-  const names = new Set(text.split(/[\s,]+/).filter(Boolean));
-  return variableNamesSchema.safeParse([...names].sort().join(',')).data;
-}
+  .max(variableNames.maxLength)
+  .regex(variableNames.pattern, 'expected names of variables, separated by commas');
 
 /** Those of the entries `NAME=VALUE` that a network's option `discoveryEnv` names. nginx-proxy would make a site public without NETWORK_ACCESS. */
 export function namedVariables(env: readonly string[], names = ''): string[] {
