@@ -12,7 +12,7 @@ import {
   type Names,
   type Repair,
 } from '@skein/agent';
-import { kernelRepairedEvent } from '@skein/contracts';
+import { forwardLimits, kernelRepairedEvent } from '@skein/contracts';
 import { DiscoveryFeed, DiscoveryProcess, makeDiscoveryFolder } from '@skein/discovery';
 import type { Logger, Messenger } from '@skein/messaging';
 import { resolverPrefix } from '@skein/names';
@@ -95,7 +95,10 @@ export class HostAgent {
       time,
       share,
       endpoint: (id) => this.agent.current.endpoint(id),
-      socketIn: (vni, address) => tcpSocketIn(kernel.pathOf(`${netnsPrefix}${vni}`), address),
+      socketIn: (vni, address) =>
+        tcpSocketIn(kernel.pathOf(`${netnsPrefix}${vni}`), address, {
+          readableHighWaterMark: forwardLimits.chunkBytes,
+        }),
       flush: async () => this.#messenger.current?.flush(),
     });
     this.agent = assembleAgent(this.#ports());

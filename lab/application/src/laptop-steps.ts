@@ -176,9 +176,9 @@ export const dump: Step = {
       const create = `create unlogged table t as select i, repeat(md5(i::text), 32) from generate_series(1, ${rows}) i`;
       await own.run(`psql ${database} -c '${create}'`);
       const states = await operator.hostStates();
-      const forwarded = await timed(own.run(dumpCommand(5_432)));
       const stalled = own.run(dumpCommand(5_432, '{ sleep 10; cat; }'));
       for (const line of await observed(operator, own, stalled)) saw(line);
+      const forwarded = await timed(own.run(dumpCommand(5_432)));
       demandEqual('the checksum with a stalled reader', await stalled, forwarded.sum);
       demandEqual('the state of the hosts', await operator.hostStates(), states);
       const late =

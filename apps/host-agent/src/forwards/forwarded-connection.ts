@@ -21,7 +21,7 @@ export class ForwardedConnection {
 
   constructor(
     private readonly socket: Socket,
-    private readonly window: Pick<SendWindow, 'roomBytes' | 'take'>,
+    private readonly window: Pick<SendWindow, 'roomFor' | 'take'>,
     time: Time,
   ) {
     this.#waiters = new Waiters(time);
@@ -57,18 +57,21 @@ export class ForwardedConnection {
     return !this.#isWriting;
   }
 
-  /** Makes the chunks that the client waits for, as far as there is data and the window has room. */
-  pump(): void {
+  /** Makes the chunks that the client waits for, as far as there is data and the window has room. Returns whether it has made one. */
+  pump(): boolean {
     const { socket, window } = this;
-    while (this.#nextRead <= this.#asked && window.roomBytes > 0) {
-      const bytes = Math.min(socket.readableLength, chunkBytes, window.roomBytes);
+    const before = this.#nextRead;
+    while (this.#nextRead <= this.#asked) {
       // With 0 bytes, this lets the socket notice its end.
-      const data = socket.read(bytes) as Buffer | null;
+      const data = socket.read(
+        window.roomFor(Math.min(socket.readableLength, chunkBytes)),
+      ) as Buffer | null;
       if (data === null) break;
       window.take(data.length);
       this.#chunks.set(this.#nextRead++, data);
     }
     this.#waiters.check();
+    return this.#nextRead > before;
   }
 
   close(reason: string): void {

@@ -143,9 +143,7 @@ export class Forwards {
   /** A connection that gets data goes to the end of the queue, so that a dump does not starve the others. */
   #pumpAll(): void {
     for (const entry of [...this.#entries.values()]) {
-      const before = this.#window.roomBytes;
-      entry.connection.pump();
-      if (this.#window.roomBytes === before) continue;
+      if (!entry.connection.pump()) continue;
       this.#entries.delete(entry.forward);
       this.#entries.set(entry.forward, entry);
     }

@@ -7,8 +7,7 @@ async function sendFor(seconds: number, bytesPerMs: number, roundTripMs: number)
   const acks: { atMs: number; resolve: () => void }[] = [];
   let [nowMs, freeAtMs, sentBytes, longestWaitMs] = [0, 0, 0, 0];
   const send = (): void => {
-    while (window.roomBytes > 0) {
-      const bytes = Math.min(window.roomBytes, 128 * 1_024);
+    for (let bytes: number; (bytes = window.roomFor(128 * 1_024)) > 0;) {
       freeAtMs = Math.max(freeAtMs, nowMs) + bytes / bytesPerMs;
       longestWaitMs = Math.max(longestWaitMs, freeAtMs - nowMs);
       sentBytes += bytes;

@@ -23,8 +23,11 @@ export class SendWindow {
 
   constructor(private readonly options: SendWindowOptions) {}
 
-  get roomBytes(): number {
-    return Math.max(0, this.#sizeBytes - this.#sentBytes);
+  /** How much of the waiting data may be sent now. A small rest of the window stays unused, since each chunk has a cost on every hop. */
+  roomFor(waitingBytes: number): number {
+    const roomBytes = this.#sizeBytes - this.#sentBytes;
+    if (waitingBytes <= roomBytes) return waitingBytes;
+    return roomBytes * 2 >= this.#sizeBytes ? roomBytes : 0;
   }
 
   /** To be called with each chunk, just before it is sent. */

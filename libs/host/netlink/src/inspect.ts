@@ -1,6 +1,7 @@
 // Small questions about the host's own namespace and about sandboxes. They are asked in the calling thread.
 
 import { Socket } from 'node:net';
+import type { DuplexOptions } from 'node:stream';
 import { cidr, containsCidr, isCatchAll } from '@skein/ip';
 import { deleteAddress, getAddresses, parseAddress, putAddress } from './address-messages';
 import { familyOf } from './codec';
@@ -76,10 +77,14 @@ export async function acceptedConnections(
 }
 
 /** A socket in a namespace, which can then be connected to this address. Node would create it in the host's namespace. */
-export async function tcpSocketIn(netns: string, address: string): Promise<Socket> {
+export async function tcpSocketIn(
+  netns: string,
+  address: string,
+  buffer?: Pick<DuplexOptions, 'readableHighWaterMark'>,
+): Promise<Socket> {
   const libc = await loadLibc();
   const fd = inNamespace(libc, netns, () => openSocket(libc, familyOf(address), SOCK_STREAM));
-  return new Socket({ fd, allowHalfOpen: true });
+  return new Socket({ fd, allowHalfOpen: true, ...buffer });
 }
 
 /** The prefixes of the host's main table without Skein's own, which no network may use. Null if they could not be read. */
