@@ -53,7 +53,7 @@ export class HostAgent {
   readonly #messenger = new LateMessenger();
   readonly #files: AgentFiles;
   readonly #kernel: AnnouncingKernel;
-  readonly #watch = new NetlinkWatch((netns) => this.#kernel.pathOf(netns));
+  readonly #watch: NetlinkWatch;
   readonly #firewallWatch = new NetlinkWatch((netns) => netns);
   readonly #names: NameFeed;
   readonly #prober: Prober;
@@ -79,6 +79,7 @@ export class HostAgent {
     const { privateKeyOf } = this.#files.tunnel;
     const kernel = new AnnouncingKernel({ netnsDir, netnsPrefix, privateKeyOf }, logger);
     this.#kernel = kernel;
+    this.#watch = new NetlinkWatch((netns) => kernel.pathOf(netns), logger);
     this.#names = new NameFeed(config, logger);
     this.#prober = this.#makeProber();
     this.#underlay = this.#makeUnderlay();

@@ -5,6 +5,7 @@ import { closeSync, statSync } from 'node:fs';
 import { constants, endianness } from 'node:os';
 import type { ChangeWatch } from '@skein/agent';
 import { hostNetns } from '@skein/kernel';
+import type { Logger } from '@skein/messaging';
 import { check, enableOption, inNamespace, loadLibc, openSocket, type Libc } from '@skein/netlink';
 
 // From the Linux headers.
@@ -51,8 +52,12 @@ export class NetlinkWatch implements ChangeWatch {
   /** By path of the namespace. */
   readonly #watched = new Map<string, Watched>();
   #libc: Libc | undefined;
+  #hasWarned = false;
 
-  constructor(private readonly pathOf: (netns: string) => string) {}
+  constructor(
+    private readonly pathOf: (netns: string) => string,
+    private readonly logger?: Pick<Logger, 'warn'>,
+  ) {}
 
   /** Until this has succeeded, everything counts as changed. Never rejects. */
   async start(): Promise<void> {
@@ -107,9 +112,13 @@ export class NetlinkWatch implements ChangeWatch {
           check(libc, 'bind', libc.bind(socket, address, address.length));
         }
       });
-    } catch {
+    } catch (thrown) {
       // The namespace may not be watched, so it counts as changed every time.
       this.#close(path);
+      if (this.#hasWarned || !String(thrown).includes('EPERM')) return;
+      this.#hasWarned = true;
+      const facts = { fault: String(thrown), remedy: 'give the agent CAP_NET_BROADCAST' };
+      this.logger?.warn(facts, 'cannot watch the kernel for changes: reading it at each check');
     }
   }
 }

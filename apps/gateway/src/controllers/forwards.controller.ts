@@ -56,7 +56,7 @@ export class ForwardsController {
     reply: openForwardContract.reply,
     example: { id: 'k3x9d0qa', host: 'h1', endpoint: 'shop-db-1', address: '10.1.0.5' },
     errors: ['network_not_found', 'endpoint_not_found', 'connect_failed', 'limit_reached'],
-    isUnkeyed: true,
+    resume: (earlier) => earlier.run(),
   })
   openForward({ params, body }: InNetwork & Body<typeof openBody>, context: RouteContext) {
     const { ask, newId, caller, request } = context;

@@ -168,7 +168,8 @@ export class HeartbeatLoop {
 
   #after(delayMs: number): void {
     if (this.#isStopped) return;
-    this.#cancel = this.#options.time.after(delayMs, () => void (this.#beating = this.#beat()));
+    const beat = (): void => void (this.#beating = this.#beat());
+    this.#cancel = this.#options.time.after(delayMs, beat, this.#rest !== undefined && delayMs > 0);
   }
 
   async #beat(): Promise<void> {

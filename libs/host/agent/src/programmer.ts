@@ -376,10 +376,12 @@ export class Programmer {
     // Before the first share the desired state is unknown, so the kernel stays as it is.
     if (this.#isStopped || this.#isLooking || !this.#intake.isKnown) return;
     this.#cancelLook?.();
-    this.#cancelLook = this.#options.time.after(afterMs, () => {
+    const { time, reconcileMs } = this.#options;
+    const look = (): void => {
       this.#cancelLook = undefined;
       void this.#lookForDrift();
-    });
+    };
+    this.#cancelLook = time.after(afterMs, look, afterMs === reconcileMs);
   }
 
   async #lookForDrift(): Promise<void> {

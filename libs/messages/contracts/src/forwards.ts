@@ -6,10 +6,10 @@ import { defineContract, type ReplyOf } from './contract';
 import { addressSchema, endpointNameSchema, idSchema, referenceSchema } from './names';
 
 export const forwardLimits = {
-  /** With base64 and four reads at once, a connection has less on its way than one message of NATS may have. */
-  chunkBytes: 128 * 1_024,
+  /** In base64 it stays below 128 KiB. V8 and glibc take larger blocks from the kernel, which costs more than the copying. */
+  chunkBytes: 90 * 1_024,
   /** A read of chunk N confirms all chunks up to N minus this. */
-  readsAtOnce: 4,
+  readsAtOnce: 6,
   /** How long a read waits for data, and a write for the container. It is below the limit of usual HTTP proxies. */
   waitMs: 10_000,
   /** A connection is closed after this long without a request. That leaves a client time to find another gateway. */

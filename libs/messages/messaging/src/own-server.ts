@@ -3,12 +3,15 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection, Server } from '@nats-io/transport-node';
+import { systemTime } from '@skein/machine';
 
 const tryEveryMs = 1_000;
 /** A server that has just started needs a moment for its routes to the others. */
 const answersBeforeReturn = 3;
+
+const nextTry = (): Promise<void> =>
+  new Promise((resolve) => systemTime.after(tryEveryMs, resolve, true));
 
 export class OwnServer {
   #isNext = true;
@@ -38,11 +41,7 @@ export class OwnServer {
 
   /** Returns to the server whenever it is back, until the connection is closed. */
   async keep(connection: NatsConnection, reconnect: () => Promise<void>): Promise<void> {
-    for (
-      let answers = 0;
-      !connection.isClosed();
-      await sleep(tryEveryMs, undefined, { ref: false })
-    ) {
+    for (let answers = 0; !connection.isClosed(); await nextTry()) {
       await this.learn(connection.getServers().map(({ listen }) => listen));
       const own = this.#in(connection.getServers());
       const isAway = own !== undefined && ![own.listen, ''].includes(connection.getServer());

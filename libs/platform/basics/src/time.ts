@@ -5,8 +5,11 @@ export interface Time {
   wallMs(): number;
   /** Milliseconds since an arbitrary moment. Never decreases. */
   monotonicMs(): number;
-  /** Calls `action` after `ms`. Returns a function that cancels it. */
-  after(ms: number, action: () => void): () => void;
+  /**
+   * Calls `action` after `ms`. Returns a function that cancels it. A call that `isRegular` may come earlier, together with other regular
+   * ones, so that an idle process wakes up once for all of them.
+   */
+  after(ms: number, action: () => void, isRegular?: boolean): () => void;
   /** Calls `action` after everything that is ready has run. */
   soon(action: () => void): void;
 }
@@ -35,10 +38,11 @@ export async function atMost(
 export function every(time: Pick<Time, 'after'>, ms: number, action: () => void): () => void {
   let cancel = (): void => undefined;
   const again = (): void => {
-    cancel = time.after(ms, () => {
+    const turn = (): void => {
       again();
       action();
-    });
+    };
+    cancel = time.after(ms, turn, true);
   };
   again();
   return () => cancel();

@@ -16,7 +16,7 @@ export interface AddressReleaseOptions {
   readonly logger: Logger;
 }
 
-const intervalMs = 500;
+const intervalMs = 400;
 /** A detached id that never had an endpoint is kept for this long, because an attach may still arrive. */
 const refusalMs = 60_000;
 

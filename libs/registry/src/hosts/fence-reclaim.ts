@@ -21,7 +21,7 @@ export interface FenceReclaimOptions {
   readonly logger: Logger;
 }
 
-const intervalMs = 250;
+const intervalMs = 200;
 
 export class FenceReclaim {
   readonly #options: FenceReclaimOptions;

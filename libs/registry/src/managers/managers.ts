@@ -41,7 +41,7 @@ export interface ManagersOptions {
 
 type Report = ParsedRequestOf<typeof followManagersContract>;
 
-const stepEveryMs = 250;
+const stepEveryMs = 200;
 /** A demotion waits no longer for agents that are up but do not answer. */
 const moveWithinMs = 10_000;
 /** After its join, for a host whose token allows managers. */

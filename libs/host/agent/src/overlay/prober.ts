@@ -11,7 +11,7 @@ import {
   type TriedWay,
 } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
-import type { Time } from '@skein/basics';
+import { every, type Time } from '@skein/basics';
 import { probeOf } from '@skein/dataplane';
 import type { HostShare } from '../current-share';
 import { decodeProbe, encodeProbe, headersBytes, smallestFrameBytes } from './probe-frame';
@@ -101,10 +101,7 @@ export class Prober {
   }
 
   start(): void {
-    this.#cancel = this.#options.time.after(probeEveryMs, () => {
-      this.start();
-      this.#round();
-    });
+    this.#cancel = every(this.#options.time, probeEveryMs, () => this.#round());
   }
 
   stop(): void {

@@ -73,9 +73,8 @@ export class PodmanReporter implements RuntimePlugin {
   connect(cluster: ClusterSide): void {
     if (this.#client.destroyed) return;
     const pauseMs = Math.max(leastPauseMs, this.#listed * pausePerContainerMs);
-    this.#cancel = this.#options.time.after(pauseMs, () => {
-      void this.reportAll(cluster).then(() => this.connect(cluster));
-    });
+    const report = (): void => void this.reportAll(cluster).then(() => this.connect(cluster));
+    this.#cancel = this.#options.time.after(pauseMs, report, pauseMs === leastPauseMs);
   }
 
   sendAgain(): void {
