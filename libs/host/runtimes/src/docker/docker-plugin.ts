@@ -146,6 +146,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** Running containers are reported at once when a network turns discovery on or off, or names other variables. */
   shareChanged(changes?: ShareChanges | null): void {
+    this.#cluster?.engine?.noteActivity();
     if (changes) return;
     const listed = (this.#cluster?.share().networks ?? []).filter(({ discovery }) => discovery);
     const options = listed.map(({ id, discoveryEnv }) => `${id} ${discoveryEnv}`).join();
@@ -231,6 +232,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** Rejects with the error text for the engine, which begins with the error code. */
   async #answer(call: Call, deadline: TimeLimit): Promise<object> {
+    this.#cluster?.engine?.noteActivity();
     try {
       const body = await this.#execute(call, deadline);
       if (call.method === 'NetworkDriver.Join') {

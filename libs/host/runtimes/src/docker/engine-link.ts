@@ -2,7 +2,7 @@
 // updated, has its containers reported to the registry, and releases endpoints without a container.
 
 import type { ClusterAccess, ClusterSide, HostEndpoints, TimeLimit } from '@skein/agent';
-import { elapsed, Rounds, type Time } from '@skein/basics';
+import { elapsed, every, Rounds, type Time } from '@skein/basics';
 import {
   SkeinError,
   swarmDriver,
@@ -52,6 +52,8 @@ export interface EngineLinkOptions {
 
 /** Interval of comparisons if the engine sends no events. */
 const compareEveryMs = 10_000;
+/** After this long without an event, a call, a change of the share or a fault, there is only one comparison in this time. */
+const calmMs = 60_000;
 const reconnectMs = 1_000;
 const awaitPauses = { from: 50, to: 1_000 };
 /** Time until an endpoint that the engine does not have is released. The engine repeats an unanswered call for up to 15 s. */
@@ -75,6 +77,9 @@ export class EngineLink {
   #isSwarmPluginChecked = false;
   /** The engine has answered since its stream of events last ended. */
   #isEngineUp = false;
+  #activeAtMs = 0;
+  #comparedAtMs = 0;
+  #cancelInterval: (() => void) | undefined;
   /** The engine's endpoints from before this agent that the plugin's state has not had yet. Undefined until the first list. */
   #unclaimed: Set<string> | undefined;
 
@@ -102,10 +107,24 @@ export class EngineLink {
 
   start(): void {
     void this.#follow();
-    this.#comparisons.every(compareEveryMs);
+    this.noteActivity();
+    this.#cancelInterval = every(this.#options.time, compareEveryMs, () => this.#compareIfDue());
+  }
+
+  /** To be called with each call of the engine, and each change of the share. */
+  noteActivity(): void {
+    this.#activeAtMs = this.#options.time.monotonicMs();
+  }
+
+  #compareIfDue(): void {
+    if (this.#faults.size > 0 || this.#orphans.hasSuspects) this.noteActivity();
+    const nowMs = this.#options.time.monotonicMs();
+    const isCalm = nowMs - this.#activeAtMs > calmMs && nowMs - this.#comparedAtMs < calmMs;
+    if (!isCalm && !this.#comparisons.isRunning) this.compare();
   }
 
   async stop(): Promise<void> {
+    this.#cancelInterval?.();
     const compared = this.#comparisons.stop();
     void this.#removals.stop();
     this.#reporter.stop();
@@ -168,6 +187,7 @@ export class EngineLink {
   }
 
   async #tryCompare(): Promise<void> {
+    this.#comparedAtMs = this.#options.time.monotonicMs();
     await this.#compareOnce().then(
       () => this.#faults.delete('compare'),
       (thrown: unknown) => this.#fault('compare', thrown),
@@ -193,6 +213,7 @@ export class EngineLink {
   #handle(event: EngineEvent): void {
     const { Type: type, Action: action } = event;
     const attributes = event.Actor.Attributes;
+    this.noteActivity();
     if (this.objects.handle(event)) return;
     if (type === 'plugin') {
       if (attributes['name'] === swarmDriver) this.compare();

@@ -31,6 +31,11 @@ export class OrphanWatch {
     this.#graceMs = graceMs;
   }
 
+  /** Whether an endpoint may be released or forgotten when its time is over. */
+  get hasSuspects(): boolean {
+    return this.#seenAt.size > 0;
+  }
+
   find({ pluginState, committed, engineIds, endedIds, isAttaching, nowMs }: Inventory): Orphans {
     const suspects = new Map<string, { readonly network: string; readonly isCommitted: boolean }>();
     const release: { id: string; network: string }[] = [];
