@@ -47,8 +47,8 @@ const directives: Readonly<Record<number, string>> = {
   231: 'MemoryMax RestrictRealtime',
   232: 'CPUWeight DynamicUser ProtectControlGroups ProtectKernelModules ProtectKernelTunables',
   233: 'MemoryLow RestrictNamespaces',
-  234: 'RuntimeDirectoryMode StateDirectoryMode',
-  235: 'LockPersonality RuntimeDirectoryPreserve',
+  234: 'CacheDirectoryMode RuntimeDirectoryMode StateDirectoryMode',
+  235: 'CacheDirectory LockPersonality RuntimeDirectoryPreserve',
   242: 'ProtectHostname RestrictSUIDSGID',
   244: 'ProtectKernelLogs',
   245: 'ProtectClock',
@@ -69,7 +69,7 @@ describeWherePossible(lacking, 'systemd', () => {
     try {
       cpSync(units, folder, { recursive: true });
       // A template is verified through its instances, which can be links.
-      const instances = [...services, 'nats'];
+      const instances = [...services, 'nats', 'manager'];
       for (const name of instances) {
         cpSync(join(folder, 'skein@.service'), join(folder, `skein@${name}.service`));
       }
@@ -95,7 +95,7 @@ describeWherePossible(lacking, 'systemd', () => {
 describe('the units', () => {
   it('start programs of the installed folder', () => {
     const started = [...text.matchAll(/\/opt\/skein\/dist\/([\w%-]+)\.js/g)].map(([, app]) => app);
-    const apps = started.flatMap((app) => (app === '%i' ? services : [app ?? '']));
+    const apps = started.flatMap((app) => (app === '%i' ? [...services, 'manager'] : [app ?? '']));
     expect(apps.length).toBeGreaterThanOrEqual(6);
     expect(apps.filter((app) => !existsSync(join(home, 'dist', `${app}.js`)))).toEqual([]);
   });
@@ -149,6 +149,18 @@ describe('the units', () => {
       ['skein@gateway.service.d/enrolment.conf'],
       ['enrolment.json', 'manager-secrets.json'],
     ],
+    [
+      'manager',
+      ['skein@manager.service.d/combined.conf'],
+      [
+        'consensus.creds',
+        'enrolment.json',
+        'gateway.env',
+        'hosts.nk',
+        'manager-secrets.json',
+        'my gateway.key',
+      ],
+    ],
   ])(
     'give %s its keys, readable only by its own user, and follows none of its links',
     (service, unitFiles, files) => {
@@ -174,7 +186,12 @@ describe('the units', () => {
         const before = statSync(victim);
         for (const name of ['link', `${files[0]}`, `${files[1]}.new`])
           symlinkSync(victim, join(run, name));
-        for (const file of files) writeFileSync(join(etc, file), `the key in ${file}`);
+        const textOf = (file: string): string =>
+          file.endsWith('.env')
+            ? "SKEIN_TLS_KEY='my gateway.key'\nSKEIN_TLS_CERT=/elsewhere/cert.pem\n#SKEIN_STORE_KEY=root-keys.json\n"
+            : `the key in ${file}`;
+        for (const file of [...files, 'root-keys.json'])
+          writeFileSync(join(etc, file), textOf(file));
         const env = {
           PATH: process.env['PATH'],
           SKEIN_STORE_KEY: 'store.key',
@@ -189,7 +206,7 @@ describe('the units', () => {
         });
         for (const file of files) {
           const { uid, mode } = statSync(join(run, file));
-          expect(readFileSync(join(run, file), 'utf8')).toBe(`the key in ${file}`);
+          expect(readFileSync(join(run, file), 'utf8')).toBe(textOf(file));
           expect({ uid, mode: mode & 0o777 }).toEqual({ uid: user, mode: 0o400 });
         }
       } finally {

@@ -42,6 +42,16 @@ function cluster(program: SkeinCommand): void {
     .option('--outside <host:port>', 'also test outbound traffic, by connecting to this TCP server')
     .examples('skein cluster test', 'skein cluster test --hosts h1,h2 --outside example.com:443')
     .runs(() => import('./commands/cluster-checks'), 'test');
+  waiting(group.command('layout'))
+    .description("show or change whether each manager's services run in one process")
+    .addArgument(
+      new Argument('[layout]', 'restart the managers in this layout, one at a time').choices([
+        'combined',
+        'separate',
+      ]),
+    )
+    .examples('skein cluster layout', 'skein cluster layout separate')
+    .runs(() => import('./commands/layout'), 'layout');
   group
     .command('rotate-secrets')
     .description('replace the admin token, or all secrets of the cluster; run it on a manager')

@@ -89,6 +89,7 @@ export function registerProofCommands(program: SkeinCommand): void {
       '--package <file>',
       'application, changes, kernels: install this Debian package; default: one of this clone',
     )
+    .option('--separate', 'application: with a process for each service of a manager')
     .option('--swarm', 'application: on hosts that are already a Docker Swarm')
     .addOption(
       new Option(

@@ -1,5 +1,6 @@
 // Commands that make this machine a host of a cluster, change a host's role, and undo that.
 
+import { Option } from 'commander';
 import { count, repeat, seconds } from './command-options';
 import type { InitOptions } from './setup/init';
 import type { JoinOptions } from './setup/join';
@@ -29,6 +30,12 @@ export function registerSetupCommands(program: SkeinCommand): void {
     .option('--public-address <address>', 'behind 1:1 NAT or forwarded ports: the address outside')
     .option('--encrypted', 'encrypt new networks; default: if the address is public')
     .option('--no-encrypted', 'do not encrypt new networks')
+    .addOption(
+      new Option(
+        '--layout <layout>',
+        "a manager's services in one process, or in one each; default: combined",
+      ).choices(['combined', 'separate']),
+    )
     .option('--manager <id=address>', 'another manager that has moved too; repeatable', repeat)
     .option('--restore <file>', 'bring back the cluster of this backup, whose managers are lost')
     .option('--recovery-key-file <file>', 'for --restore; - is standard input; default: ask')

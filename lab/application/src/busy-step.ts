@@ -49,10 +49,8 @@ export const busy: Step = {
 /** The other files of a host are in memory, where no write waits. */
 async function moveLogs(operator: Operator, move: string): Promise<void> {
   for (const host of hostIds) {
-    await operator.hosts.on(
-      host,
-      `systemctl stop skein@consensus; ${move}; systemctl start skein@consensus`,
-    );
+    const [unit] = await operator.serviceUnits(host);
+    await operator.hosts.on(host, `systemctl stop ${unit}; ${move}; systemctl start ${unit}`);
     await operator.untilHealthy();
   }
 }

@@ -69,14 +69,13 @@ async function initAndJoin(operator: Operator): Promise<Installation> {
   const before = await engines();
   const startedAt = performance.now();
   const elapsed = (): number => Math.round((performance.now() - startedAt) / 100) / 10;
-  const printed = await hosts.on(
-    'h1',
-    `skein init ${operator.variant.sites ? atPublicAddress : ''}`,
-  );
+  const { sites, separate } = operator.variant;
+  const options = [sites ? atPublicAddress : '', separate === true ? '--layout separate' : ''];
+  const printed = await hosts.on('h1', `skein init ${options.join(' ')}`);
   const join = joinCommandIn(printed);
   const created = elapsed();
   await hosts.outside('echo "$1" | sed -n /skein-recovery-/p >"$world/recovery-key"', printed);
-  if (operator.variant.sites) await operator.skein('host relay h1');
+  if (sites) await operator.skein('host relay h1');
   await hosts.on('h2', join);
   await hosts.on('h3', join);
   const joined = elapsed();

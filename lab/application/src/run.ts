@@ -13,6 +13,7 @@ import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
 import { install, reachDockerPort } from './install';
 import { laptop } from './laptop-step';
+import { changeLayout } from './layout-step';
 import { loadBalancer } from './load-balancer-step';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
 import { monitoring } from './monitoring-step';
@@ -49,6 +50,7 @@ const steps = [
   replaceFirst,
   removeWorker,
   replaceSecrets,
+  changeLayout,
   besideSwarm,
   policy,
   loadBalancer,

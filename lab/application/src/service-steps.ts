@@ -172,17 +172,15 @@ export const cutOff: Step = {
 
 /** Longer than any lease, and than a host stays up without its agent. */
 const deadSeconds = 30;
-const units = ['nats', 'consensus', 'ipam', 'registry', 'gateway']
-  .map((name) => `skein@${name}`)
-  .concat('skein-agent')
-  .join(' ');
 const noRestart = '/run/systemd/system/skein@.service.d /run/systemd/system/skein-agent.service.d';
 
 export const controlPlane: Step = {
   name: 'control-plane',
   title: `kill all managers, NATS and all agents for ${deadSeconds} s`,
   rate,
-  run: async ({ hosts, client }) => {
+  run: async (operator) => {
+    const { hosts, client } = operator;
+    const units = ['skein@nats', ...(await operator.serviceUnits('h1')), 'skein-agent'].join(' ');
     await hosts.onAll(
       `for folder in ${noRestart}; do mkdir $folder; printf '[Service]\\nRestart=no\\n' >$folder/dead.conf; done
        systemctl daemon-reload`,
@@ -196,7 +194,7 @@ export const controlPlane: Step = {
       }
     } finally {
       await hosts.onAll(`rm -r ${noRestart}; systemctl daemon-reload`);
-      // The hosts share this machine's processors. Eighteen programs that start at once would leave the application none.
+      // The hosts share this machine's processors. If all their programs started at once, they would leave the application none.
       for (const unit of units.split(' ').reverse()) {
         for (const host of hostIds) {
           await hosts.on(host, `systemctl start ${unit}`);

@@ -28,6 +28,8 @@ export interface Variant {
   readonly adopt: boolean;
   /** Each host is in a site of its own, and two are behind NAT. */
   readonly sites: boolean;
+  /** Each service of a manager is a process of its own, as it always is in an adopted cluster. */
+  readonly separate?: boolean;
 }
 
 export interface Sources {
@@ -138,6 +140,14 @@ export class Operator {
       hosts: HostState[];
     };
     return hosts.map(({ id, state, since }) => `${id} ${state} since ${since}`).join(', ');
+  }
+
+  /** The units of a manager's services. The first has its copy of the store. */
+  async serviceUnits(host: HostId): Promise<[string, ...string[]]> {
+    const { code } = await this.hosts.try(host, 'test -e /etc/skein/combined-layout');
+    return code === 0
+      ? ['skein@manager']
+      : ['skein@consensus', 'skein@ipam', 'skein@registry', 'skein@gateway'];
   }
 
   /** Starts a container that does nothing. */

@@ -33,7 +33,14 @@ const seeds = {
   encryption: 5,
   outages: 10,
 };
-const variants = ['swarm', 'adopt', 'sites', 'distribution debian-11', 'distribution debian-12'];
+const variants = [
+  'swarm',
+  'adopt',
+  'sites',
+  'separate',
+  'distribution debian-11',
+  'distribution debian-12',
+];
 
 export const trials: readonly Trial[] = [
   ...Object.entries(seeds).map(([name, count]) => ({

@@ -20,6 +20,7 @@ export interface ApplicationChoices {
   readonly swarm?: boolean;
   readonly adopt?: boolean;
   readonly sites?: boolean;
+  readonly separate?: boolean;
   readonly distribution?: Distribution;
   readonly only?: readonly string[] | undefined;
   readonly package?: string | undefined;
@@ -45,7 +46,7 @@ export async function verifyApplication(
         ...run,
         only,
         debianPackage,
-        variant: { distribution, swarm, adopt, sites },
+        variant: { distribution, swarm, adopt, sites, separate: options.separate === true },
       }),
     (out, report) => reportText(out, report, '--only STEP'),
   );

@@ -79,7 +79,7 @@ const optionsOf: Readonly<Record<Verifiable, readonly (keyof VerifyOptions)[]>> 
   gateway: ['seconds', 'seed'],
   policy: ['seconds', 'seed'],
   'etcd-api': ['requests', 'seed'],
-  application: ['only', 'package', 'swarm', 'adopt', 'sites', 'distribution'],
+  application: ['only', 'package', 'swarm', 'adopt', 'sites', 'separate', 'distribution'],
   changes: ['only', 'package', 'seed', 'seeds', 'steps'],
   kernels: ['only', 'package', 'kernel'],
   release: ['only'],

@@ -15,6 +15,8 @@ import { digestOf, filesBelow, put, readJson, type Job, type Package } from './j
 import { setModes, type ProgramTree } from './program-tree';
 
 const installedAt = '/usr/lib/skein';
+/** skein-upkeep.service makes this folder, for root alone. No user runs code that another could have written. */
+const useCache = '[ ! -O /var/cache/skein-cli ] || export NODE_COMPILE_CACHE=/var/cache/skein-cli';
 
 export async function makeDebianPackage(job: Job, program: ProgramTree): Promise<Package> {
   const root = join(job.work, program.architecture, 'debian');
@@ -23,7 +25,7 @@ export async function makeDebianPackage(job: Job, program: ProgramTree): Promise
   if (!program.hasNode) symlinkSync('../../bin/node', join(home, 'node'));
   rmSync(join(home, 'skein'));
   const launch = `SKEIN_HOME=${installedAt} exec ${installedAt}/node --no-warnings ${installedAt}/dist/cli.js "$@"`;
-  put(join(root, 'usr/bin/skein'), `#!/bin/sh\n${launch}\n`);
+  put(join(root, 'usr/bin/skein'), `#!/bin/sh\n${useCache}\n${launch}\n`);
   moveUnits(root);
   await putDocumentation(job, root);
   await putCompletions(job, root);

@@ -15,6 +15,7 @@ import {
   type HostDescription,
 } from './host-description';
 import {
+  combinedName,
   hostFiles,
   managerMarks,
   managerOnlyNames,
@@ -83,7 +84,10 @@ async function applyHost(
   beforeAgent?: () => Promise<void>,
 ): Promise<void> {
   const backlog = new Backlog(setup.host, machine);
-  writeHost(setup, machine, (changed) => backlog.add(changed, mustStart));
+  writeHost(setup, machine, (changed) =>
+    // The units of another layout replace those that are stopped.
+    backlog.add(changed, mustStart || changed.includes(combinedName)),
+  );
   await backlog.workOff(beforeAgent);
 }
 
@@ -96,7 +100,8 @@ export function writeHost(
   machine = thisMachine,
   before?: (changed: string[]) => void,
 ): void {
-  const changes = Object.entries(hostFiles(setup)).flatMap(([name, content]) => {
+  const files = hostFiles(setup);
+  const changes = Object.entries(files).flatMap(([name, content]) => {
     const full = join(machine.root, configFolder, name);
     const read = typeof content === 'string' ? readOwnFile : readText;
     const found = existsSync(full) ? read(full) : undefined;
@@ -106,7 +111,13 @@ export function writeHost(
     const hasMoved = name === 'nats.conf' && listenIn(found ?? text) !== listenIn(text);
     return { name, text, toLoad: hasMoved ? [name, natsAddress] : mustLoad ? [name] : [] };
   });
-  before?.(changes.flatMap(({ toLoad }) => toLoad));
+  const marker = join(configFolder, combinedName);
+  const separates =
+    setup.host.role === 'manager' &&
+    !(combinedName in files) &&
+    existsSync(join(machine.root, marker));
+  before?.([...changes.flatMap(({ toLoad }) => toLoad), ...(separates ? [combinedName] : [])]);
+  if (separates) machine.remove(marker);
   for (const { name, text } of changes)
     machine.put({ path: join(configFolder, name), text, mode: name === 'ca.pem' ? 0o644 : 0o600 });
   // Services read ca.pem, and do not run as root.

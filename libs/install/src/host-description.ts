@@ -1,7 +1,13 @@
 // /etc/skein/host.json: what this machine is in its cluster. It exists if `skein init` or `skein join` has set the machine up.
 
 import { isIP, isIPv6 } from 'node:net';
-import { clusterPortsSchema, idSchema, managerAddressSchema } from '@skein/contracts';
+import {
+  clusterPortsSchema,
+  idSchema,
+  layoutSchema,
+  managerAddressSchema,
+  type Layout,
+} from '@skein/contracts';
 import * as z from 'zod';
 
 export const configFolder = '/etc/skein';
@@ -29,6 +35,8 @@ export const hostDescriptionSchema = z.object({
   isWide: z.literal(true).optional(),
   /** The pool from which networks get their subnets first. Absent in clusters of earlier releases. */
   firstPool: z.string().optional(),
+  /** Of a manager. Absent: `separate`, as in earlier releases. */
+  layout: layoutSchema.optional(),
   /** The managers that have started the cluster, if this is one of them. Any other manager waits until the leader adds it. */
   voters: z.array(idSchema).optional(),
   /** Replaces `voters` when the cluster has several managers. If this one loses its data, it asks the others before it votes again. */
@@ -46,6 +54,8 @@ export type HostDescription = z.output<typeof hostDescriptionSchema>;
 export type Ports = HostDescription['ports'];
 /** Its id is that of the host, of its replica of the store and of its NATS server. */
 export type Manager = HostDescription['managers'][number];
+
+export const layoutOf = ({ layout }: HostDescription): Layout => layout ?? 'separate';
 
 export const defaultPorts: Ports = {
   nats: 4_222,

@@ -7,6 +7,7 @@ import type { ClusterAccess, ManagerSecrets } from './cluster-keys';
 import {
   descriptionName,
   hostAndPort,
+  layoutOf,
   natsUrlsOf,
   publicAddressOf,
   type HostDescription,
@@ -24,6 +25,8 @@ export interface HostSetup {
 }
 
 export const secretsName = 'manager-secrets.json';
+/** While it exists, systemd starts skein@manager in place of the units of the four services. */
+export const combinedName = 'combined-layout';
 const enrolmentName = 'enrolment.json';
 
 /** A host that has one of them is a manager, or has begun to become one. One that was set up by hand has only the first. */
@@ -31,7 +34,7 @@ export const managerMarks = ['hosts.nk', secretsName];
 /** In the order of their removal. Of its other settings files, a demoted host keeps what an operator has added. */
 export const managerOnlyNames = [
   ...signedNames,
-  ...[enrolmentName, 'client.env'],
+  ...[combinedName, enrolmentName, 'client.env'],
   ...['nats.conf', 'nats.pem', 'nats.key', 'gateway.pem', 'gateway.key'],
   ...managerMarks,
 ];
@@ -85,6 +88,10 @@ function serviceFiles(
       SKEIN_ENROLMENT_FILE: enrolmentName,
       SKEIN_MANAGER_SECRETS_FILE: secretsName,
     },
+    ...(layoutOf(host) === 'combined' && {
+      [combinedName]:
+        "# Skein writes this file. To change the layout, run 'skein cluster layout'.\n",
+    }),
     'gateway.pem': certificate.certificate,
     'gateway.key': certificate.key,
     [enrolmentName]: json({ ...enrolment, generation: secrets.generation } satisfies Enrolment),

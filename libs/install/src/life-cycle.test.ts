@@ -5,7 +5,7 @@ import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import * as authority from '@skein/authority';
-import type { ManagerEntry, Rollout } from '@skein/contracts';
+import type { Layout, ManagerEntry, Rollout } from '@skein/contracts';
 import type { SkeinError } from '@skein/errors';
 import type { FakeMachine } from '../test/fake-machine';
 import type { ManagerSecrets } from './cluster-keys';
@@ -126,7 +126,7 @@ const newAddress = '192.0.2.99';
 
 /** `state`: of this host in the list of managers. */
 const upkeep =
-  (state?: ManagerEntry['state'], secrets = () => cluster.secrets): Run =>
+  (state?: ManagerEntry['state'], secrets = () => cluster.secrets, layout?: Layout): Run =>
   (machine) => {
     const { generation = 0, access = cluster.access } = secrets().upcoming?.[0] ?? {};
     const rollout: Rollout = { generation, waiting: [], isFinished: false };
@@ -141,12 +141,16 @@ const upkeep =
       fetchAccess: async () => ({ access, generation }),
       untilReady: async () => machine.step('wait for the gateway', () => undefined),
     };
-    const own = state === undefined ? [] : [{ ...h1, state, publicKey: 'U1' }];
+    const own = state === undefined ? [] : [{ ...h1, state, publicKey: 'U1', layout }];
     return matchRole({ managers: [...own, { ...h2, state: 'active' }], rollout }, needs, machine);
   };
 
 const rotate: Run = (machine) =>
   refreshHost({ ...manager, manager: { ...manager.manager!, secrets: newSecrets } }, machine);
+
+const combined = (): HostSetup => ({ ...manager, host: { ...worker.host, role: 'manager', managers: [h1, h2], layout: 'combined', isVoter: true } });
+const runs = (unit: string) => (_: HostSetup, machine: FakeMachine) =>
+  expect([...machine.running.keys()]).toContain(`skein@${unit}.service`);
 
 interface Command {
   readonly from?: () => HostSetup;
@@ -177,6 +181,33 @@ const commands: Record<string, Command> = {
   demote: { from: () => manager, run: upkeep('left'), ends: 'worker' },
   'leave of a worker': { from: () => worker, run: leave, ends: 'unused', isFromNpm: true },
   'leave of a manager': { from: () => manager, run: leave, ends: 'unused' },
+  'init of a combined manager': { run: setUp(combined), ends: 'manager', check: runs('manager') },
+  'promote in a combined cluster': {
+    from: () => worker,
+    run: upkeep('joining', undefined, 'combined'),
+    ends: 'manager',
+    check: runs('manager'),
+  },
+  'demote of a combined manager': { from: combined, run: upkeep('left'), ends: 'worker' },
+  'leave of a combined manager': { from: combined, run: leave, ends: 'unused' },
+  'a change to the combined layout': {
+    from: () => manager,
+    run: upkeep('active', undefined, 'combined'),
+    ends: 'manager',
+    check: runs('manager'),
+  },
+  'a change to the separate layout': {
+    from: combined,
+    run: upkeep('active', undefined, 'separate'),
+    ends: 'manager',
+    check: runs('consensus'),
+  },
+  'a stage of new secrets on a combined manager': {
+    from: combined,
+    run: upkeep('active', () => planned),
+    ends: 'manager',
+    check: runs('manager'),
+  },
   'a new address of a worker': {
     from: () => ({ ...worker, host: { ...worker.host, link } }),
     run: upkeep(),
@@ -220,6 +251,7 @@ function demandEnd(
   bare: Record<string, string>,
 ): void {
   const files = machine.files();
+  expect(machine.hasRunBothLayouts).toBe(false);
   if (ends === 'unused') return expect([files, machine.running.size]).toEqual([bare, 0]);
   const setup = readSetup(machine.root)!;
   expect(setup.host.role).toBe(ends);

@@ -5,7 +5,7 @@ import { followAddress, type Link } from './address-change';
 import { setupByHand } from './by-hand';
 import type { ManagerSecrets } from './cluster-keys';
 import { ensureHost, readSetup, refreshHost, writeHost } from './ensure-host';
-import { certifiedAs, type HostDescription } from './host-description';
+import { certifiedAs, layoutOf, type HostDescription } from './host-description';
 import type { HostSetup } from './host-files';
 import { thisMachine } from './machine';
 import { certified, managerCertificate } from './manager-certificate';
@@ -68,7 +68,8 @@ export async function matchRole(
     const untilHeard = async (): Promise<void> => {
       if (placed.address === host.address) await needs.untilReady().catch(() => undefined);
     };
-    if (own?.state !== 'joining') return refreshHost(setup, machine, untilHeard);
+    const getsNewUnits = own?.state === 'joining' || layoutOf(host) !== layoutOf(before.host);
+    if (!getsNewUnits) return refreshHost(setup, machine, untilHeard);
     await ensureHost(setup, machine);
     return needs.untilReady();
   }

@@ -47,7 +47,12 @@ export async function restoredHost(
     { ...move, dnsName: move.dnsName ?? false },
   );
   const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);
-  const own: ManagerEntry = { id: hostId, address: listedAddressOf(host), state: 'active' };
+  const own: ManagerEntry = {
+    id: hostId,
+    address: listedAddressOf(host),
+    state: 'active',
+    layout: host.layout,
+  };
   const token = joinTokenOf(secrets.keys.joinToken.secret, hostId).standing;
   return {
     // The backup may be of an earlier release, whose services had other permissions.

@@ -34,4 +34,18 @@ describe('the list of managers', () => {
     const start = `${voters ? ', may start a cluster' : ''}${isVoter ? ', asks before it votes' : ''}`;
     expect(`${role} of ${managers.map(({ id }) => id).join(' ')}${start}`).toBe(expected);
   });
+
+  it.each([
+    [undefined, 'active', undefined, undefined],
+    ['combined', 'active', undefined, 'combined'],
+    ['combined', 'active', 'separate', 'separate'],
+    [undefined, 'joining', 'combined', 'combined'],
+    ['combined', 'left', 'combined', undefined],
+  ] as const)(
+    'gives a host with layout %s, %s and listed as %s, the layout %s',
+    (own, state, listed, expected) => {
+      const list = [{ ...entry(`h1 ${state}`), layout: listed }, entry('h2 active')];
+      expect(describedBy({ ...first, layout: own }, list).layout).toBe(expected);
+    },
+  );
 });

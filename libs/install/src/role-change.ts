@@ -19,11 +19,18 @@ export function describedBy(host: HostDescription, list: readonly ManagerEntry[]
   const managers = list
     .filter((each) => (each === own ? role === 'manager' : each.state !== 'joining'))
     .map(({ id, address }) => ({ id, address }));
-  const { voters, isVoter: _, publicAddress, ...rest } = host;
+  const { voters, isVoter: _, publicAddress, layout: current, ...rest } = host;
+  const layout = own?.layout ?? current;
   // A manager knows its own address better than the list, which follows it after a move.
   const described: HostDescription =
     role === 'manager'
-      ? withOwnEntry({ ...rest, ...(publicAddress && { publicAddress }), role, managers })
+      ? withOwnEntry({
+          ...rest,
+          ...(publicAddress && { publicAddress }),
+          ...(layout && { layout }),
+          role,
+          managers,
+        })
       : { ...rest, role, managers };
   if (own?.state !== 'active' && own?.state !== 'leaving') return described;
   // With an empty folder, the only voter in its settings would start a second cluster.

@@ -5,7 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/machine';
 import { packagedUnitPath, unitText, type InstalledFile } from './agent-files';
-import { configFolder, type HostDescription } from './host-description';
+import { configFolder, layoutOf, type HostDescription } from './host-description';
 import { thisMachine, type Machine } from './machine';
 
 interface Unit {
@@ -20,9 +20,10 @@ interface Unit {
 export const natsAddress = 'the address of NATS';
 
 const isManager = ({ role }: HostDescription): boolean => role === 'manager';
+const isCombined = (host: HostDescription): boolean => layoutOf(host) === 'combined';
 const service = (name: string, ...files: string[]): Unit => ({
   name: `skein@${name}.service`,
-  runsOn: isManager,
+  runsOn: (host) => isManager(host) && !isCombined(host),
   restartFor: [
     `${name}.env`,
     `${name}.creds`,
@@ -34,6 +35,23 @@ const service = (name: string, ...files: string[]): Unit => ({
   ],
 });
 
+const consensus = service('consensus');
+const separate: readonly Unit[] = [
+  { ...consensus, runsOn: (host) => consensus.runsOn(host) && host.store === undefined },
+  service('ipam'),
+  service('registry', 'hosts.nk'),
+  {
+    ...service('gateway', 'gateway.pem', 'gateway.key'),
+    reloadFor: ['enrolment.json', 'manager-secrets.json'],
+  },
+];
+const combined: Unit = {
+  name: 'skein@manager.service',
+  runsOn: (host) => isManager(host) && isCombined(host),
+  restartFor: separate.flatMap(({ restartFor }) => restartFor),
+  reloadFor: separate.flatMap(({ reloadFor = [] }) => reloadFor),
+};
+
 /** Each uses those before it. */
 const units: readonly Unit[] = [
   {
@@ -42,13 +60,8 @@ const units: readonly Unit[] = [
     restartFor: ['nats-authority.conf', natsAddress],
     reloadFor: ['nats.conf', 'nats.pem', 'nats.key', 'ca.pem'],
   },
-  { ...service('consensus'), runsOn: (host) => isManager(host) && host.store === undefined },
-  service('ipam'),
-  service('registry', 'hosts.nk'),
-  {
-    ...service('gateway', 'gateway.pem', 'gateway.key'),
-    reloadFor: ['enrolment.json', 'manager-secrets.json'],
-  },
+  combined,
+  ...separate,
   {
     name: 'skein-agent.service',
     runsOn: () => true,
@@ -58,6 +71,10 @@ const units: readonly Unit[] = [
 
 export const unitsOf = (host: HostDescription): string[] =>
   units.filter(({ runsOn }) => runsOn(host)).map(({ name }) => name);
+
+/** The unit that runs a manager's copy of the store. */
+export const consensusUnitOf = (host: HostDescription): string =>
+  (isCombined(host) ? combined : consensus).name;
 
 /** What a running unit needs to load these files. */
 export function loadingFor(

@@ -17,10 +17,12 @@ export const unfinishedPath = '/var/lib/skein-unfinished.json';
 const descriptionPath = join(configFolder, descriptionName);
 
 /** Without the backups: they may be all that is left of a cluster, and only a purge of the package deletes them. */
-const managerFolders = ['nats', 'consensus', 'ipam', 'registry', 'gateway'].flatMap((name) => [
-  `/var/lib/skein-${name}`,
-  `/var/lib/private/skein-${name}`,
-]);
+const managerFolders = ['nats', 'manager', 'consensus', 'ipam', 'registry', 'gateway'].flatMap(
+  (name) =>
+    ['lib', 'lib/private', 'cache', 'cache/private'].map((place) => `/var/${place}/skein-${name}`),
+);
+/** Of compiled code. */
+const hostCaches = ['/var/cache/skein-agent', '/var/cache/skein-cli'];
 
 /** What stays for running containers. */
 export type Left = { path: string; reason: string }[];
@@ -52,7 +54,7 @@ export function readUnfinished(root = '/'): HostSetup | undefined {
 
 export async function stopHost(machine: Machine): Promise<void> {
   // Each before those that it uses: without them, it would wait for an answer to its last request.
-  const users = ['gateway', 'registry', 'ipam'].map((name) => `skein@${name}.service`);
+  const users = ['gateway', 'registry', 'ipam', 'manager'].map((name) => `skein@${name}.service`);
   for (const units of [
     ['skein-upkeep.*', 'skein-agent.service'],
     users,
@@ -78,7 +80,7 @@ export async function wipeHost(setup: HostSetup, needs: WipeNeeds, machine: Mach
   }
   machine.remove(descriptionPath);
   removeHost(setup, machine);
-  machine.remove(stateDir);
+  for (const folder of [stateDir, ...hostCaches]) machine.remove(folder);
   deleteManagerData(machine);
   await removeUnits(needs.homeFolder(), machine);
   for (const path of [backlogPath, `${unfinishedPath}.new`, unfinishedPath]) machine.remove(path);

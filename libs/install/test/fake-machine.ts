@@ -25,9 +25,14 @@ const service = (name: string, ...more: string[]) => [
   'ca.pem',
   ...more,
 ];
+const combined = 'skein@manager.service';
+const separate = ['consensus', 'ipam', 'registry', 'gateway'].map(
+  (name) => `skein@${name}.service`,
+);
 const reloaded: Record<string, string[]> = {
   'skein@nats.service': ['nats.conf', 'nats.pem', 'nats.key', 'ca.pem'],
   'skein@gateway.service': ['enrolment.json', 'manager-secrets.json'],
+  [combined]: ['enrolment.json', 'manager-secrets.json'],
 };
 /** As deploy/systemd says. A unit starts only if the first file exists. */
 const read: Record<string, string[]> = {
@@ -43,6 +48,7 @@ const read: Record<string, string[]> = {
   ),
   [agent]: ['agent.env', 'join.creds', 'ca.pem'],
 };
+read[combined] = ['combined-layout', ...separate.flatMap((unit) => read[unit]!)];
 /** A running process follows the cluster instead. */
 const startOnly = /^SKEIN_(NATS_URL|VOTERS|JOIN|JOIN_TOKENS?)$/;
 /** In memory if possible, since each write waits for the disk. */
@@ -57,6 +63,9 @@ export class FakeMachine implements Machine {
   readonly steps: string[] = [];
   /** `at` is an index into `steps`. */
   fault: { at: number; kind: Fault } | undefined;
+
+  /** They use the same data folders. */
+  hasRunBothLayouts = false;
 
   has = (path: string): boolean => existsSync(join(this.root, path));
   put = (file: InstalledFile): void =>
@@ -103,6 +112,7 @@ export class FakeMachine implements Machine {
 
   reboot(): void {
     rmSync(join(this.root, 'run'), { recursive: true, force: true });
+    this.running.clear();
     for (const unit of Object.keys(read)) this.#start(unit);
   }
 
@@ -136,6 +146,9 @@ export class FakeMachine implements Machine {
   #start(unit: string): void {
     this.running.delete(unit);
     if (!this.has(`/etc/skein/${read[unit]![0]}`)) return;
+    if (separate.includes(unit) && this.has('/etc/skein/combined-layout')) return;
+    const rivals = unit === combined ? separate : separate.includes(unit) ? [combined] : [];
+    this.hasRunBothLayouts ||= rivals.some((each) => this.running.has(each));
     this.running.set(unit, { run: (runs += 1), loaded: this.#load(read[unit]!) });
     const name = unit.replace(/^skein.|\.service$/g, '');
     const path =

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEtcdAddress, plainValue } from '@skein/basics';
 import { colors, Output } from '@skein/cli-output';
-import { dnsNameSchema } from '@skein/contracts';
+import { dnsNameSchema, type Layout } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import {
   backupFolder,
@@ -16,6 +16,7 @@ import {
   defaultPorts,
   demandUnused,
   hasMoved,
+  layoutOf,
   managerCertificate,
   movedTo,
   moveHost,
@@ -67,6 +68,7 @@ export interface InitOptions extends HostOptions, RestoreHostOptions {
   /** A backup file. */
   readonly restore?: string | undefined;
   readonly store?: string | undefined;
+  readonly layout?: Layout | undefined;
   readonly encrypted?: boolean | undefined;
   readonly publicAddress?: string | undefined;
 }
@@ -115,7 +117,9 @@ export async function init(given: InitOptions): Promise<void> {
   // Before the list of managers, which starts the first backup.
   const lacksKey = host.store === undefined && !(await untilAnswered(() => storedRecoveryKey(api)));
   const recoveryKey = lacksKey ? await replaceRecoveryKey(api) : undefined;
-  await untilAnswered(() => api.post('/v1/managers', { managers: host.managers }));
+  await untilAnswered(() =>
+    api.post('/v1/managers', { managers: host.managers, layout: host.layout }),
+  );
   await untilListed(steps, api, host, existing !== undefined && hasMoved(existing.host, host));
   const runtimes = await connectRuntimes(steps, docker);
   const {
@@ -172,7 +176,15 @@ const keepLines = ({ store }: HostDescription, hadKey: boolean): string[] => [
     : []),
 ];
 
-function demandFittingOptions({ restore, store, recoveryKeyFile, bump }: InitOptions): void {
+function demandFittingOptions({
+  restore,
+  store,
+  layout,
+  recoveryKeyFile,
+  bump,
+}: InitOptions): void {
+  if (restore !== undefined && layout !== undefined)
+    throw invalidField('layout', 'not with --restore, which keeps the layout of the backup');
   if (restore !== undefined && store !== undefined)
     throw invalidField('store', 'not with --restore: restore an external etcd with etcdutl');
   if (restore === undefined && (recoveryKeyFile ?? bump) !== undefined)
@@ -218,6 +230,8 @@ async function planAgain(steps: Steps, existing: HostSetup, options: InitOptions
     const { demandRestoredFrom, readBackup } = await import('./restore-host');
     demandRestoredFrom(existing.host, await readBackup(steps, options.restore, options));
   }
+  if (options.layout !== undefined && options.layout !== layoutOf(existing.host))
+    throw invalidField('layout', `the cluster exists; run: skein cluster layout ${options.layout}`);
   const host = await checkMove(steps, existing, options, options.manager);
   const isMove = hasMoved(existing.host, host);
   const state = isMove
@@ -287,7 +301,7 @@ async function check(
   return { hostId, address, ports, publicAddress, dnsName: dnsNameOf(options) || undefined };
 }
 
-async function create(steps: Steps, place: Place, { store }: InitOptions): Promise<void> {
+async function create(steps: Steps, place: Place, { store, layout }: InitOptions): Promise<void> {
   const { hostId, address, ports, publicAddress, dnsName } = place;
   const { rootKeys, secrets, access } = await createCluster(Date.now());
   const first: HostDescription = {
@@ -296,6 +310,7 @@ async function create(steps: Steps, place: Place, { store }: InitOptions): Promi
     address,
     ports,
     role: 'manager',
+    layout: layout ?? 'combined',
     clusterId: clusterIdOf(access.ca),
     managers: [{ id: hostId, address }],
     voters: [hostId],

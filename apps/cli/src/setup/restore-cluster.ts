@@ -8,6 +8,7 @@ import { publicKeyOf } from '@skein/authority';
 import { fields, time, type Output } from '@skein/cli-output';
 import { hostIdentityRecordSchema, keys, SkeinError, type ManagerEntry } from '@skein/contracts';
 import {
+  consensusUnitOf,
   ensureHost,
   ensureUnits,
   listedAddressOf,
@@ -28,7 +29,7 @@ import {
 } from './restore-protections';
 import { recordsOfBackup, recordsOfCluster } from './restore-records';
 import { demandConsent } from '../session';
-import { consensusFolder, consensusUnit } from '../upkeep/store-tasks';
+import { consensusFolder } from '../upkeep/store-tasks';
 import { savedList } from '../upkeep/upkeep';
 import { findNatsServer } from './manager-programs';
 import { Steps } from './steps';
@@ -180,7 +181,8 @@ async function replaceStore(
   // The machine may be a new one, with the files of a lost manager.
   await ensureUnits(homeFolder(), findNatsServer());
   const hadData = existsSync(consensusFolder);
-  await systemctl('stop', consensusUnit);
+  const unit = consensusUnitOf(setup.host);
+  await systemctl('stop', unit);
   let epoch: number;
   try {
     mkdirSync(consensusFolder, { recursive: true, mode: 0o700 });
@@ -188,7 +190,7 @@ async function replaceStore(
     if (!hadData && wantedEpoch === undefined) epoch += unknownEpochs;
     writeTarget(target, loaded, epoch, key);
   } catch (thrown) {
-    if (hadData) await systemctl('start', consensusUnit);
+    if (hadData) await systemctl('start', unit);
     throw thrown;
   }
   await ensureHost(setup);
@@ -201,7 +203,7 @@ async function statusIn(epoch: number) {
   const cluster = await new Api(managerGateway(), 1).get('/v1/cluster');
   if (cluster.epoch === epoch && cluster.leaderId !== null) return cluster;
   const hint =
-    'See journalctl -u skein@consensus. If other managers have a higher epoch, repeat with --epoch.';
+    "See journalctl -u 'skein@*'. If other managers have a higher epoch, repeat with --epoch.";
   throw new SkeinError('unavailable', 'The restored store does not answer', { facts: { hint } });
 }
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Output } from '@skein/cli-output';
 import {
   backupFolder,
+  consensusUnitOf,
   keepBackups,
   newestBackupMs,
   stateDir,
@@ -19,7 +20,6 @@ import { backup } from '../commands/backup';
 import { keyFileName } from '../local/restore-directory';
 import { untilAnswered } from '../setup/until-answered';
 
-export const consensusUnit = 'skein@consensus.service';
 /** Where systemd keeps the folder of a service with a dynamic user. */
 export const consensusFolder = '/var/lib/private/skein-consensus';
 
@@ -32,14 +32,15 @@ export async function rejoinStore(setup: HostSetup): Promise<void> {
   const cluster = await untilAnswered(() => api.get('/v1/cluster'));
   const isLeft = own.lastIndex > 0 && (own.epoch ?? 0) < (cluster.epoch ?? 0);
   if (!isLeft || cluster.leaderId === null) return;
-  await systemctl('stop', consensusUnit);
+  const unit = consensusUnitOf(setup.host);
+  await systemctl('stop', unit);
   try {
     // Without voters, it waits for the leader and never starts a cluster.
     const { voters: _, isVoter: __, ...host } = setup.host;
     writeHost({ ...setup, host });
     setLogAside();
   } finally {
-    await systemctl('start', consensusUnit);
+    await systemctl('start', unit);
   }
   stderr.line(`joining the restored store; the former one is in ${consensusFolder}/replaced`);
 }
@@ -66,7 +67,7 @@ export function lastBackupMs({ host }: HostSetup): number | undefined {
 /** False also on workers, with an external etcd, and if an operator has stopped consensus. */
 async function isRunning({ host }: HostSetup): Promise<boolean> {
   if (host.role !== 'manager' || host.store !== undefined) return false;
-  const state = await systemctl('show', '--property=ActiveState', '--value', consensusUnit);
+  const state = await systemctl('show', '--property=ActiveState', '--value', consensusUnitOf(host));
   return state.startsWith('activ');
 }
 

@@ -13,6 +13,7 @@ import {
 import {
   configFolder,
   generationOf,
+  layoutOf,
   listedAddressOf,
   matchRole,
   putFile,
@@ -51,6 +52,7 @@ export async function upkeep(): Promise<void> {
   const hasRootKeys = existsSync(join(configFolder, rootKeysName));
   const matched = isDone ? readSetup() : undefined;
   const address = matched?.manager && listedAddressOf(matched.host);
+  const layout = matched?.manager && layoutOf(matched.host);
   const generation = matched && loadedGeneration(matched);
   const report = (backupAt?: number): void => {
     const fault = faults.join('; ').slice(0, maxFaultLength) || undefined;
@@ -61,6 +63,7 @@ export async function upkeep(): Promise<void> {
       hasRootKeys,
       backupAt,
       address,
+      layout,
       generation,
     };
     const text = `${JSON.stringify(result)}\n`;

@@ -11,6 +11,7 @@ import {
   recordManagersContract,
   rollOutSecretsContract,
   secretsRequestSchema,
+  setLayoutContract,
   SkeinError,
 } from '@skein/contracts';
 import { readJson } from '@skein/machine';
@@ -95,6 +96,25 @@ export class ManagersController {
   })
   demoteHost({ params }: OfHost, { ask }: RouteContext) {
     return ask(changeRoleContract, { ...params, role: 'worker' });
+  }
+
+  @Route('POST', '/v1/managers:set-layout', {
+    summary:
+      'Tells one manager to restart its services in one process, or in one each. `skein cluster layout` uses it.',
+    role: 'admin',
+    body: setLayoutContract.request,
+    bodyExample: { host: 'h1', layout: 'separate' },
+    returns: 'The managers. `GET /v1/managers` shows the progress.',
+    reply: setLayoutContract.reply,
+    example,
+    errors: [
+      ...(['host_not_found', 'host_not_up', 'joining_disabled'] as const),
+      ...(['change_in_progress', 'invalid_configuration'] as const),
+    ],
+    isUnkeyed: true,
+  })
+  setLayout({ body }: Body<typeof setLayoutContract.request>, { ask }: RouteContext) {
+    return ask(setLayoutContract, body);
   }
 
   @Route('POST', '/v1/managers:secrets', {

@@ -127,6 +127,7 @@ describe('route table', () => {
       'POST /v1/managers:access',
       'POST /v1/managers:roll-out',
       'POST /v1/managers:secrets',
+      'POST /v1/managers:set-layout',
       'POST /v1/networks',
       'POST /v1/networks/{network}/endpoints',
       'POST /v1/networks/{network}/endpoints:batch',

@@ -7,6 +7,7 @@ import {
   listManagersContract,
   recordManagersContract,
   rollOutSecretsContract,
+  setLayoutContract,
   type ParsedRequestOf,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
@@ -24,13 +25,18 @@ export class RegistryManagersController {
   }
 
   @Serve(recordManagersContract, { role: 'active' })
-  record({ managers }: ParsedRequestOf<typeof recordManagersContract>) {
-    return this.current.managers.record(managers);
+  record({ managers, layout }: ParsedRequestOf<typeof recordManagersContract>) {
+    return this.current.managers.record(managers, layout);
   }
 
   @Serve(changeRoleContract, { role: 'active' })
   changeRole(request: ParsedRequestOf<typeof changeRoleContract>, context: RequestContext) {
     return this.current.managers.changeRole(request, context);
+  }
+
+  @Serve(setLayoutContract, { role: 'active' })
+  setLayout(request: ParsedRequestOf<typeof setLayoutContract>, context: RequestContext) {
+    return this.current.managers.setLayout(request, context);
   }
 
   @Serve(rollOutSecretsContract, { role: 'active' })

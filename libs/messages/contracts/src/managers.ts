@@ -11,11 +11,17 @@ const service = 'registry';
 /** Each write waits for a majority, so more managers only make it slower. */
 export const maxManagers = 9;
 
+/** `combined`: consensus, ipam, registry and gateway are one process. `separate`: each is a process of its own. */
+export const layoutSchema = z.enum(['combined', 'separate']);
+export type Layout = z.output<typeof layoutSchema>;
+
 export const managerEntrySchema = managerAddressSchema.extend({
   /** `leaving`: agents and consensus move away from it. `left`: they have, and it has yet to delete its secrets. */
   state: z.enum(['joining', 'active', 'leaving', 'left']),
   /** The host's key at its promotion. Only this key gets the managers' secrets. */
   publicKey: z.string().optional(),
+  /** Absent: the manager keeps the one that it has. A registry of an earlier release drops this field. */
+  layout: layoutSchema.optional(),
 });
 export type ManagerEntry = z.output<typeof managerEntrySchema>;
 
@@ -50,6 +56,8 @@ export const upkeepResultSchema = z.object({
   generation: z.int().optional(),
   /** Of a manager: where other hosts reach it now. The registry puts it into the list. */
   address: z.union([z.ipv4(), z.ipv6(), dnsNameSchema]).optional(),
+  /** Of a manager. Absent if its release has only separate processes. */
+  layout: layoutSchema.optional(),
 });
 export type UpkeepResult = z.output<typeof upkeepResultSchema>;
 
@@ -66,6 +74,8 @@ export const upkeepFiles = {
 } as const;
 
 export const managerViewSchema = managerEntrySchema.omit({ publicKey: true }).extend({
+  /** The one that its upkeep has last reported. Absent if its release has only separate processes. */
+  layout: layoutSchema.optional(),
   isUp: z.boolean(),
   /** Its files and services match the list. */
   isCurrent: z.boolean(),
@@ -103,7 +113,10 @@ export const recordManagersContract = defineContract({
   service,
   verb: 'record-managers',
   description: 'Records the first managers of a cluster. Changes nothing if it has some.',
-  request: z.strictObject({ managers: z.array(managerAddressSchema).min(1).max(maxManagers) }),
+  request: z.strictObject({
+    managers: z.array(managerAddressSchema).min(1).max(maxManagers),
+    layout: layoutSchema.optional(),
+  }),
   reply: managersReply,
   idempotent: true,
 });
@@ -113,6 +126,14 @@ export const changeRoleContract = defineContract({
   description: 'Starts to make a host a manager or a worker.',
   request: z.strictObject({ host: referenceSchema, role: z.enum(['manager', 'worker']) }),
   reply: managersReply.extend({ host: idSchema }),
+  idempotent: true,
+});
+export const setLayoutContract = defineContract({
+  service,
+  verb: 'set-layout',
+  description: 'Tells a manager to run its services in one process, or in one each.',
+  request: z.strictObject({ host: referenceSchema, layout: layoutSchema }),
+  reply: managersReply,
   idempotent: true,
 });
 export const rollOutSecretsContract = defineContract({

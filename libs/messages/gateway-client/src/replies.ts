@@ -166,6 +166,7 @@ export interface PostReplies {
   '/v1/managers:access': AccessReply;
   '/v1/managers:roll-out': Record<string, never>;
   '/v1/managers:secrets': { readonly secrets: unknown };
+  '/v1/managers:set-layout': ReplyOf<typeof listManagersContract>;
   '/v1/networks': NetworkView;
   '/v1/networks/{network}/endpoints': AttachedEndpoint;
   '/v1/networks/{network}/forwards': OpenedForward;

@@ -272,3 +272,39 @@ it('names the hosts that lack the announced secrets, also after other changes of
     { id: 'h5' },
   ]);
 });
+
+describe('the layout', () => {
+  const listed = async () =>
+    (await managers.follow({ host: 'h9', known: 0 })).managers.map(({ layout }) => layout);
+
+  it.each([undefined, 'combined'] as const)(
+    'of a promoted host is that of the managers: %s',
+    async (layout) => {
+      await stored([{ ...place('h1'), state: 'active', layout }]);
+      await change('h2', 'manager');
+      expect(await listed()).toEqual([layout, layout]);
+    },
+  );
+
+  it('changes for one manager, and is shown when its upkeep has reported it', async () => {
+    await stored(['h1', 'h2'].map((id) => ({ ...place(id), state: 'active' })));
+    const { revision, managers: before } = await managers.setLayout(
+      { host: 'h2', layout: 'combined' },
+      context(),
+    );
+    expect([await listed(), before[1]?.layout]).toEqual([[undefined, 'combined'], undefined]);
+    const upkeep = { revision, isDone: true, layout: 'combined' } as const;
+    await managers.follow({ host: 'h2', known: revision, upkeep });
+    expect((await managers.list()).managers[1]?.layout).toBe('combined');
+  });
+
+  it('is refused for a worker, and for a host that is being promoted', async () => {
+    await change('h2', 'manager');
+    const set = (host: string) =>
+      codeOf(managers.setLayout({ host, layout: 'combined' }, context()));
+    expect([await set('h3'), await set('h2')]).toEqual([
+      'invalid_configuration',
+      'change_in_progress',
+    ]);
+  });
+});

@@ -14,6 +14,7 @@ import {
   type changeRoleContract,
   type followManagersContract,
   type HostIdentityRecord,
+  type Layout,
   type ManagerEntry,
   type ManagerList,
   type ManagerView,
@@ -21,6 +22,7 @@ import {
   type ParsedRequestOf,
   type Rollout,
   type RolloutView,
+  type setLayoutContract,
 } from '@skein/contracts';
 import type { Logger, Messenger, RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
@@ -116,6 +118,7 @@ export class Managers {
       id,
       address,
       state,
+      layout: this.#reports.get(id)?.upkeep?.layout,
       isCurrent: this.#isCurrent(id),
       isUp: this.#options.view.state.host(id)?.state === 'up',
       waitsFor: this.#waitsFor.get(id),
@@ -143,10 +146,10 @@ export class Managers {
     });
   }
 
-  async record(first: readonly Pick<ManagerEntry, 'id' | 'address'>[]) {
+  async record(first: readonly Pick<ManagerEntry, 'id' | 'address'>[], layout?: Layout) {
     await this.#mutex.pass(async () => {
       if ((await this.#read()).revision > 0) return;
-      await this.#write(first.map(({ id, address }) => ({ id, address, state: 'active' })));
+      await this.#write(first.map(({ id, address }) => ({ id, address, state: 'active', layout })));
     });
     return this.list();
   }
@@ -157,6 +160,24 @@ export class Managers {
       request.role === 'manager' ? this.#promote(host, 'admin') : this.#demote(host.id),
     );
     return { ...(await this.list()), host: host.id };
+  }
+
+  /** The manager's upkeep then restarts its services. The caller waits for that before it changes the next one. */
+  async setLayout(request: ParsedRequestOf<typeof setLayoutContract>, context: RequestContext) {
+    const { id, state } = await this.#options.view.findHost(request.host, context.deadline);
+    const { layout } = request;
+    await this.#mutex.pass(async () => {
+      const managers = await this.#readManaged();
+      const entry = managers.find((each) => each.id === id);
+      const facts = { host: id };
+      if (entry === undefined)
+        throw new SkeinError('invalid_configuration', `Host ${id} is not a manager`, { facts });
+      if (state !== 'up') throw new SkeinError('host_not_up', `Host ${id} is down`, { facts });
+      if (entry.state !== 'active')
+        throw new SkeinError('change_in_progress', `Host ${id} is being promoted or demoted`);
+      await this.#write(managers.map((each) => (each === entry ? { ...each, layout } : each)));
+    });
+    return this.list();
   }
 
   /** For a host that wants to leave the cluster. */
@@ -289,8 +310,9 @@ export class Managers {
     }
     // The right of its token is spent, so that a demoted host can't promote itself.
     const { manager: _, ...spent } = identity;
+    const layout = managers.find((each) => each.state === 'active')?.layout;
     const promoted: ManagerEntry = {
-      ...(entry ?? { id, address, state: 'joining' }),
+      ...(entry ?? { id, address, state: 'joining', layout }),
       publicKey: identity.publicKey,
     };
     await this.#write(

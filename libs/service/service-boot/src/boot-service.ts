@@ -3,6 +3,7 @@
 
 import 'reflect-metadata';
 import { writeSync } from 'node:fs';
+import Module from 'node:module';
 import type { DynamicModule } from '@nestjs/common';
 import { SkeinError } from '@skein/contracts';
 import { buildInfo, stderr } from '@skein/machine';
@@ -131,8 +132,29 @@ export interface ProcessParts {
   readonly stop: () => Promise<void>;
 }
 
+/** Runs several services as this process. They start at the same time, and stop in reverse order. If one fails, the process ends. */
+export function runTogether(
+  name: string,
+  configure: (environment: Environment) => readonly ProcessParts[],
+): Promise<void> {
+  return runProcess((environment) => {
+    const parts = configure(environment);
+    const common = parseConfiguration(commonSchema, environment);
+    return {
+      logger: createLogger(name, common.logLevel),
+      common,
+      start: async () => {
+        await Promise.all(parts.map((part) => part.start()));
+      },
+      stop: async () => {
+        for (const part of parts.toReversed()) await part.stop();
+      },
+    };
+  });
+}
+
 /** Reports when the process is ready, shuts down cleanly on a signal, and exits at once on an unhandled error. */
-export async function runProcess(configure: Service['configure']): Promise<void> {
+async function runProcess(configure: Service['configure']): Promise<void> {
   const { logger, common, start, stop } = configureOrExit(configure);
   // Files, databases and sockets of a service are readable only by its own user.
   process.umask(0o077);
@@ -145,6 +167,8 @@ export async function runProcess(configure: Service['configure']): Promise<void>
     process.exit(1);
   }
   announceReady(logger, common);
+  // Node would otherwise keep the compiled code in memory, and write its cache only at a clean exit. Node 20 has no such cache.
+  (Module as { flushCompileCache?: () => void }).flushCompileCache?.();
 }
 
 function configureOrExit(configure: Service['configure']): ProcessParts {

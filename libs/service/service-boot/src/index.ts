@@ -1,6 +1,6 @@
 // Starts services: configuration, logging, metrics, traces, NATS, Nest's transport and shutdown.
 
-export { credentialsOf, runProcess, service, type Identity } from './boot-service';
+export { credentialsOf, runTogether, service, type Identity } from './boot-service';
 export {
   commaList,
   commonSchema,

@@ -1,0 +1,130 @@
+// skein cluster layout: shows whether the managers run their services in one process, and changes that on one manager after the other.
+
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Layout, ManagerView } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
+import type { Api } from '../client/api';
+import type { Session } from '../session';
+import { untilAnswered } from '../setup/until-answered';
+
+export interface LayoutOptions {
+  /** In seconds, for each manager. */
+  readonly wait: number;
+}
+
+/** What a change needs of the cluster. */
+export interface LayoutCluster {
+  read(): Promise<{
+    readonly managers: readonly ManagerView[];
+    readonly leaderId: string | null;
+    /** Members of the store. */
+    readonly unhealthy: readonly string[];
+  }>;
+  setLayout(host: string, layout: Layout): Promise<unknown>;
+  /** Waits a moment. False if the wait that began at `sinceMs` has taken too long. */
+  pause(sinceMs: number): Promise<boolean>;
+  done(host: string): void;
+}
+
+const pollMs = 250;
+const texts = {
+  combined: 'its services are one process',
+  separate: 'each service is a process of its own',
+};
+
+export async function layout(
+  { api, out }: Session,
+  wanted: Layout | undefined,
+  { wait }: LayoutOptions,
+) {
+  const listed = await api.get('/v1/managers');
+  if (listed.managers.length === 0) {
+    throw new SkeinError('joining_disabled', 'The managers of this cluster were set up by hand', {
+      facts: {
+        hint: "They run a process for each service. To change that, run 'skein cluster adopt' first.",
+      },
+    });
+  }
+  const change = (to: Layout) =>
+    changeLayout(to, {
+      read: () => untilAnswered(() => read(api)),
+      setLayout: (host) =>
+        untilAnswered(() => api.post('/v1/managers:set-layout', { host, layout: to })),
+      pause: (sinceMs) => delay(pollMs, performance.now() - sinceMs < wait * 1_000),
+      done: (host) => out.note(`${host} is ready`),
+    });
+  const now =
+    wanted === undefined
+      ? listed.managers
+      : await out.progress('changing the layout', change(wanted));
+  const managers = now.map(({ id, layout }) => ({ id, layout }));
+  out.show({ managers }, () =>
+    managers
+      .map(({ id, layout }) =>
+        layout === undefined
+          ? `${id} has not reported its layout`
+          : `${id} is ${layout}: ${texts[layout]}`,
+      )
+      .join('\n'),
+  );
+}
+
+async function read(api: Api): ReturnType<LayoutCluster['read']> {
+  const { members, leaderId, store } = await api.get('/v1/cluster');
+  const { managers } = await api.get('/v1/managers');
+  // The members of an external etcd are not the managers.
+  const unhealthy = store === undefined ? members.filter(({ healthy }) => !healthy) : [];
+  return { managers, leaderId, unhealthy: unhealthy.map(({ id }) => id) };
+}
+
+/** Ends when each manager has reported the layout, and the store is healthy (P11). The leader is last, so that it changes only once. */
+export async function changeLayout(
+  wanted: Layout,
+  cluster: LayoutCluster,
+): Promise<readonly ManagerView[]> {
+  let { managers, leaderId } = await untilSettled(cluster, () => undefined);
+  const old = managers.filter((each) => each.layout === undefined).map(({ id }) => id);
+  if (old.length > 0) {
+    const message = `These managers run a release that has only separate processes: ${old.join(', ')}`;
+    throw new SkeinError('version_unsupported', message, {
+      facts: { hint: 'Upgrade them first.' },
+    });
+  }
+  const ids = managers.map(({ id }) => id);
+  for (const id of ids.toSorted((a, b) => Number(a === leaderId) - Number(b === leaderId))) {
+    await cluster.setLayout(id, wanted);
+    ({ managers } = await untilSettled(cluster, (all) =>
+      all.some((each) => each.id === id && each.layout === wanted)
+        ? undefined
+        : `${id} is not ${wanted}`,
+    ));
+    cluster.done(id);
+  }
+  return managers;
+}
+
+/** The next manager may restart only while all others work. `lacking`: what else to wait for. */
+async function untilSettled(
+  cluster: LayoutCluster,
+  lacking: (managers: readonly ManagerView[]) => string | undefined,
+): ReturnType<LayoutCluster['read']> {
+  const sinceMs = performance.now();
+  for (;;) {
+    const state = await cluster.read();
+    const reason =
+      state.managers.map(unsettled).find((each) => each !== undefined) ??
+      state.unhealthy.map((id) => `the store on ${id} does not answer`)[0] ??
+      lacking(state.managers);
+    if (reason === undefined) return state;
+    if (await cluster.pause(sinceMs)) continue;
+    const hint =
+      "Managers with different layouts work together. Remove the cause, and run this command again. On a manager, see: journalctl -u 'skein*'";
+    throw new SkeinError('deadline_exceeded', `Timed out: ${reason}`, { facts: { hint } });
+  }
+}
+
+function unsettled({ id, isUp, state, isCurrent, fault }: ManagerView): string | undefined {
+  if (!isUp) return `${id} is down`;
+  if (state !== 'active') return `${id} is being promoted or demoted`;
+  return isCurrent ? undefined : `${id}: ${fault ?? 'its upkeep has not answered'}`;
+}
