@@ -21,10 +21,12 @@ entryPoints['history-worker'] = `${root}apps/registry/src/history/history-worker
 entryPoints['netlink-worker'] = `${root}libs/host/netlink/src/netlink-worker.ts`;
 entryPoints['local-supervisor'] = `${root}libs/local-cluster/src/supervisor-main.ts`;
 entryPoints['plugin-proxy'] = `${root}libs/host/runtimes/src/docker/plugin-proxy-main.ts`;
-entryPoints['manager'] = `${root}apps/single/src/manager-main.ts`;
 entryPoints['resolver'] = `${root}libs/host/resolver/src/resolver-main.ts`;
 entryPoints['discovery'] = `${root}libs/host/discovery/src/discovery-main.ts`;
 entryPoints['local-outside-proxy'] = `${root}libs/local-cluster/src/outside-proxy-main.ts`;
+// The combined layout of a manager, with and without consensus.
+entryPoints['manager'] = `${root}apps/single/src/manager-main.ts`;
+entryPoints['services'] = `${root}apps/single/src/services-main.ts`;
 // Commands that need a clone. Releases leave them out, with all that they alone load.
 entryPoints['lab'] = `${root}lab/commands/src/index.ts`;
 

@@ -181,7 +181,7 @@ describeWherePossible(lacking, 'the Debian package', () => {
 
     it('makes the worker a manager and back, which its upkeep carries out', async () => {
       const manages = async () =>
-        (await hosts.try('h2', 'systemctl is-active skein@manager')).code === 0;
+        (await hosts.try('h2', 'systemctl is-active skein@consensus')).code === 0;
       await hosts.on('h1', 'skein host promote h2');
       expect(await manages()).toBe(true);
       await hosts.on('h1', 'skein host demote h2');

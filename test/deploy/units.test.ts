@@ -69,7 +69,7 @@ describeWherePossible(lacking, 'systemd', () => {
     try {
       cpSync(units, folder, { recursive: true });
       // A template is verified through its instances, which can be links.
-      const instances = [...services, 'nats', 'manager'];
+      const instances = [...services, 'nats', 'manager', 'services'];
       for (const name of instances) {
         cpSync(join(folder, 'skein@.service'), join(folder, `skein@${name}.service`));
       }
@@ -95,7 +95,9 @@ describeWherePossible(lacking, 'systemd', () => {
 describe('the units', () => {
   it('start programs of the installed folder', () => {
     const started = [...text.matchAll(/\/opt\/skein\/dist\/([\w%-]+)\.js/g)].map(([, app]) => app);
-    const apps = started.flatMap((app) => (app === '%i' ? [...services, 'manager'] : [app ?? '']));
+    const apps = started.flatMap((app) =>
+      app === '%i' ? [...services, 'manager', 'services'] : [app ?? ''],
+    );
     expect(apps.length).toBeGreaterThanOrEqual(6);
     expect(apps.filter((app) => !existsSync(join(home, 'dist', `${app}.js`)))).toEqual([]);
   });
@@ -148,6 +150,11 @@ describe('the units', () => {
       'gateway',
       ['skein@gateway.service.d/enrolment.conf'],
       ['enrolment.json', 'manager-secrets.json'],
+    ],
+    [
+      'services',
+      ['skein@services.service.d/combined.conf'],
+      ['enrolment.json', 'ipam.creds', 'manager-secrets.json'],
     ],
     [
       'manager',

@@ -1,17 +1,15 @@
-// The services of a manager in one process: `skein@manager` of the combined layout. Each keeps its own settings, credentials, data folder,
-// Nest application and NATS connection. The unit has put copies of their files into the working folder.
+// skein@manager: all services of a cluster's only manager in one process. Each keeps its own settings, credentials, data folder, Nest
+// application and NATS connection.
 
 import { runTogether } from '@skein/service-boot';
 import { consensus } from '../../consensus/src/service';
 import { gateway } from '../../gateway/src/service';
 import { ipam } from '../../ipam/src/service';
 import { registry } from '../../registry/src/service';
-import { managerParts } from './manager-parts';
+import { unitSettings } from './unit-settings';
 
-const services = { consensus, ipam, registry, gateway };
-
-void runTogether('manager', (environment) =>
-  managerParts(environment, process.cwd()).map(({ name, settings }) =>
-    services[name].configure(settings),
+void runTogether('manager', (shared) =>
+  Object.entries({ consensus, ipam, registry, gateway }).map(([name, service]) =>
+    service.configure(unitSettings(name, shared)),
   ),
 );

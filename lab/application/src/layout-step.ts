@@ -7,7 +7,7 @@ import { networks, type Operator, type Step } from './step';
 /** The command's own limit for one manager. */
 const changeSeconds = 120;
 const unitsIn = {
-  combined: 'skein@manager skein@nats',
+  combined: 'skein@consensus skein@nats skein@services',
   separate: 'skein@consensus skein@gateway skein@ipam skein@nats skein@registry',
 };
 const runningUnits = `systemctl list-units --plain --no-legend --state=active,failed 'skein@*' | sed 's/\\.service.*//' | sort | xargs`;

@@ -144,10 +144,12 @@ export class Operator {
 
   /** The units of a manager's services. The first has its copy of the store. */
   async serviceUnits(host: HostId): Promise<[string, ...string[]]> {
-    const { code } = await this.hosts.try(host, 'test -e /etc/skein/combined-layout');
-    return code === 0
-      ? ['skein@manager']
-      : ['skein@consensus', 'skein@ipam', 'skein@registry', 'skein@gateway'];
+    const files = await this.hosts.on(host, 'ls /etc/skein');
+    if (files.includes('combined-consensus')) return ['skein@manager'];
+    const names = files.includes('combined-layout')
+      ? ['services']
+      : ['ipam', 'registry', 'gateway'];
+    return ['skein@consensus', ...names.map((name) => `skein@${name}`)];
   }
 
   /** Starts a container that does nothing. */

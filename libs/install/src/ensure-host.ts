@@ -15,8 +15,8 @@ import {
   type HostDescription,
 } from './host-description';
 import {
-  combinedName,
   hostFiles,
+  layoutMarks,
   managerMarks,
   managerOnlyNames,
   secretsName,
@@ -86,7 +86,7 @@ async function applyHost(
   const backlog = new Backlog(setup.host, machine);
   writeHost(setup, machine, (changed) =>
     // The units of another layout replace those that are stopped.
-    backlog.add(changed, mustStart || changed.includes(combinedName)),
+    backlog.add(changed, mustStart || layoutMarks.some((name) => changed.includes(name))),
   );
   await backlog.workOff(beforeAgent);
 }
@@ -111,13 +111,14 @@ export function writeHost(
     const hasMoved = name === 'nats.conf' && listenIn(found ?? text) !== listenIn(text);
     return { name, text, toLoad: hasMoved ? [name, natsAddress] : mustLoad ? [name] : [] };
   });
-  const marker = join(configFolder, combinedName);
-  const separates =
-    setup.host.role === 'manager' &&
-    !(combinedName in files) &&
-    existsSync(join(machine.root, marker));
-  before?.([...changes.flatMap(({ toLoad }) => toLoad), ...(separates ? [combinedName] : [])]);
-  if (separates) machine.remove(marker);
+  const formerMarks = layoutMarks.filter(
+    (name) =>
+      setup.host.role === 'manager' &&
+      !(name in files) &&
+      existsSync(join(machine.root, configFolder, name)),
+  );
+  before?.([...changes.flatMap(({ toLoad }) => toLoad), ...formerMarks]);
+  for (const name of formerMarks.toReversed()) machine.remove(join(configFolder, name));
   for (const { name, text } of changes)
     machine.put({ path: join(configFolder, name), text, mode: name === 'ca.pem' ? 0o644 : 0o600 });
   // Services read ca.pem, and do not run as root.

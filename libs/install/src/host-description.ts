@@ -37,6 +37,8 @@ export const hostDescriptionSchema = z.object({
   firstPool: z.string().optional(),
   /** Of a manager. Absent: `separate`, as in earlier releases. */
   layout: layoutSchema.optional(),
+  /** In the combined layout: the cluster has had a second manager. It stays, so that losing or demoting that one restarts nothing here. */
+  isConsensusApart: z.literal(true).optional(),
   /** The managers that have started the cluster, if this is one of them. Any other manager waits until the leader adds it. */
   voters: z.array(idSchema).optional(),
   /** Replaces `voters` when the cluster has several managers. If this one loses its data, it asks the others before it votes again. */
@@ -56,6 +58,13 @@ export type Ports = HostDescription['ports'];
 export type Manager = HostDescription['managers'][number];
 
 export const layoutOf = ({ layout }: HostDescription): Layout => layout ?? 'separate';
+
+/** Only without other managers: they would elect a new leader whenever a large request delays the heartbeats (ADR 35). */
+export const combinesConsensus = (host: HostDescription): boolean =>
+  layoutOf(host) === 'combined' &&
+  host.store === undefined &&
+  host.managers.length === 1 &&
+  host.isConsensusApart !== true;
 
 export const defaultPorts: Ports = {
   nats: 4_222,

@@ -5,6 +5,7 @@ import type { Enrolment } from '@skein/contracts';
 import { agentSettings, authorityPath } from './agent-files';
 import type { ClusterAccess, ManagerSecrets } from './cluster-keys';
 import {
+  combinesConsensus,
   descriptionName,
   hostAndPort,
   layoutOf,
@@ -25,8 +26,9 @@ export interface HostSetup {
 }
 
 export const secretsName = 'manager-secrets.json';
-/** While it exists, systemd starts skein@manager in place of the units of the four services. */
-export const combinedName = 'combined-layout';
+/** They tell systemd which units to start. The second is written after the first and removed before it, so that each step is a layout. */
+export const layoutMarks = ['combined-layout', 'combined-consensus'] as const;
+const markText = "# Skein writes this file. To change the layout, run 'skein cluster layout'.\n";
 const enrolmentName = 'enrolment.json';
 
 /** A host that has one of them is a manager, or has begun to become one. One that was set up by hand has only the first. */
@@ -34,7 +36,8 @@ export const managerMarks = ['hosts.nk', secretsName];
 /** In the order of their removal. Of its other settings files, a demoted host keeps what an operator has added. */
 export const managerOnlyNames = [
   ...signedNames,
-  ...[combinedName, enrolmentName, 'client.env'],
+  ...layoutMarks.toReversed(),
+  ...[enrolmentName, 'client.env'],
   ...['nats.conf', 'nats.pem', 'nats.key', 'gateway.pem', 'gateway.key'],
   ...managerMarks,
 ];
@@ -88,10 +91,8 @@ function serviceFiles(
       SKEIN_ENROLMENT_FILE: enrolmentName,
       SKEIN_MANAGER_SECRETS_FILE: secretsName,
     },
-    ...(layoutOf(host) === 'combined' && {
-      [combinedName]:
-        "# Skein writes this file. To change the layout, run 'skein cluster layout'.\n",
-    }),
+    ...(layoutOf(host) === 'combined' && { [layoutMarks[0]]: markText }),
+    ...(combinesConsensus(host) && { [layoutMarks[1]]: markText }),
     'gateway.pem': certificate.certificate,
     'gateway.key': certificate.key,
     [enrolmentName]: json({ ...enrolment, generation: secrets.generation } satisfies Enrolment),

@@ -126,7 +126,12 @@ const newAddress = '192.0.2.99';
 
 /** `state`: of this host in the list of managers. */
 const upkeep =
-  (state?: ManagerEntry['state'], secrets = () => cluster.secrets, layout?: Layout): Run =>
+  (
+    state?: ManagerEntry['state'],
+    secrets = () => cluster.secrets,
+    layout?: Layout,
+    others: ManagerEntry[] = [{ ...h2, state: 'active' }],
+  ): Run =>
   (machine) => {
     const { generation = 0, access = cluster.access } = secrets().upcoming?.[0] ?? {};
     const rollout: Rollout = { generation, waiting: [], isFinished: false };
@@ -142,13 +147,27 @@ const upkeep =
       untilReady: async () => machine.step('wait for the gateway', () => undefined),
     };
     const own = state === undefined ? [] : [{ ...h1, state, publicKey: 'U1', layout }];
-    return matchRole({ managers: [...own, { ...h2, state: 'active' }], rollout }, needs, machine);
+    return matchRole({ managers: [...own, ...others], rollout }, needs, machine);
   };
 
 const rotate: Run = (machine) =>
   refreshHost({ ...manager, manager: { ...manager.manager!, secrets: newSecrets } }, machine);
 
-const combined = (): HostSetup => ({ ...manager, host: { ...worker.host, role: 'manager', managers: [h1, h2], layout: 'combined', isVoter: true } });
+const combined = (): HostSetup => ({
+  ...manager,
+  host: {
+    ...worker.host,
+    role: 'manager',
+    managers: [h1, h2],
+    layout: 'combined',
+    isConsensusApart: true,
+    isVoter: true,
+  },
+});
+const only = (layout: Layout) => (): HostSetup => ({
+  ...manager,
+  host: { ...worker.host, role: 'manager', managers: [h1], layout, voters: ['h1'] },
+});
 const runs = (unit: string) => (_: HostSetup, machine: FakeMachine) =>
   expect([...machine.running.keys()]).toContain(`skein@${unit}.service`);
 
@@ -181,24 +200,29 @@ const commands: Record<string, Command> = {
   demote: { from: () => manager, run: upkeep('left'), ends: 'worker' },
   'leave of a worker': { from: () => worker, run: leave, ends: 'unused', isFromNpm: true },
   'leave of a manager': { from: () => manager, run: leave, ends: 'unused' },
-  'init of a combined manager': { run: setUp(combined), ends: 'manager', check: runs('manager') },
   'promote in a combined cluster': {
     from: () => worker,
     run: upkeep('joining', undefined, 'combined'),
     ends: 'manager',
-    check: runs('manager'),
+    check: runs('services'),
   },
   'demote of a combined manager': { from: combined, run: upkeep('left'), ends: 'worker' },
-  'leave of a combined manager': { from: combined, run: leave, ends: 'unused' },
-  'a change to the combined layout': {
-    from: () => manager,
-    run: upkeep('active', undefined, 'combined'),
+  'leave of a combined manager': { from: only('combined'), run: leave, ends: 'unused' },
+  'a change of the only manager to the combined layout': {
+    from: only('separate'),
+    run: upkeep('active', undefined, 'combined', []),
     ends: 'manager',
     check: runs('manager'),
   },
-  'a change to the separate layout': {
-    from: combined,
-    run: upkeep('active', undefined, 'separate'),
+  'a change of the only manager to the separate layout': {
+    from: only('combined'),
+    run: upkeep('active', undefined, 'separate', []),
+    ends: 'manager',
+    check: runs('ipam'),
+  },
+  'the start of the promotion of a second manager': {
+    from: only('combined'),
+    run: upkeep('active', undefined, 'combined', [{ ...h2, state: 'joining' }]),
     ends: 'manager',
     check: runs('consensus'),
   },
@@ -206,7 +230,7 @@ const commands: Record<string, Command> = {
     from: combined,
     run: upkeep('active', () => planned),
     ends: 'manager',
-    check: runs('manager'),
+    check: runs('services'),
   },
   'a new address of a worker': {
     from: () => ({ ...worker, host: { ...worker.host, link } }),
@@ -251,7 +275,7 @@ function demandEnd(
   bare: Record<string, string>,
 ): void {
   const files = machine.files();
-  expect(machine.hasRunBothLayouts).toBe(false);
+  expect(machine.hasRunServiceTwice).toBe(false);
   if (ends === 'unused') return expect([files, machine.running.size]).toEqual([bare, 0]);
   const setup = readSetup(machine.root)!;
   expect(setup.host.role).toBe(ends);

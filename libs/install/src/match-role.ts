@@ -5,14 +5,14 @@ import { followAddress, type Link } from './address-change';
 import { setupByHand } from './by-hand';
 import type { ManagerSecrets } from './cluster-keys';
 import { ensureHost, readSetup, refreshHost, writeHost } from './ensure-host';
-import { certifiedAs, layoutOf, type HostDescription } from './host-description';
+import { certifiedAs, type HostDescription } from './host-description';
 import type { HostSetup } from './host-files';
 import { thisMachine } from './machine';
 import { certified, managerCertificate } from './manager-certificate';
 import { renewed } from './renewal';
 import { describedBy } from './role-change';
 import { secretsDue, withAccessDue, type RotationNeeds } from './rotation';
-import { ensureUnits, stopUnwanted } from './units';
+import { ensureUnits, stopUnwanted, unitsOf } from './units';
 import { deleteManagerData, readUnfinished, unfinishedPath } from './wipe';
 
 /** What a manager needs besides its files and units. */
@@ -68,7 +68,8 @@ export async function matchRole(
     const untilHeard = async (): Promise<void> => {
       if (placed.address === host.address) await needs.untilReady().catch(() => undefined);
     };
-    const getsNewUnits = own?.state === 'joining' || layoutOf(host) !== layoutOf(before.host);
+    const getsNewUnits =
+      own?.state === 'joining' || String(unitsOf(host)) !== String(unitsOf(before.host));
     if (!getsNewUnits) return refreshHost(setup, machine, untilHeard);
     await ensureHost(setup, machine);
     return needs.untilReady();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import type { ManagerEntry } from '@skein/contracts';
-import { defaultPorts, type HostDescription } from './host-description';
+import { combinesConsensus, defaultPorts, type HostDescription } from './host-description';
 import { describedBy } from './role-change';
 
 const entry = (text: string): ManagerEntry => {
@@ -33,6 +33,16 @@ describe('the list of managers', () => {
     const { role, managers, voters, isVoter } = describedBy(host, list.split(', ').map(entry));
     const start = `${voters ? ', may start a cluster' : ''}${isVoter ? ', asks before it votes' : ''}`;
     expect(`${role} of ${managers.map(({ id }) => id).join(' ')}${start}`).toBe(expected);
+  });
+
+  it('takes consensus out of the combined process for a second manager, until the layout is changed', () => {
+    const alone = [entry('h1 active')];
+    const only = describedBy({ ...first, layout: 'combined' }, alone);
+    const promoting = describedBy(only, [...alone, entry('h2 joining')]);
+    const separate = describedBy(promoting, [{ ...entry('h1 active'), layout: 'separate' }]);
+    const again = describedBy(separate, [{ ...entry('h1 active'), layout: 'combined' }]);
+    const hosts = [only, promoting, describedBy(promoting, alone), separate, again];
+    expect(hosts.map(combinesConsensus)).toEqual([true, false, false, false, true]);
   });
 
   it.each([

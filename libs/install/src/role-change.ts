@@ -19,8 +19,10 @@ export function describedBy(host: HostDescription, list: readonly ManagerEntry[]
   const managers = list
     .filter((each) => (each === own ? role === 'manager' : each.state !== 'joining'))
     .map(({ id, address }) => ({ id, address }));
-  const { voters, isVoter: _, publicAddress, layout: current, ...rest } = host;
+  const { voters, isVoter: _, publicAddress, layout: current, isConsensusApart, ...rest } = host;
   const layout = own?.layout ?? current;
+  // From the start of a promotion, so that this manager has restarted before the other one votes.
+  const isApart = layout === 'combined' && (isConsensusApart === true || list.length > 1);
   // A manager knows its own address better than the list, which follows it after a move.
   const described: HostDescription =
     role === 'manager'
@@ -28,6 +30,7 @@ export function describedBy(host: HostDescription, list: readonly ManagerEntry[]
           ...rest,
           ...(publicAddress && { publicAddress }),
           ...(layout && { layout }),
+          ...(isApart && { isConsensusApart: true }),
           role,
           managers,
         })

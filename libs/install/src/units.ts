@@ -5,7 +5,12 @@ import { dirname, join, resolve } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/machine';
 import { packagedUnitPath, unitText, type InstalledFile } from './agent-files';
-import { configFolder, layoutOf, type HostDescription } from './host-description';
+import {
+  combinesConsensus,
+  configFolder,
+  layoutOf,
+  type HostDescription,
+} from './host-description';
 import { thisMachine, type Machine } from './machine';
 
 interface Unit {
@@ -35,9 +40,19 @@ const service = (name: string, ...files: string[]): Unit => ({
   ],
 });
 
-const consensus = service('consensus');
-const separate: readonly Unit[] = [
-  { ...consensus, runsOn: (host) => consensus.runsOn(host) && host.store === undefined },
+/** One process for several services. It loads what each of them would. */
+const together = (name: string, parts: readonly Unit[], runsOn: Unit['runsOn']): Unit => ({
+  name: `skein@${name}.service`,
+  runsOn: (host) => isManager(host) && runsOn(host),
+  restartFor: parts.flatMap(({ restartFor }) => restartFor),
+  reloadFor: parts.flatMap(({ reloadFor = [] }) => reloadFor),
+});
+
+const consensus: Unit = {
+  ...service('consensus'),
+  runsOn: (host) => isManager(host) && host.store === undefined && !combinesConsensus(host),
+};
+const services: readonly Unit[] = [
   service('ipam'),
   service('registry', 'hosts.nk'),
   {
@@ -45,12 +60,7 @@ const separate: readonly Unit[] = [
     reloadFor: ['enrolment.json', 'manager-secrets.json'],
   },
 ];
-const combined: Unit = {
-  name: 'skein@manager.service',
-  runsOn: (host) => isManager(host) && isCombined(host),
-  restartFor: separate.flatMap(({ restartFor }) => restartFor),
-  reloadFor: separate.flatMap(({ reloadFor = [] }) => reloadFor),
-};
+const manager = together('manager', [consensus, ...services], combinesConsensus);
 
 /** Each uses those before it. */
 const units: readonly Unit[] = [
@@ -60,8 +70,10 @@ const units: readonly Unit[] = [
     restartFor: ['nats-authority.conf', natsAddress],
     reloadFor: ['nats.conf', 'nats.pem', 'nats.key', 'ca.pem'],
   },
-  combined,
-  ...separate,
+  manager,
+  consensus,
+  together('services', services, (host) => isCombined(host) && !combinesConsensus(host)),
+  ...services,
   {
     name: 'skein-agent.service',
     runsOn: () => true,
@@ -74,7 +86,7 @@ export const unitsOf = (host: HostDescription): string[] =>
 
 /** The unit that runs a manager's copy of the store. */
 export const consensusUnitOf = (host: HostDescription): string =>
-  (isCombined(host) ? combined : consensus).name;
+  (combinesConsensus(host) ? manager : consensus).name;
 
 /** What a running unit needs to load these files. */
 export function loadingFor(

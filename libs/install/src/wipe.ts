@@ -17,9 +17,16 @@ export const unfinishedPath = '/var/lib/skein-unfinished.json';
 const descriptionPath = join(configFolder, descriptionName);
 
 /** Without the backups: they may be all that is left of a cluster, and only a purge of the package deletes them. */
-const managerFolders = ['nats', 'manager', 'consensus', 'ipam', 'registry', 'gateway'].flatMap(
-  (name) =>
-    ['lib', 'lib/private', 'cache', 'cache/private'].map((place) => `/var/${place}/skein-${name}`),
+const managerFolders = [
+  'nats',
+  'manager',
+  'services',
+  'consensus',
+  'ipam',
+  'registry',
+  'gateway',
+].flatMap((name) =>
+  ['lib', 'lib/private', 'cache', 'cache/private'].map((place) => `/var/${place}/skein-${name}`),
 );
 /** Of compiled code. */
 const hostCaches = ['/var/cache/skein-agent', '/var/cache/skein-cli'];
@@ -54,7 +61,9 @@ export function readUnfinished(root = '/'): HostSetup | undefined {
 
 export async function stopHost(machine: Machine): Promise<void> {
   // Each before those that it uses: without them, it would wait for an answer to its last request.
-  const users = ['gateway', 'registry', 'ipam', 'manager'].map((name) => `skein@${name}.service`);
+  const users = ['gateway', 'registry', 'ipam', 'services', 'manager'].map(
+    (name) => `skein@${name}.service`,
+  );
   for (const units of [
     ['skein-upkeep.*', 'skein-agent.service'],
     users,

@@ -25,14 +25,25 @@ const service = (name: string, ...more: string[]) => [
   'ca.pem',
   ...more,
 ];
-const combined = 'skein@manager.service';
-const separate = ['consensus', 'ipam', 'registry', 'gateway'].map(
-  (name) => `skein@${name}.service`,
-);
+const unitOf = (name: string): string => `skein@${name}.service`;
+/** The units of the services that run in each combined unit. */
+const parts: Record<string, string[]> = {
+  'skein@manager.service': ['consensus', 'ipam', 'registry', 'gateway'].map(unitOf),
+  'skein@services.service': ['ipam', 'registry', 'gateway'].map(unitOf),
+};
+/** A unit does not start if this file exists. */
+const stoppedBy: Record<string, string> = {
+  'skein@consensus.service': 'combined-consensus',
+  'skein@services.service': 'combined-consensus',
+  'skein@ipam.service': 'combined-layout',
+  'skein@registry.service': 'combined-layout',
+  'skein@gateway.service': 'combined-layout',
+};
 const reloaded: Record<string, string[]> = {
   'skein@nats.service': ['nats.conf', 'nats.pem', 'nats.key', 'ca.pem'],
   'skein@gateway.service': ['enrolment.json', 'manager-secrets.json'],
-  [combined]: ['enrolment.json', 'manager-secrets.json'],
+  'skein@manager.service': ['enrolment.json', 'manager-secrets.json'],
+  'skein@services.service': ['enrolment.json', 'manager-secrets.json'],
 };
 /** As deploy/systemd says. A unit starts only if the first file exists. */
 const read: Record<string, string[]> = {
@@ -48,7 +59,11 @@ const read: Record<string, string[]> = {
   ),
   [agent]: ['agent.env', 'join.creds', 'ca.pem'],
 };
-read[combined] = ['combined-layout', ...separate.flatMap((unit) => read[unit]!)];
+for (const [unit, mark] of [
+  ['skein@manager.service', 'combined-consensus'],
+  ['skein@services.service', 'combined-layout'],
+] as const)
+  read[unit] = [mark, ...parts[unit]!.flatMap((part) => read[part]!)];
 /** A running process follows the cluster instead. */
 const startOnly = /^SKEIN_(NATS_URL|VOTERS|JOIN|JOIN_TOKENS?)$/;
 /** In memory if possible, since each write waits for the disk. */
@@ -64,8 +79,8 @@ export class FakeMachine implements Machine {
   /** `at` is an index into `steps`. */
   fault: { at: number; kind: Fault } | undefined;
 
-  /** They use the same data folders. */
-  hasRunBothLayouts = false;
+  /** Two units would then use the same data folder. */
+  hasRunServiceTwice = false;
 
   has = (path: string): boolean => existsSync(join(this.root, path));
   put = (file: InstalledFile): void =>
@@ -146,9 +161,9 @@ export class FakeMachine implements Machine {
   #start(unit: string): void {
     this.running.delete(unit);
     if (!this.has(`/etc/skein/${read[unit]![0]}`)) return;
-    if (separate.includes(unit) && this.has('/etc/skein/combined-layout')) return;
-    const rivals = unit === combined ? separate : separate.includes(unit) ? [combined] : [];
-    this.hasRunBothLayouts ||= rivals.some((each) => this.running.has(each));
+    if (unit in stoppedBy && this.has(`/etc/skein/${stoppedBy[unit]}`)) return;
+    const others = [...this.running.keys()].flatMap((each) => parts[each] ?? each);
+    this.hasRunServiceTwice ||= (parts[unit] ?? [unit]).some((each) => others.includes(each));
     this.running.set(unit, { run: (runs += 1), loaded: this.#load(read[unit]!) });
     const name = unit.replace(/^skein.|\.service$/g, '');
     const path =

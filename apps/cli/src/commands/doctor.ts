@@ -19,6 +19,7 @@ import { checkEngines } from './engine-checks';
 import { isProgrammingError, stateOfFault, type Finding } from './finding';
 import { droppedText, hostFaultText } from './host';
 import { sentence } from './host-matrix';
+import { layoutFindings } from './layout-checks';
 import {
   authorityFindings,
   backupFindings,
@@ -187,6 +188,7 @@ async function hosts(api: Api): Promise<Finding[]> {
         ),
       ...versionFindings(known),
       ...managerFindings(managers, known),
+      ...layoutFindings(managers, known),
       ...rolloutFindings(rollout),
       ...bigTcpFindings(known),
       // Dropped frames caused no harm, and their sender may no longer exist.

@@ -28,7 +28,7 @@ export interface LayoutCluster {
 
 const pollMs = 250;
 const texts = {
-  combined: 'its services are one process',
+  combined: 'its services share a process',
   separate: 'each service is a process of its own',
 };
 

@@ -14,6 +14,7 @@ import { GatewayClient } from '@skein/gateway-client';
 import { hostAndPort, stateDir, type HostSetup, type ManagerSecrets } from '@skein/install';
 import { readValue } from '@skein/machine';
 import { sendWithNode } from '../client/send-http';
+import { untilAnswered } from '../setup/until-answered';
 
 /** A manager that is down must not delay a promotion for long. */
 const timeoutMs = 3_000;
@@ -33,10 +34,13 @@ export function fetchSecrets(
   setup: HostSetup,
   list: readonly ManagerEntry[],
 ): Promise<ManagerSecrets> {
-  return newestOf(setup, list, async (gateway) => {
-    const request = signed(setup.host.hostId, secretsRequestText);
-    return (await gateway.post('/v1/managers:secrets', request)).secrets as ManagerSecrets;
-  });
+  const fetch = () =>
+    newestOf(setup, list, async (gateway) => {
+      const request = signed(setup.host.hostId, secretsRequestText);
+      return (await gateway.post('/v1/managers:secrets', request)).secrets as ManagerSecrets;
+    });
+  // When a promotion begins, a cluster's only manager restarts to give consensus a process of its own.
+  return setup.manager === undefined ? untilAnswered(fetch) : fetch();
 }
 
 /** Asks all other managers. */

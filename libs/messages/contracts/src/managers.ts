@@ -11,7 +11,7 @@ const service = 'registry';
 /** Each write waits for a majority, so more managers only make it slower. */
 export const maxManagers = 9;
 
-/** `combined`: consensus, ipam, registry and gateway are one process. `separate`: each is a process of its own. */
+/** `combined`: ipam, registry and gateway are one process, with consensus on a cluster's only manager. `separate`: each is a process of its own. */
 export const layoutSchema = z.enum(['combined', 'separate']);
 export type Layout = z.output<typeof layoutSchema>;
 

@@ -286,6 +286,15 @@ describe('the layout', () => {
     },
   );
 
+  it('lets a second manager vote only when a combined first one has restarted', async () => {
+    await stored([{ ...place('h1'), state: 'active', layout: 'combined' }]);
+    await change('h2', 'manager');
+    await settle({ silent: 'h1' });
+    expect([await states(), calls]).toEqual(['h1 active, h2 joining', ['add h2']]);
+    await settle();
+    expect(await states()).toBe('h1 active, h2 active');
+  });
+
   it('changes for one manager, and is shown when its upkeep has reported it', async () => {
     await stored(['h1', 'h2'].map((id) => ({ ...place(id), state: 'active' })));
     const { revision, managers: before } = await managers.setLayout(

@@ -221,9 +221,13 @@ export class Managers {
       .map((host): ManagerEntry => ({ id: host.id, address: addressOf(host), state: 'active' }));
     if (unlisted.length > 0) return this.#write([...managers, ...unlisted]);
     const haveAgentsMoved = this.#haveAgentsMoved();
+    const [first, second] = managers.filter(({ state }) => state === 'active');
+    const isCombined =
+      first?.layout === 'combined' && second === undefined && !this.#isCurrent(first.id);
+    const combinedManager = isCombined ? first.id : undefined;
     const steps = managers.flatMap((entry) => {
       const isCurrent = this.#isCurrent(entry.id);
-      const step = nextStep(entry, consensus, { isCurrent, haveAgentsMoved });
+      const step = nextStep(entry, consensus, { isCurrent, haveAgentsMoved, combinedManager });
       return step === undefined ? [] : { id: entry.id, step };
     });
     this.#waitsFor.clear();

@@ -10,6 +10,8 @@ export interface Progress {
   readonly isCurrent: boolean;
   /** Agents have had the time to move to the other NATS servers. */
   readonly haveAgentsMoved: boolean;
+  /** The only manager so far, while it may still run consensus in one process with its other services. */
+  readonly combinedManager?: string | undefined;
 }
 
 export type Step =
@@ -33,13 +35,15 @@ export function hasQuorumWithout(consensus: Consensus, id: string): boolean {
 export function nextStep(
   { id, state }: ManagerEntry,
   consensus: Consensus,
-  { isCurrent, haveAgentsMoved }: Progress,
+  { isCurrent, haveAgentsMoved, combinedManager }: Progress,
 ): Step | undefined {
   const member = consensus?.members.find((each) => each.id === id);
   if (state === 'joining' || state === 'active') {
     if (consensus !== undefined && member === undefined) return { kind: 'member', action: 'add' };
     // With a voter whose services do not run, a cluster of one manager would lose its quorum.
     if (state === 'joining' && !isCurrent) return wait('its services to start');
+    if (state === 'joining' && combinedManager !== undefined)
+      return wait(`${combinedManager} to restart its services`);
     if (member?.isLearner === true) {
       return member.healthy ? { kind: 'member', action: 'promote' } : wait('its copy of the store');
     }
