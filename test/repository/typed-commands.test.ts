@@ -142,6 +142,7 @@ const elsewhere: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'skein cluster backup': 'lab/application/src/address-steps.ts',
     'skein cluster restore': 'lab/application/src/restore-step.ts',
   },
+  'docs/runbooks/layout.md': { 'skein cluster layout': 'lab/application/src/layout-step.ts' },
   'docs/runbooks/rotate-secrets.md': {
     'skein cluster rotate-secrets': 'lab/application/src/secrets-step.ts',
     'docker-compose': 'test/deploy/compose.trial.test.ts',
