@@ -16,16 +16,9 @@ import { removeUnits, runningUnits } from './units';
 export const unfinishedPath = '/var/lib/skein-unfinished.json';
 const descriptionPath = join(configFolder, descriptionName);
 
+const managerUnits = ['nats', 'manager', 'services', 'consensus', 'ipam', 'registry', 'gateway'];
 /** Without the backups: they may be all that is left of a cluster, and only a purge of the package deletes them. */
-const managerFolders = [
-  'nats',
-  'manager',
-  'services',
-  'consensus',
-  'ipam',
-  'registry',
-  'gateway',
-].flatMap((name) =>
+const managerFolders = managerUnits.flatMap((name) =>
   ['lib', 'lib/private', 'cache', 'cache/private'].map((place) => `/var/${place}/skein-${name}`),
 );
 /** Of compiled code. */
