@@ -32,7 +32,7 @@ const oldestSystemd = 245;
 /** Directives by the release of systemd that introduced them, according to its manual pages. 0: before those mention releases. */
 const directives: Readonly<Record<number, string>> = {
   0: `CapabilityBoundingSet ConditionPathExists Environment EnvironmentFile ExecReload ExecStart ExecStartPre ExecStop Nice NotifyAccess OnActiveSec OnUnitInactiveSec OOMScoreAdjust
-    PathExists PrivateTmp Restart RestartSec Type UMask User WorkingDirectory`,
+    PathExists PrivateTmp RemainAfterExit Restart RestartSec Type UMask User WorkingDirectory`,
   229: 'RandomizedDelaySec',
   187: 'KillMode KillSignal NoNewPrivileges PartOf SyslogIdentifier SystemCallFilter',
   188: 'TimeoutStartSec TimeoutStopSec',
