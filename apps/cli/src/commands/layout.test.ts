@@ -1,5 +1,6 @@
 import { expect, it } from '@jest/globals';
 import type { ManagerView } from '@skein/contracts';
+import { SkeinError } from '@skein/errors';
 import { changeLayout, type LayoutCluster } from './layout';
 
 /** A manager that was told reports its layout after one pause, and its store answers after another. */
@@ -48,6 +49,15 @@ it('changes one manager at a time, and the leader last', async () => {
   const managers = await changeLayout('combined', cluster);
   expect(events.join(', ')).toBe('tell h2, h2 answers, tell h3, h3 answers, tell h1, h1 answers');
   expect(managers.map(({ layout }) => layout)).toEqual(['combined', 'combined', 'combined']);
+});
+
+it('waits for a gateway that restarts', async () => {
+  const { cluster, events } = clusterOf();
+  const read: LayoutCluster['read'] = () =>
+    events.at(-1) === 'tell h1'
+      ? Promise.reject(new SkeinError('unavailable', 'Cannot connect'))
+      : cluster.read();
+  expect(await changeLayout('combined', { ...cluster, read })).toHaveLength(3);
 });
 
 it('stops at a manager whose store does not come back', async () => {

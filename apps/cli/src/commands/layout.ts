@@ -47,7 +47,7 @@ export async function layout(
   }
   const change = (to: Layout) =>
     changeLayout(to, {
-      read: () => untilAnswered(() => read(api)),
+      read: () => read(api),
       setLayout: (host) =>
         untilAnswered(() => api.post('/v1/managers:set-layout', { host, layout: to })),
       pause: (sinceMs) => delay(pollMs, performance.now() - sinceMs < wait * 1_000),
@@ -110,12 +110,20 @@ async function untilSettled(
 ): ReturnType<LayoutCluster['read']> {
   const sinceMs = performance.now();
   for (;;) {
-    const state = await cluster.read();
-    const reason =
-      state.managers.map(unsettled).find((each) => each !== undefined) ??
-      state.unhealthy.map((id) => `the store on ${id} does not answer`)[0] ??
-      lacking(state.managers);
-    if (reason === undefined) return state;
+    let reason: string | undefined;
+    try {
+      const state = await cluster.read();
+      reason =
+        state.managers.map(unsettled).find((each) => each !== undefined) ??
+        state.unhealthy.map((id) => `the store on ${id} does not answer`)[0] ??
+        lacking(state.managers);
+      if (reason === undefined) return state;
+    } catch (thrown) {
+      // The gateway that this command uses restarts too.
+      const error = SkeinError.from(thrown);
+      if (!error.retryable) throw thrown;
+      reason = error.message;
+    }
     if (await cluster.pause(sinceMs)) continue;
     const hint =
       "Managers with different layouts work together. Remove the cause, and run this command again. On a manager, see: journalctl -u 'skein*'";
