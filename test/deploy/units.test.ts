@@ -32,7 +32,7 @@ const oldestSystemd = 245;
 /** Directives by the release of systemd that introduced them, according to its manual pages. 0: before those mention releases. */
 const directives: Readonly<Record<number, string>> = {
   0: `CapabilityBoundingSet ConditionPathExists Environment EnvironmentFile ExecReload ExecStart ExecStartPre ExecStop Nice NotifyAccess OnActiveSec OnUnitInactiveSec OOMScoreAdjust
-    PathExists PrivateTmp Restart RestartSec Type UMask User WorkingDirectory`,
+    PathExists PrivateTmp RemainAfterExit Restart RestartSec Type UMask User WorkingDirectory`,
   229: 'RandomizedDelaySec',
   187: 'KillMode KillSignal NoNewPrivileges PartOf SyslogIdentifier SystemCallFilter',
   188: 'TimeoutStartSec TimeoutStopSec',
@@ -47,8 +47,8 @@ const directives: Readonly<Record<number, string>> = {
   231: 'MemoryMax RestrictRealtime',
   232: 'CPUWeight DynamicUser ProtectControlGroups ProtectKernelModules ProtectKernelTunables',
   233: 'MemoryLow RestrictNamespaces',
-  234: 'RuntimeDirectoryMode StateDirectoryMode',
-  235: 'LockPersonality RuntimeDirectoryPreserve',
+  234: 'CacheDirectoryMode RuntimeDirectoryMode StateDirectoryMode',
+  235: 'CacheDirectory LockPersonality RuntimeDirectoryPreserve',
   242: 'ProtectHostname RestrictSUIDSGID',
   244: 'ProtectKernelLogs',
   245: 'ProtectClock',
@@ -69,13 +69,13 @@ describeWherePossible(lacking, 'systemd', () => {
     try {
       cpSync(units, folder, { recursive: true });
       // A template is verified through its instances, which can be links.
-      const instances = [...services, 'nats'];
+      const instances = [...services, 'nats', 'manager', 'services'];
       for (const name of instances) {
         cpSync(join(folder, 'skein@.service'), join(folder, `skein@${name}.service`));
       }
       const paths = [
         ...instances.map((name) => `skein@${name}.service`),
-        ...['skein-agent.service', 'skein.target'],
+        ...['skein-agent.service', 'skein-shutdown.service', 'skein.target'],
       ];
       const verify = ['verify', '--man=no', ...paths.map((name) => join(folder, name))];
       const env = { PATH: process.env['PATH'] };
@@ -95,7 +95,9 @@ describeWherePossible(lacking, 'systemd', () => {
 describe('the units', () => {
   it('start programs of the installed folder', () => {
     const started = [...text.matchAll(/\/opt\/skein\/dist\/([\w%-]+)\.js/g)].map(([, app]) => app);
-    const apps = started.flatMap((app) => (app === '%i' ? services : [app ?? '']));
+    const apps = started.flatMap((app) =>
+      app === '%i' ? [...services, 'manager', 'services'] : [app ?? ''],
+    );
     expect(apps.length).toBeGreaterThanOrEqual(6);
     expect(apps.filter((app) => !existsSync(join(home, 'dist', `${app}.js`)))).toEqual([]);
   });
@@ -105,6 +107,11 @@ describe('the units', () => {
     expect(agent).not.toMatch(
       /^(Private|Protect(System|Home|Kernel|Control)|ReadOnlyPaths|TemporaryFile)/m,
     );
+  });
+
+  it('let the agent watch the interfaces of containers, so that it need not read them every second', () => {
+    const agent = readFileSync(join(units, 'skein-agent.service'), 'utf8');
+    expect(agent).toMatch(/^CapabilityBoundingSet=.*\bCAP_NET_BROADCAST\b/m);
   });
 
   it.each(['skein-agent.service', 'skein@.service'])(
@@ -149,6 +156,23 @@ describe('the units', () => {
       ['skein@gateway.service.d/enrolment.conf'],
       ['enrolment.json', 'manager-secrets.json'],
     ],
+    [
+      'services',
+      ['skein@services.service.d/combined.conf'],
+      ['enrolment.json', 'ipam.creds', 'manager-secrets.json'],
+    ],
+    [
+      'manager',
+      ['skein@manager.service.d/combined.conf'],
+      [
+        'consensus.creds',
+        'enrolment.json',
+        'gateway.env',
+        'hosts.nk',
+        'manager-secrets.json',
+        'my gateway.key',
+      ],
+    ],
   ])(
     'give %s its keys, readable only by its own user, and follows none of its links',
     (service, unitFiles, files) => {
@@ -174,7 +198,12 @@ describe('the units', () => {
         const before = statSync(victim);
         for (const name of ['link', `${files[0]}`, `${files[1]}.new`])
           symlinkSync(victim, join(run, name));
-        for (const file of files) writeFileSync(join(etc, file), `the key in ${file}`);
+        const textOf = (file: string): string =>
+          file.endsWith('.env')
+            ? "SKEIN_TLS_KEY='my gateway.key'\nSKEIN_TLS_CERT=/elsewhere/cert.pem\n#SKEIN_STORE_KEY=root-keys.json\n"
+            : `the key in ${file}`;
+        for (const file of [...files, 'root-keys.json'])
+          writeFileSync(join(etc, file), textOf(file));
         const env = {
           PATH: process.env['PATH'],
           SKEIN_STORE_KEY: 'store.key',
@@ -189,7 +218,7 @@ describe('the units', () => {
         });
         for (const file of files) {
           const { uid, mode } = statSync(join(run, file));
-          expect(readFileSync(join(run, file), 'utf8')).toBe(`the key in ${file}`);
+          expect(readFileSync(join(run, file), 'utf8')).toBe(textOf(file));
           expect({ uid, mode: mode & 0o777 }).toEqual({ uid: user, mode: 0o400 });
         }
       } finally {

@@ -13,6 +13,7 @@ import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
 import { install, reachDockerPort } from './install';
 import { dump, laptop } from './laptop-steps';
+import { changeLayout } from './layout-step';
 import { loadBalancer } from './load-balancer-step';
 import { adopt, promote, removeWorker, replaceFirst } from './member-steps';
 import { monitoring } from './monitoring-step';
@@ -50,6 +51,7 @@ const steps = [
   replaceFirst,
   removeWorker,
   replaceSecrets,
+  changeLayout,
   besideSwarm,
   policy,
   loadBalancer,

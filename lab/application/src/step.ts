@@ -28,6 +28,8 @@ export interface Variant {
   readonly adopt: boolean;
   /** Each host is in a site of its own, and two are behind NAT. */
   readonly sites: boolean;
+  /** Each service of a manager is a process of its own, as it always is in an adopted cluster. */
+  readonly separate?: boolean;
 }
 
 export interface Sources {
@@ -140,8 +142,19 @@ export class Operator {
     return hosts.map(({ id, state, since }) => `${id} ${state} since ${since}`).join(', ');
   }
 
-  async gatewayUnit(_host: HostId): Promise<string> {
-    return 'skein@gateway';
+  /** The units of a manager's services. The first has its copy of the store. */
+  async serviceUnits(host: HostId): Promise<[string, ...string[]]> {
+    const files = await this.hosts.on(host, 'ls /etc/skein');
+    if (files.includes('combined-consensus')) return ['skein@manager'];
+    const names = files.includes('combined-layout')
+      ? ['services']
+      : ['ipam', 'registry', 'gateway'];
+    return ['skein@consensus', ...names.map((name) => `skein@${name}`)];
+  }
+
+  async gatewayUnit(host: HostId): Promise<string> {
+    const [first, ...others] = await this.serviceUnits(host);
+    return others.at(-1) ?? first;
   }
 
   /** Starts a container that does nothing. */

@@ -5,8 +5,10 @@ import type { Enrolment } from '@skein/contracts';
 import { agentSettings, authorityPath } from './agent-files';
 import type { ClusterAccess, ManagerSecrets } from './cluster-keys';
 import {
+  combinesConsensus,
   descriptionName,
   hostAndPort,
+  layoutOf,
   natsUrlsOf,
   publicAddressOf,
   type HostDescription,
@@ -24,6 +26,9 @@ export interface HostSetup {
 }
 
 export const secretsName = 'manager-secrets.json';
+/** They tell systemd which units to start. The second is written after the first and removed before it, so that each step is a layout. */
+export const layoutMarks = ['combined-layout', 'combined-consensus'] as const;
+const markText = "# Skein writes this file. To change the layout, run 'skein cluster layout'.\n";
 const enrolmentName = 'enrolment.json';
 
 /** A host that has one of them is a manager, or has begun to become one. One that was set up by hand has only the first. */
@@ -31,6 +36,7 @@ export const managerMarks = ['hosts.nk', secretsName];
 /** In the order of their removal. Of its other settings files, a demoted host keeps what an operator has added. */
 export const managerOnlyNames = [
   ...signedNames,
+  ...layoutMarks.toReversed(),
   ...[enrolmentName, 'client.env'],
   ...['nats.conf', 'nats.pem', 'nats.key', 'gateway.pem', 'gateway.key'],
   ...managerMarks,
@@ -85,6 +91,8 @@ function serviceFiles(
       SKEIN_ENROLMENT_FILE: enrolmentName,
       SKEIN_MANAGER_SECRETS_FILE: secretsName,
     },
+    ...(layoutOf(host) === 'combined' && { [layoutMarks[0]]: markText }),
+    ...(combinesConsensus(host) && { [layoutMarks[1]]: markText }),
     'gateway.pem': certificate.certificate,
     'gateway.key': certificate.key,
     [enrolmentName]: json({ ...enrolment, generation: secrets.generation } satisfies Enrolment),

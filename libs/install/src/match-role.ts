@@ -12,7 +12,7 @@ import { certified, managerCertificate } from './manager-certificate';
 import { renewed } from './renewal';
 import { describedBy } from './role-change';
 import { secretsDue, withAccessDue, type RotationNeeds } from './rotation';
-import { ensureUnits, stopUnwanted } from './units';
+import { ensureUnits, stopUnwanted, unitsOf } from './units';
 import { deleteManagerData, readUnfinished, unfinishedPath } from './wipe';
 
 /** What a manager needs besides its files and units. */
@@ -68,7 +68,9 @@ export async function matchRole(
     const untilHeard = async (): Promise<void> => {
       if (placed.address === host.address) await needs.untilReady().catch(() => undefined);
     };
-    if (own?.state !== 'joining') return refreshHost(setup, machine, untilHeard);
+    const getsNewUnits =
+      own?.state === 'joining' || String(unitsOf(host)) !== String(unitsOf(before.host));
+    if (!getsNewUnits) return refreshHost(setup, machine, untilHeard);
     await ensureHost(setup, machine);
     return needs.untilReady();
   }

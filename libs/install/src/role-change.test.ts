@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import type { ManagerEntry } from '@skein/contracts';
-import { defaultPorts, type HostDescription } from './host-description';
+import { combinesConsensus, defaultPorts, type HostDescription } from './host-description';
 import { describedBy } from './role-change';
 
 const entry = (text: string): ManagerEntry => {
@@ -34,4 +34,28 @@ describe('the list of managers', () => {
     const start = `${voters ? ', may start a cluster' : ''}${isVoter ? ', asks before it votes' : ''}`;
     expect(`${role} of ${managers.map(({ id }) => id).join(' ')}${start}`).toBe(expected);
   });
+
+  it('takes consensus out of the combined process for a second manager, until the layout is changed', () => {
+    const alone = [entry('h1 active')];
+    const only = describedBy({ ...first, layout: 'combined' }, alone);
+    const promoting = describedBy(only, [...alone, entry('h2 joining')]);
+    const separate = describedBy(promoting, [{ ...entry('h1 active'), layout: 'separate' }]);
+    const again = describedBy(separate, [{ ...entry('h1 active'), layout: 'combined' }]);
+    const hosts = [only, promoting, describedBy(promoting, alone), separate, again];
+    expect(hosts.map(combinesConsensus)).toEqual([true, false, false, false, true]);
+  });
+
+  it.each([
+    [undefined, 'active', undefined, undefined],
+    ['combined', 'active', undefined, 'combined'],
+    ['combined', 'active', 'separate', 'separate'],
+    [undefined, 'joining', 'combined', 'combined'],
+    ['combined', 'left', 'combined', undefined],
+  ] as const)(
+    'gives a host with layout %s, %s and listed as %s, the layout %s',
+    (own, state, listed, expected) => {
+      const list = [{ ...entry(`h1 ${state}`), layout: listed }, entry('h2 active')];
+      expect(describedBy({ ...first, layout: own }, list).layout).toBe(expected);
+    },
+  );
 });

@@ -5,7 +5,12 @@ import { dirname, join, resolve } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { readOwnFile } from '@skein/machine';
 import { packagedUnitPath, unitText, type InstalledFile } from './agent-files';
-import { configFolder, type HostDescription } from './host-description';
+import {
+  combinesConsensus,
+  configFolder,
+  layoutOf,
+  type HostDescription,
+} from './host-description';
 import { thisMachine, type Machine } from './machine';
 
 interface Unit {
@@ -20,9 +25,10 @@ interface Unit {
 export const natsAddress = 'the address of NATS';
 
 const isManager = ({ role }: HostDescription): boolean => role === 'manager';
+const isCombined = (host: HostDescription): boolean => layoutOf(host) === 'combined';
 const service = (name: string, ...files: string[]): Unit => ({
   name: `skein@${name}.service`,
-  runsOn: isManager,
+  runsOn: (host) => isManager(host) && !isCombined(host),
   restartFor: [
     `${name}.env`,
     `${name}.creds`,
@@ -34,6 +40,28 @@ const service = (name: string, ...files: string[]): Unit => ({
   ],
 });
 
+/** One process for several services. It loads what each of them would. */
+const together = (name: string, parts: readonly Unit[], runsOn: Unit['runsOn']): Unit => ({
+  name: `skein@${name}.service`,
+  runsOn: (host) => isManager(host) && runsOn(host),
+  restartFor: parts.flatMap(({ restartFor }) => restartFor),
+  reloadFor: parts.flatMap(({ reloadFor = [] }) => reloadFor),
+});
+
+const consensus: Unit = {
+  ...service('consensus'),
+  runsOn: (host) => isManager(host) && host.store === undefined && !combinesConsensus(host),
+};
+const services: readonly Unit[] = [
+  service('ipam'),
+  service('registry', 'hosts.nk'),
+  {
+    ...service('gateway', 'gateway.pem', 'gateway.key'),
+    reloadFor: ['enrolment.json', 'manager-secrets.json'],
+  },
+];
+const manager = together('manager', [consensus, ...services], combinesConsensus);
+
 /** Each uses those before it. */
 const units: readonly Unit[] = [
   {
@@ -42,13 +70,10 @@ const units: readonly Unit[] = [
     restartFor: ['nats-authority.conf', natsAddress],
     reloadFor: ['nats.conf', 'nats.pem', 'nats.key', 'ca.pem'],
   },
-  { ...service('consensus'), runsOn: (host) => isManager(host) && host.store === undefined },
-  service('ipam'),
-  service('registry', 'hosts.nk'),
-  {
-    ...service('gateway', 'gateway.pem', 'gateway.key'),
-    reloadFor: ['enrolment.json', 'manager-secrets.json'],
-  },
+  manager,
+  consensus,
+  together('services', services, (host) => isCombined(host) && !combinesConsensus(host)),
+  ...services,
   {
     name: 'skein-agent.service',
     runsOn: () => true,
@@ -58,6 +83,10 @@ const units: readonly Unit[] = [
 
 export const unitsOf = (host: HostDescription): string[] =>
   units.filter(({ runsOn }) => runsOn(host)).map(({ name }) => name);
+
+/** The unit that runs a manager's copy of the store. */
+export const consensusUnitOf = (host: HostDescription): string =>
+  (combinesConsensus(host) ? manager : consensus).name;
 
 /** What a running unit needs to load these files. */
 export function loadingFor(
