@@ -158,7 +158,7 @@ export default tseslint.config(
       '**/*.test.ts',
       '**/backup-*.ts',
       '**/restore-directory.ts',
-      '**/{setup,upkeep}/*.ts',
+      '**/{forward,setup,upkeep}/*.ts',
       '**/commands/{agent,backup,docker-swarm,engine-checks,project-checks,recovery-key}.ts',
     ],
     rules: {
