@@ -18,6 +18,8 @@ export const commonSettingsPath = '/etc/skein/common.env';
 export const credsPath = '/etc/skein/join.creds';
 export const authorityPath = '/etc/skein/ca.pem';
 export const stateDir = '/var/lib/skein-agent';
+/** Of compiled code. */
+export const agentCache = '/var/cache/skein-agent';
 export const joinTokenPath = `${stateDir}/join-token`;
 /** The files that `install` wrote. `uninstall` removes only these. */
 export const manifestPath = '/etc/skein/agent-installed.json';

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { readJson, readOwnFile } from '@skein/machine';
-import { authorityPath, settingsPath, stateDir } from './agent-files';
+import { agentCache, authorityPath, settingsPath, stateDir } from './agent-files';
 import { backlogPath } from './backlog';
 import { removeHost } from './ensure-host';
 import { configFolder, descriptionName } from './host-description';
@@ -22,7 +22,7 @@ const managerFolders = managerUnits.flatMap((name) =>
   ['lib', 'lib/private', 'cache', 'cache/private'].map((place) => `/var/${place}/skein-${name}`),
 );
 /** Of compiled code. */
-const hostCaches = ['/var/cache/skein-agent', '/var/cache/skein-cli'];
+const hostCaches = [agentCache, '/var/cache/skein-cli'];
 
 /** What stays for running containers. */
 export type Left = { path: string; reason: string }[];

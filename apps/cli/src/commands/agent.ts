@@ -22,6 +22,7 @@ import { Output } from '@skein/cli-output';
 import { agentUnit, loggedError } from '../client/local-agent';
 import { invalidField } from '../invalid-field';
 import {
+  agentCache,
   authorityPath,
   commonSettingsPath,
   credsPath,
@@ -155,6 +156,7 @@ export function uninstall({ home, json, dryRun, root, purge }: UninstallOptions)
     for (const command of commands) run(command);
     if (isLive) inUse = cleanUp(home);
     for (const path of [...remove, manifestPath]) rmSync(join(root, path));
+    rmSync(join(root, agentCache), { recursive: true, force: true });
     if (purge) rmSync(join(root, stateDir), { recursive: true, force: true });
     for (const command of after) run(command);
     // The Debian package's folder stays for the next configuration.
