@@ -82,7 +82,8 @@ export async function changeLayout(
   wanted: Layout,
   cluster: LayoutCluster,
 ): Promise<readonly ManagerView[]> {
-  let { managers, leaderId } = await untilSettled(cluster, () => undefined);
+  const { leaderId, managers: before } = await untilSettled(cluster, () => undefined);
+  let managers = before;
   const old = managers.filter((each) => each.layout === undefined).map(({ id }) => id);
   if (old.length > 0) {
     const message = `These managers run a release that has only separate processes: ${old.join(', ')}`;
