@@ -4,7 +4,7 @@ import { demandEqual, within } from './checks';
 import { hostIds } from './hosts';
 import { networks, type Operator, type Step } from './step';
 
-/** The command's own limit for one manager. */
+/** For all three managers together. */
 const changeSeconds = 120;
 const unitsIn = {
   combined: 'skein@consensus skein@nats skein@services',
