@@ -122,11 +122,11 @@ function nameOf(reply: HttpReply): string {
 }
 
 export function described(path: string, { header, trailer }: Backup): string {
-  const { clusterId, replicaId, revision, index } = header;
+  const { clusterId, clusterName = clusterId, replicaId, revision, index } = header;
   const id = trailer.sealedKeys?.recoveryKeyId;
   const keys =
     id === undefined
       ? "without the cluster's keys"
       : `with the cluster's keys for recovery key ${id}`;
-  return `${path}: ${formatBytes(trailer.size)}, revision ${revision} of ${clusterId} (from ${replicaId}, log index ${index}), ${keys}, checksum verified`;
+  return `${path}: ${formatBytes(trailer.size)}, revision ${revision} of ${clusterName} (from ${replicaId}, log index ${index}), ${keys}, checksum verified`;
 }

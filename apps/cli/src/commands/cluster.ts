@@ -69,7 +69,7 @@ function summary(cluster: ClusterStatus, quorum: string): string {
   const size = storeText(cluster);
   const etcd = `external etcd, ${size ?? 'which shows its leader, log and size only to root'}`;
   return fields([
-    ['cluster', cluster.clusterId],
+    ['cluster', cluster.clusterName ?? cluster.clusterId],
     ['leader', `${leaderId ?? colors.red('none')}, term ${term}`],
     ['quorum', /no more|lost/.test(quorum) ? colors.yellow(quorum) : quorum],
     ['log', cluster.isPartial === true ? undefined : log],

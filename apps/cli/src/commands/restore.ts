@@ -54,6 +54,7 @@ export async function restore(json: boolean, home: string, file: string, options
     file,
     takenAt: loaded.header.takenAt,
     fromCluster: loaded.header.clusterId,
+    fromClusterName: loaded.header.clusterName,
     clusterId: target.clusterId,
     members: target.members,
     directories: target.places.map(({ directory }) => directory),
@@ -82,6 +83,8 @@ export async function restore(json: boolean, home: string, file: string, options
 type Plan = Record<string, unknown> & {
   members: readonly string[];
   directories: readonly string[];
+  fromCluster: string;
+  fromClusterName: string | undefined;
   epoch: number;
   revision: number;
   backupRevision: number;
@@ -97,7 +100,7 @@ function planText(plan: Plan): string {
       ['backup', `${plan['file']}, ${formatBytes(plan.bytes)}, checksum verified`],
       [
         'taken',
-        `${time(plan.takenAt)} from ${plan['fromCluster']} at revision ${plan.backupRevision}`,
+        `${time(plan.takenAt)} from ${plan.fromClusterName ?? plan.fromCluster} at revision ${plan.backupRevision}`,
       ],
       ['keys', plan.keys],
       ['cluster', plan['clusterId'] as string],

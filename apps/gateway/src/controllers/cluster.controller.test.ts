@@ -6,6 +6,7 @@ import type { Messenger } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 import type { GatewayConfig } from '../gateway.config';
 import type { RouteContext } from '../http/route';
+import { EnrolmentFile } from '../http/enrolment-file';
 import { ClusterController } from './cluster.controller';
 
 const listed = [{ id: 'h3', address: '192.0.2.3', state: 'active' }];
@@ -23,7 +24,12 @@ it.each([
   const store = { get: async () => ({ value: JSON.stringify({ managers }) }) } as unknown as Store;
   const ask = async (contract: unknown) => (contract === alarmsContract ? { alarms } : 'changed');
   const input = { params: { member: id }, body: { id }, query: {} } as never;
-  const controller = new ClusterController(config, store, {} as Messenger);
+  const controller = new ClusterController(
+    config,
+    store,
+    {} as Messenger,
+    new EnrolmentFile(config),
+  );
   const answer = controller[method](input, { ask } as unknown as RouteContext);
   expect(await answer.catch(({ facts }: SkeinError) => facts['hint'])).toContain(text);
 });

@@ -23,6 +23,7 @@ import { CONFIG, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import * as z from 'zod';
 import type { GatewayConfig } from '../gateway.config';
+import { EnrolmentFile } from '../http/enrolment-file';
 import { unknownIf, unknownOutcome } from '../http/resume';
 import type { Body, Input, Params, Query, RouteContext } from '../http/route';
 import { Route, Tag } from '../http/route.decorator';
@@ -114,6 +115,7 @@ export class ClusterController {
     @Inject(CONFIG) private readonly config: GatewayConfig,
     @Inject(STORE) private readonly store: Store,
     @Inject(Messenger) private readonly messenger: Messenger,
+    @Inject(EnrolmentFile) private readonly enrolment: EnrolmentFile,
   ) {}
 
   @Route('GET', '/v1/cluster', {
@@ -138,7 +140,8 @@ export class ClusterController {
   })
   async getCluster(_: Input, { ask }: RouteContext) {
     const status = await ask(clusterStatusContract, {}, { timeoutMs: statusTimeoutMs });
-    return { ...status, natsVersion: this.messenger.serverVersion };
+    const { clusterName } = this.enrolment;
+    return { ...status, clusterName, natsVersion: this.messenger.serverVersion };
   }
 
   @Route('GET', '/v1/cluster/members', {

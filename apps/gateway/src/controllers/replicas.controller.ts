@@ -185,7 +185,7 @@ export class ReplicasController {
       const options = { timeoutMs: statusTimeoutMs };
       const id = replica ?? (await context.ask(clusterStatusContract, {}, options)).replicaId;
       const seal = await sealFor(id, this.config.managerSecretsFile, this.enrolment, context.ask);
-      return streamBackup(id, stream, seal);
+      return streamBackup(id, stream, seal, this.enrolment.clusterName);
     });
   }
 }

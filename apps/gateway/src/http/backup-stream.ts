@@ -4,7 +4,13 @@
 
 import type { ServerResponse } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
-import { backupContentType, backupContract, SkeinError, withRetry } from '@skein/contracts';
+import {
+  backupContentType,
+  backupContract,
+  SkeinError,
+  withRetry,
+  type BackupHeader,
+} from '@skein/contracts';
 import { backupFile, type Seal } from '@skein/store-client';
 import type { StreamContext } from './streams';
 
@@ -16,9 +22,11 @@ export async function streamBackup(
   replica: string,
   context: StreamContext,
   seal?: Seal,
+  clusterName?: string,
 ): Promise<void> {
   const { response } = context;
-  const first = await fetchPart(context, replica, undefined, 0);
+  const part = await fetchPart(context, replica, undefined, 0);
+  const first = { ...part, header: { ...part.header, clusterName } };
   context.takeOver();
   response.writeHead(200, {
     'content-type': backupContentType,
@@ -31,8 +39,10 @@ export async function streamBackup(
   response.end();
 }
 
-export function fileName(header: { clusterId: string; revision: number }): string {
-  return `${header.clusterId}-${header.revision}.skein-backup`;
+export function fileName(
+  header: Pick<BackupHeader, 'clusterId' | 'clusterName' | 'revision'>,
+): string {
+  return `${header.clusterName ?? header.clusterId}-${header.revision}.skein-backup`;
 }
 
 async function fetchPart(

@@ -16,6 +16,11 @@ export class EnrolmentFile {
     return this.config.enrolmentFile !== undefined;
   }
 
+  /** As `skein status` shows it. The store has an id of its own, which is `skein` in all clusters of `skein init`. */
+  get clusterName(): string | undefined {
+    return this.exists ? this.read().clusterId : undefined;
+  }
+
   read(): Enrolment {
     const { enrolmentFile: path } = this.config;
     if (path !== undefined) return enrolmentSchema.parse(readJson(path, 'SKEIN_ENROLMENT_FILE'));

@@ -13,6 +13,8 @@ export const backupContentType = 'application/vnd.skein.backup';
 /** The cluster and log entry of this state. */
 export const backupHeaderSchema = z.object({
   clusterId: idSchema,
+  /** The name that `skein init` has given the cluster. Added by the gateway. Older releases ignore it. */
+  clusterName: z.string().optional(),
   /** The replica that wrote the backup. */
   replicaId: idSchema,
   epoch: z.int().min(0),

@@ -69,6 +69,8 @@ export const clusterStatusSchema = z.object({
   /** Set if etcd shows its status only to root. A leader then has the id `unknown`, indexes are 0, and sizes are absent. */
   isPartial: z.boolean().optional(),
   clusterId: idSchema,
+  /** The name that `skein init` has given the cluster. The gateway adds it. Absent in a cluster that was set up by hand. */
+  clusterName: z.string().optional(),
   replicaId: idSchema,
   leaderId: idSchema.nullable(),
   term: z.int(),
