@@ -163,7 +163,7 @@ export class HostAgent {
     const { hostId, identityDir } = config;
     if (identityDir !== undefined) this.#watchAddress(identityDir);
     await Promise.all([this.#underlay.start(), this.#watch.start(), this.#firewallWatch.start()]);
-    const sources = { ...this.agent, hostId, prober: this.#prober };
+    const sources = { ...this.agent, hostId, prober: this.#prober, gossip: this.#gossip };
     if (identityDir !== undefined)
       this.#closeSockets = await Promise.all([
         serveStatus(identityDir, sources, logger),

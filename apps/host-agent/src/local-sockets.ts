@@ -18,6 +18,7 @@ export interface StatusSources {
   >;
   readonly link: { readonly aloneSince: number | undefined };
   readonly prober: { report(): Reachability[] };
+  readonly gossip: { members(): readonly { readonly name: string; readonly state: string }[] };
 }
 
 export function serveStatus(
@@ -64,7 +65,14 @@ async function serve(
   return () => void server.close();
 }
 
-function statusOf({ hostId, programmer, heartbeats, link, prober }: StatusSources): LocalStatus {
+function statusOf({
+  hostId,
+  programmer,
+  heartbeats,
+  link,
+  prober,
+  gossip,
+}: StatusSources): LocalStatus {
   const { share, programmed, faults } = programmer;
   const nameOf = (id: string): string => share.networks.find((each) => each.id === id)?.name ?? id;
   const { awaitsRestore, isDrained } = heartbeats;
@@ -72,6 +80,11 @@ function statusOf({ hostId, programmer, heartbeats, link, prober }: StatusSource
     ? "the cluster was restored, and waits for other hosts: 'skein doctor' on a manager names them"
     : 'the registry has sent no state yet';
   const withoutShare = programmed.revision > 0 ? undefined : reason;
+  const paths = prober.report();
+  // Gossip forgets dead members.
+  const alive = new Set(
+    gossip.members().flatMap(({ name, state }) => (state === 'alive' ? name : [])),
+  );
   return {
     host: hostId,
     trouble: heartbeats.trouble ?? withoutShare,
@@ -86,6 +99,7 @@ function statusOf({ hostId, programmer, heartbeats, link, prober }: StatusSource
       );
       return { network: network?.name, endpoint: endpoint?.name, code, message };
     }),
-    paths: prober.report().map((path) => ({ ...path, network: nameOf(path.network) })),
+    paths: paths.map((path) => ({ ...path, network: nameOf(path.network) })),
+    silentHosts: paths.map(({ host }) => host).filter((host) => !alive.has(host)),
   };
 }

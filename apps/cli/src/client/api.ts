@@ -9,16 +9,20 @@ import { sendWithNode } from './send-http';
 export class Api extends GatewayClient {
   readonly address: GatewayAddress;
 
-  /** `attempts` is how many times a repeatable request is sent. `name` begins the ids of its requests. */
-  constructor(address: GatewayAddress, attempts?: number, name = 'cli') {
+  /** `attempts` is how many times a repeatable request is sent. `name` begins the ids of its requests. `limitMs` shortens the wait for each answer. */
+  constructor(address: GatewayAddress, attempts?: number, name = 'cli', limitMs?: () => number) {
+    const send = sendToReady(address.urls ?? [address.url], (url, request) =>
+      sendWithNode(url, request, address),
+    );
     super({
       url: address.url,
       token: address.token,
       name,
       attempts,
-      send: sendToReady(address.urls ?? [address.url], (url, request) =>
-        sendWithNode(url, request, address),
-      ),
+      send: (url, request) => {
+        if (limitMs === undefined) return send(url, request);
+        return send(url, { ...request, signal: AbortSignal.timeout(limitMs()) });
+      },
     });
     this.address = address;
   }

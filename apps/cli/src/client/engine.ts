@@ -19,12 +19,12 @@ export async function askEngine(
   socketPath: string,
   method: string,
   path: string,
-  archive?: Readable,
+  { archive, limitMs = timeoutMs }: { readonly archive?: Readable; readonly limitMs?: number } = {},
 ): Promise<EngineAnswer> {
   const headers = archive === undefined ? {} : { 'content-type': 'application/x-tar' };
-  const asked = request({ socketPath, method, path, headers, timeout: timeoutMs });
+  const asked = request({ socketPath, method, path, headers, timeout: limitMs });
   const answered = new Promise<EngineAnswer>((resolve, reject) => {
-    asked.on('timeout', () => asked.destroy(new Error(`no answer within ${timeoutMs} ms`)));
+    asked.on('timeout', () => asked.destroy(new Error(`no answer within ${limitMs} ms`)));
     asked.on('error', reject);
     asked.on('response', (response) => {
       const text = response.setEncoding('utf8').toArray();

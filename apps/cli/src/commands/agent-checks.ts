@@ -2,15 +2,14 @@
 
 import { existsSync } from 'node:fs';
 import { time } from '@skein/cli-output';
-import type { LocalStatus } from '@skein/contracts';
+import type { LocalStatus, Reachability } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
-import { agentUnit, askAgent, loggedError } from '../client/local-agent';
-import { readDescription, settingsPath, stateDir } from '@skein/install';
-import { addressFault, movedManagersHint } from '../setup/choices';
-import { connectionFault } from '../setup/gateway-contact';
-import { outputOf } from '../setup/programs';
-import { stateOfFault, type Finding } from './finding';
-import { hostFaultText } from './host';
+import { agentUnit, askAgent } from '../client/local-agent';
+import { settingsPath, stateDir, type HostDescription } from '@skein/install';
+import { addressFault } from '../setup/choices';
+import { run, type Finding } from './finding';
+import { closedPortFindings, faultFindings } from './peer-checks';
+import { isStopped, lastErrorText, startRemedy, stateOfUnit } from './unit-checks';
 
 /** Where this machine has the files. */
 export interface AgentPlaces {
@@ -27,50 +26,49 @@ export const usualPlaces: AgentPlaces = {
   stateDir,
 };
 
-/** An agent logs a repeated error only once. */
-const logAgeMs = 3_600_000;
-
 /** Whether this machine has an agent and no gateway. */
 export function isWorker(places: AgentPlaces): boolean {
   return existsSync(places.settings) && !existsSync(places.gateway);
 }
 
-/** Whether this worker reaches its managers. Undefined on a host that was set up by hand. */
-export async function checkManagers(): Promise<Finding[] | undefined> {
-  const host = readDescription();
-  if (host === undefined) return undefined;
-  const { managers, ports } = host;
-  const faults = await Promise.all(
-    managers.map(({ address }) => connectionFault({ address, port: ports.nats }, host.address)),
-  );
-  const state = faults.includes(undefined) ? 'warning' : 'broken';
-  const findings = managers.map(({ id, address }, at): Finding => {
-    const [check, fault] = [`manager ${id}`, faults[at]];
-    return fault === undefined
-      ? { check, state: 'ok', detail: 'answers; run doctor there to check the whole cluster' }
-      : { check, state, detail: `cannot reach port ${ports.nats}/tcp of ${address}: ${fault}` };
-  });
-  if (state === 'warning' || addressFault(host) !== undefined) return findings;
-  return [...findings, { check: 'managers', state, detail: `none answers: ${movedManagersHint}` }];
+export function checkAddress(host: HostDescription): Finding[] {
+  const fault = addressFault(host);
+  if (fault === undefined) return [];
+  return [
+    {
+      check: 'address',
+      state: 'broken',
+      detail: fault.text,
+      problem: 'address_gone',
+      remedy: [run(fault.command)],
+    },
+  ];
 }
 
-/** On a host of `init` or `join`. Without its address, most other checks fail too. */
-export async function checkAddress(): Promise<Finding[]> {
-  const host = process.getuid?.() === 0 ? readDescription() : undefined;
-  const detail = host && addressFault(host);
-  return detail === undefined ? [] : [{ check: 'address', state: 'broken', detail }];
-}
+const check = 'agent';
 
-export async function checkAgent(places: AgentPlaces): Promise<Finding[]> {
+/** `host`: absent if the machine was set up by hand. `manager`: on a worker, one that can take commands. */
+export async function checkAgent(
+  places: AgentPlaces,
+  host?: HostDescription,
+  manager?: Promise<string | undefined>,
+): Promise<Finding[]> {
   if (!existsSync(places.settings)) return [];
   const status = await askAgent(places.stateDir);
-  if (status !== null) return findingsOf(status);
-  const state = await outputOf('systemctl', 'show', '--property=ActiveState', '--value', agentUnit);
-  if (state?.trim() === 'inactive')
-    return [broken('does not answer, because it is stopped: systemctl start skein.target')];
-  const cause = loggedError(Date.now() - logAgeMs)?.text;
-  const logged = cause === undefined ? '' : `; its last error: ${cause}`;
-  return [broken(`does not answer: see systemctl status ${agentUnit}${logged}`)];
+  if (status !== null) return findingsOf(status, host?.ports.vxlan, await manager);
+  const about = { check, state: 'broken', hosts: host && [host.hostId] } as const;
+  const unit = await stateOfUnit(agentUnit);
+  if (isStopped(unit)) {
+    const detail = 'does not answer, because it is stopped';
+    return [{ ...about, detail, problem: 'agent_stopped', remedy: startRemedy([unit]) }];
+  }
+  const detail =
+    unit.state === 'frozen'
+      ? 'does not answer, because it is frozen'
+      : `does not answer: see systemctl status ${agentUnit}${lastErrorText(agentUnit)}`;
+  // A restart does not help an agent that systemd restarts anyway.
+  const remedy = unit.state === 'failing' ? undefined : [run(`systemctl restart ${agentUnit}`)];
+  return [{ ...about, detail, problem: 'agent_silent', remedy }];
 }
 
 /** Undefined if the host does not run from its saved state. */
@@ -79,23 +77,83 @@ export function savedStateText({ withoutManagerSince }: LocalStatus): string | u
   return `runs from its saved state since ${time(withoutManagerSince)}: its containers keep running and can restart, and new ones need a manager`;
 }
 
-function findingsOf(status: LocalStatus): Finding[] {
-  const { host, trouble, faults, paths } = status;
+function findingsOf(
+  status: LocalStatus,
+  vxlanPort: number | undefined,
+  manager: string | undefined,
+): Finding[] {
+  const { host, faults, paths, isDrained = false } = status;
   const savedState = savedStateText(status);
-  const problems = [
-    ...(trouble === undefined ? [] : [`host ${host} is not up: ${trouble}`]),
-    ...faults.filter((fault) => stateOfFault(fault) === 'broken').map(hostFaultText),
-    ...paths.flatMap((path) =>
-      path.state === 'ok' ? [] : `${host} → ${path.host} on ${path.network}: ${pathRemedy(path)}`,
+  const findings: Finding[] = [
+    ...troubleFindings(status, manager),
+    ...pathFindings(status, vxlanPort),
+    ...(savedState === undefined
+      ? []
+      : [{ check, state: 'warning', detail: `host ${host} ${savedState}` } as const]),
+    ...faultFindings(check, { id: host, faults, isDrained }, manager).map((each) =>
+      each.problem === 'host_drained' ? { ...each, detail: `host ${host} ${each.detail}` } : each,
     ),
   ];
-  const warnings = [
-    ...(savedState === undefined ? [] : [`host ${host} ${savedState}`]),
-    ...faults.filter((fault) => stateOfFault(fault) === 'warning').map(hostFaultText),
-  ].map((detail): Finding => ({ check: 'agent', state: 'warning', detail }));
-  if (problems.length > 0) return [...problems.map(broken), ...warnings];
+  const broken = findings.filter(({ state }) => state === 'broken');
+  const warnings = findings.filter(({ state }) => state === 'warning');
+  if (broken.length > 0) return [...broken, ...warnings];
   const reached = paths.length === 0 ? '' : `, and all tested paths to other hosts work`;
-  return [{ check: 'agent', state: 'ok', detail: `host ${host} is up${reached}` }, ...warnings];
+  return [{ check, state: 'ok', detail: `host ${host} is up${reached}` }, ...warnings];
 }
 
-const broken = (detail: string): Finding => ({ check: 'agent', state: 'broken', detail });
+const unansweredCodes: readonly unknown[] = [
+  'unavailable',
+  'deadline_exceeded',
+  'unknown_outcome',
+  'no_leader',
+];
+
+function troubleFindings(
+  { host, trouble, troubleCode }: LocalStatus,
+  manager: string | undefined,
+): Finding[] {
+  if (trouble === undefined) return [];
+  const about = {
+    check,
+    state: 'broken',
+    detail: `host ${host} is not up: ${trouble}`,
+    hosts: [host],
+  } as const;
+  if (troubleCode === 'host_removed')
+    return [{ ...about, problem: 'host_removed', remedy: [run('systemctl reboot')] }];
+  const mayAsk = manager !== undefined && unansweredCodes.includes(troubleCode);
+  return [
+    {
+      ...about,
+      problem: 'agent_cut_off',
+      remedy: mayAsk ? [run('skein doctor', manager)] : undefined,
+    },
+  ];
+}
+
+function pathFindings(
+  { host, paths, silentHosts = [] }: LocalStatus,
+  vxlanPort: number | undefined,
+): Finding[] {
+  const broken = paths.filter(({ state }) => state !== 'ok');
+  const isSilent = ({ host: peer }: Reachability): boolean => silentHosts.includes(peer);
+  const off = broken.filter(isSilent).map(({ host: peer }): Finding => ({
+    check: `host ${peer}`,
+    state: 'warning',
+    detail: 'answers neither gossip nor probes: the machine is off, or cut off from this one',
+    problem: 'host_off',
+    hosts: [peer],
+    remedy: [{ action: 'boot', host: peer }],
+  }));
+  const ofPaths = broken.map((path): Finding => ({
+    check,
+    state: 'broken',
+    detail: `${host} → ${path.host} on ${path.network}: ${isSilent(path) ? 'no frames arrive' : pathRemedy(path)}`,
+    problem: 'path_broken',
+    hosts: [host, path.host],
+  }));
+  const toRunning = paths
+    .filter((path) => !isSilent(path))
+    .map((path) => ({ ...path, from: host, to: path.host }));
+  return [...off, ...closedPortFindings(toRunning, vxlanPort), ...ofPaths];
+}

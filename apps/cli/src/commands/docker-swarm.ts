@@ -104,7 +104,7 @@ async function createPlugin(socket: string): Promise<void> {
     writeFileSync(join(folder, 'config.json'), JSON.stringify(pluginConfig));
     const tar = spawn('tar', ['-C', folder, '-c', '.'], { stdio: ['ignore', 'pipe', 'ignore'] });
     const path = `/plugins/create?name=${swarmPlugin}`;
-    const answer = await askEngine(socket, 'POST', path, tar.stdout);
+    const answer = await askEngine(socket, 'POST', path, { archive: tar.stdout });
     if (answer.status < 300) return;
     throw new SkeinError('unavailable', `Failed to create the plugin: ${refusalOf(answer)}`);
   } finally {

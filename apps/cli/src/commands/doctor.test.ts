@@ -3,11 +3,16 @@ import { alarmFinding } from './doctor';
 
 describe('alarmFinding', () => {
   it('fails for a full store, with instructions', () => {
-    const { check, state, detail } = alarmFinding({ alarm: 'nospace', at: 1 });
+    const { check, state, detail, remedy } = alarmFinding(
+      { alarm: 'nospace', at: 1 },
+      { bytes: 3 * 2 ** 20, quotaBytes: 2 ** 21 },
+    );
     expect({ check, state }).toEqual({ check: 'alarm nospace', state: 'broken' });
-    for (const command of ['cluster quota', 'kv compact', 'cluster alarms clear nospace']) {
-      expect(detail).toContain(`skein ${command}`);
-    }
+    expect(detail).toContain('skein kv compact');
+    expect(remedy).toMatchObject([
+      { command: 'skein cluster quota 6MiB' },
+      { command: 'skein cluster alarms clear nospace' },
+    ]);
   });
 
   it('reports the replica whose state differs', () => {

@@ -60,7 +60,7 @@ it('a machine without an agent or without engines has nothing to check', async (
 it('Docker needs an agent that answers', async () => {
   await engine();
   expect(await checkEngines(places)).toMatchObject([
-    { state: 'broken', detail: expect.stringContaining('systemctl start skein-agent') },
+    { state: 'broken', remedy: [{ command: 'systemctl restart skein-agent.service' }] },
   ]);
   await serve(places.plugin, { Implements: ['NetworkDriver'] });
   expect(await states()).toEqual([['Docker', 'ok']]);
@@ -93,7 +93,11 @@ it('CNI runtimes with a configuration need the plugin, and an agent that answers
     chmodSync(program, 0o755);
   };
   answer('{"code":50,"msg":"The Skein agent is not running on this host"}', 1);
-  expect(await detail()).toMatch(/not running on this host: start the agent/);
+  expect(await checkEngines(places)).toMatchObject([
+    { detail: expect.stringMatching(/not running on this host$/), problem: 'plugin_unavailable' },
+  ]);
+  answer('{"code":7,"msg":"The agent is not running a network of that name"}', 1);
+  expect((await checkEngines(places))[0]).not.toHaveProperty('remedy');
   writeFileSync(program, `#!/bin/sh\ngrep -q '^{"type":"skein","network":"web"'\n`);
   expect(await states()).toEqual([['CNI', 'ok']]);
 });

@@ -1,7 +1,7 @@
 // The part of `skein doctor` that checks the container engines of this machine: whether they have Skein's plugin, and whether the agent
 // answers it. A machine without an agent needs neither.
 
-import { execFile } from 'node:child_process';
+import { execFile, type ExecFileException } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { podmanSetupName, swarmDriver } from '@skein/contracts';
@@ -9,8 +9,10 @@ import { readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { dockerSocket, pluginSocket, stateDir } from '@skein/install';
-import type { Finding } from './finding';
+import { agentUnit } from '../client/local-agent';
+import { run, type Finding } from './finding';
 import { checkNames, installedResolver } from './name-checks';
+import { timeLimits, type TimeLimit } from './time-limits';
 
 /** Where this machine has the files and sockets. */
 export interface EnginePlaces {
@@ -41,7 +43,11 @@ const usualPlaces: EnginePlaces = {
   cniConfigurations: '/etc/cni/net.d',
 };
 
-const startAgent = 'start the agent: systemctl start skein-agent';
+const pluginUnavailable = {
+  state: 'broken',
+  problem: 'plugin_unavailable',
+  remedy: [run(`systemctl restart ${agentUnit}`)],
+} as const;
 
 const infoSchema = z.object({
   ServerVersion: z.string(),
@@ -51,16 +57,16 @@ const infoSchema = z.object({
 
 export async function checkEngines(places = usualPlaces): Promise<Finding[]> {
   if (!existsSync(places.agent)) return [];
-  const [ofDocker, ofCni, ofNetavark] = await Promise.all([
-    docker(places),
-    cni(places),
-    netavark(places),
+  const limit = timeLimits();
+  const [ofDocker, ofCni, ofNetavark, ofNames] = await Promise.all([
+    docker(places, limit),
+    cni(places, limit),
+    netavark(places, limit),
+    checkNames(places.resolver(), places.docker),
   ]);
   const findings = [...ofDocker, ...ofCni, ...ofNetavark];
   // Only where an agent serves an engine: the findings above say why it does not.
-  if (findings.some(({ state }) => state === 'ok')) {
-    findings.push(...(await checkNames(places.resolver(), places.docker)));
-  }
+  if (findings.some(({ state }) => state === 'ok')) findings.push(...ofNames);
   if (ofCni.length > 0) return findings;
   const has = (program: string): boolean => fileIn(places.programs, program) !== undefined;
   if (has('podman') && ofNetavark.length === 0) findings.push(withoutPlugin('Podman'));
@@ -78,18 +84,26 @@ function fileIn(folders: readonly string[], name: string): string | undefined {
   return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
 }
 
-async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding[]> {
+async function docker(
+  { docker: socket, plugin }: EnginePlaces,
+  limit: TimeLimit,
+): Promise<Finding[]> {
   if (!existsSync(socket)) return [];
   const check = 'Docker';
-  const info = await answerOf(askEngine(socket, 'GET', '/info'));
+  const info = await answerOf(askEngine(socket, 'GET', '/info', { limitMs: limit() }));
   if (info === null) {
-    return [{ check, state: 'broken', detail: `no engine answers at ${socket}: start Docker` }];
+    const detail = `no engine answers at ${socket}`;
+    // A restart also starts an engine that is stopped.
+    const remedy = [run('systemctl restart docker')];
+    return [{ check, state: 'broken', detail, problem: 'engine_silent', remedy }];
   }
   const { ServerVersion: version, Plugins, Swarm } = infoSchema.parse(info);
-  const answer = await answerOf(askEngine(plugin, 'POST', '/Plugin.Activate'));
+  const answer = await answerOf(
+    askEngine(plugin, 'POST', '/Plugin.Activate', { limitMs: limit() }),
+  );
   const own: Finding =
     answer === null
-      ? { check, state: 'broken', detail: `no plugin answers at ${plugin}: ${startAgent}` }
+      ? { check, detail: `no plugin answers at ${plugin}`, ...pluginUnavailable }
       : { check, state: 'ok', detail: `the plugin answers Docker ${version}` };
   if (Swarm?.LocalNodeState !== 'active') return [own];
   const hasPlugin = Plugins?.Network?.includes(swarmDriver) === true;
@@ -114,7 +128,10 @@ async function answerOf(asked: ReturnType<typeof askEngine>): Promise<unknown> {
 }
 
 /** Podman, containerd and others. They are connected by a configuration that names the plugin. */
-async function cni({ cniPlugins, cniConfigurations: folder }: EnginePlaces): Promise<Finding[]> {
+async function cni(
+  { cniPlugins, cniConfigurations: folder }: EnginePlaces,
+  limit: TimeLimit,
+): Promise<Finding[]> {
   if (!existsSync(folder)) return [];
   const configuration = readdirSync(folder)
     .map((name) => join(folder, name))
@@ -128,7 +145,7 @@ async function cni({ cniPlugins, cniConfigurations: folder }: EnginePlaces): Pro
     const detail = `${configuration.path} names a plugin that is in none of ${cniPlugins.join(', ')}: run skein cni install`;
     return [{ check, state: 'broken', detail }];
   }
-  return checkPlugin(check, program, pluginConfiguration(configuration.text));
+  return checkPlugin(check, program, pluginConfiguration(configuration.text), limit);
 }
 
 /** The part of a list that a runtime passes to Skein's plugin. The plugin reports text that is not JSON. */
@@ -146,37 +163,58 @@ function pluginConfiguration(list: string): string {
 }
 
 /** Podman 4.5 and newer. Its plugin is the same script, so it answers CNI calls too. */
-async function netavark({ agent, netavarkPlugins, cniPlugins }: EnginePlaces): Promise<Finding[]> {
+async function netavark(
+  { agent, netavarkPlugins, cniPlugins }: EnginePlaces,
+  limit: TimeLimit,
+): Promise<Finding[]> {
   // Podman with CNI has no configuration of Skein until the cluster has a network.
   const isConnected = existsSync(join(agent, podmanSetupName));
   const program = fileIn([...netavarkPlugins, ...(isConnected ? cniPlugins : [])], 'skein');
   if (program === undefined) return [];
-  return checkPlugin('Podman', program, JSON.stringify({ cniVersion: '1.1.0', name: 'doctor' }));
+  return checkPlugin(
+    'Podman',
+    program,
+    JSON.stringify({ cniVersion: '1.1.0', name: 'doctor' }),
+    limit,
+  );
 }
 
-async function checkPlugin(
+/** The codes with which a CNI plugin says that it cannot connect containers now. */
+const unavailableCodes = [50, 51];
+const refusalSchema = z.object({ code: z.number(), msg: z.string() });
+
+/** Runs the plugin as runtimes do to learn whether it can connect containers. */
+function checkPlugin(
   check: string,
   program: string,
   configuration: string,
+  limit: TimeLimit,
 ): Promise<Finding[]> {
-  const refusal = await statusOf(program, configuration);
-  return refusal === null
-    ? [{ check, state: 'ok', detail: `the agent answers ${program}` }]
-    : [{ check, state: 'broken', detail: refusal }];
+  const env = { PATH: process.env['PATH'], CNI_COMMAND: 'STATUS', CNI_PATH: program };
+  const findingOf = (error: ExecFileException | null, output: string): Finding => {
+    if (error === null) return { check, state: 'ok', detail: `the agent answers ${program}` };
+    if (error.killed === true)
+      return { check, detail: `the agent does not answer ${program}`, ...pluginUnavailable };
+    const { code = 0, msg: detail = error.message } = refusalIn(output) ?? {};
+    return {
+      check,
+      state: 'broken',
+      detail,
+      ...(unavailableCodes.includes(code) && pluginUnavailable),
+    };
+  };
+  return new Promise((resolve) => {
+    const child = execFile(program, { env, timeout: limit() }, (error, output) =>
+      resolve([findingOf(error, output)]),
+    );
+    child.stdin?.on('error', () => undefined).end(configuration);
+  });
 }
 
-/** The script's own errors if no agent answers. */
-const noAgent = /agent (is not running|has not answered)/;
-
-/** Runs the plugin as runtimes do to learn whether it can connect containers. Returns its error, or null. */
-function statusOf(program: string, text: string): Promise<string | null> {
-  const env = { PATH: process.env['PATH'], CNI_COMMAND: 'STATUS', CNI_PATH: program };
-  return new Promise((resolve) => {
-    const child = execFile(program, { env }, (error, stdout) => {
-      const reason = /"msg" *: *"([^"]*)"/.exec(stdout)?.[1] ?? error?.message;
-      const hint = noAgent.test(stdout) ? `: ${startAgent}` : '';
-      resolve(error === null ? null : `${reason}${hint}`);
-    });
-    child.stdin?.on('error', () => undefined).end(text);
-  });
+function refusalIn(output: string): z.output<typeof refusalSchema> | undefined {
+  try {
+    return refusalSchema.parse(JSON.parse(output));
+  } catch {
+    return undefined;
+  }
 }

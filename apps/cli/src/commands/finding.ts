@@ -1,9 +1,35 @@
 // One result of `skein doctor`.
 
+import type { Problem } from './causes';
+
 export interface Finding {
   readonly check: string;
   readonly state: 'ok' | 'warning' | 'broken';
   readonly detail: string;
+  /** Absent if it can neither cause nor follow from another finding, and has no remedy. */
+  readonly problem?: Problem | undefined;
+  /** The ids of the hosts that it concerns. */
+  readonly hosts?: readonly string[] | undefined;
+  readonly remedy?: readonly RemedyStep[] | undefined;
+}
+
+/** A command without a host runs where `doctor` ran. */
+export type RemedyStep =
+  | { readonly action: 'run'; readonly command: string; readonly host?: string | undefined }
+  | { readonly action: 'boot'; readonly host: string };
+
+export const run = (command: string, host?: string): RemedyStep => ({
+  action: 'run',
+  command,
+  host,
+});
+
+/** It starts whichever units of Skein a host needs. */
+export const startSkein = 'systemctl start skein.target';
+
+export function listed(names: readonly string[], most = 5): string {
+  const more = names.length - most;
+  return `${names.slice(0, most).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
 /** The host does what it was told, but the operator should know. */

@@ -25,15 +25,18 @@ describe("doctor's findings about managers", () => {
     [0, 3, {}, /^$/],
     [1, 2, {}, /^$/],
     [3, 1_000, {}, /^$/],
-    [1, 1_000, {}, /: skein host promote h2; skein host promote h3$/],
-    [2, 3, {}, /add a third: skein host promote h3$/],
+    [1, 1_000, {}, /→ skein host promote h2 → skein host promote h3$/],
+    [2, 3, {}, /add a third → skein host promote h3$/],
     [2, 2, {}, /skein host token create --manager$/],
     [3, 3, { isUp: false }, /skein host remove h1$/],
     [3, 3, { fault: 'disk full' }, /upkeep has failed: disk full$/],
-    [3, 3, { fault: 'h2: Host h1 has not been promoted with this key' }, /skein host promote h1$/],
+    [3, 3, { fault: 'any text', faultCode: 'not_promoted' }, /skein host promote h1$/],
   ])('%i managers of %i hosts, the first with %j', (managers, hosts, first, expected) => {
     const findings = managerFindings(managersOf(managers, first), hostsOf(hosts));
-    expect(findings.map(({ detail }) => detail).join('\n')).toMatch(expected);
+    const texts = findings.map(({ detail, remedy = [] }) =>
+      [detail, ...remedy.map((step) => 'command' in step && step.command)].join(' → '),
+    );
+    expect(texts.join('\n')).toMatch(expected);
   });
 });
 
@@ -56,8 +59,8 @@ it.each([
 
 it.each([
   [3_280, []],
-  [3_290, [{ state: 'warning', detail: expect.stringContaining('rotate-secrets --all') }]],
-  [3_651, [{ state: 'broken', detail: expect.stringContaining('renew-authority') }]],
+  [3_290, [{ state: 'warning', remedy: [{ command: 'skein cluster rotate-secrets --all' }] }]],
+  [3_651, [{ state: 'broken', remedy: [{ command: 'skein cluster renew-authority' }] }]],
 ])('tells of an authority that is %d days old', async (days, findings) => {
   const { certificate } = await createCertificateAuthority(1_800_000_000_000);
   const nowMs = 1_800_000_000_000 + days * 86_400_000;

@@ -2,14 +2,15 @@
 
 import { X509Certificate } from 'node:crypto';
 import { time } from '@skein/cli-output';
-import type {
-  BackupSchedule,
-  HostView,
-  ManagerView,
-  Rollout,
-  UnregisteredHost,
+import {
+  notPromoted,
+  type BackupSchedule,
+  type HostView,
+  type ManagerView,
+  type Rollout,
+  type UnregisteredHost,
 } from '@skein/contracts';
-import type { Finding } from './finding';
+import { run, type Finding } from './finding';
 
 export const advice = {
   one: 'If the only manager fails, nothing can be changed',
@@ -23,8 +24,9 @@ export function managerFindings(
   hosts: readonly Pick<HostView, 'id' | 'state'>[],
 ): Finding[] {
   const findings = managers.flatMap((each): Finding[] => {
-    const detail = troubleOf(each);
-    return detail === undefined ? [] : [{ check: `manager ${each.id}`, state: 'warning', detail }];
+    const trouble = troubleOf(each);
+    if (trouble === undefined) return [];
+    return [{ check: `manager ${each.id}`, state: 'warning', hosts: [each.id], ...trouble }];
   });
   const count = managers.filter(({ state }) => state === 'active' || state === 'joining').length;
   if (count === 0 || count >= enough) return findings;
@@ -33,16 +35,30 @@ export function managerFindings(
     .slice(0, enough - count)
     .map(({ id }) => `skein host promote ${id}`);
   if (count === 1 && commands.length < 2) return findings;
-  const remedy = commands.join('; ') || 'skein host token create --manager';
-  const detail = `${count === 1 ? advice.one : advice.two}: ${remedy}`;
-  return [...findings, { check: 'managers', state: 'warning', detail }];
+  const remedy = (commands.length > 0 ? commands : ['skein host token create --manager']).map(
+    (command) => run(command),
+  );
+  const detail = count === 1 ? advice.one : advice.two;
+  return [
+    ...findings,
+    { check: 'managers', state: 'warning', detail, problem: 'too_few_managers', remedy },
+  ];
 }
+
+const rotateSecrets = [run('skein cluster rotate-secrets --all')];
 
 export function rolloutFindings(rollout: Rollout | undefined): Finding[] {
   if (rollout?.isFinished !== false) return [];
-  const detail =
-    'their replacement is not finished, so the old ones may still work: skein cluster rotate-secrets --all';
-  return [{ check: 'secrets', state: 'warning', detail }];
+  const detail = 'their replacement is not finished, so the old ones may still work';
+  return [
+    {
+      check: 'secrets',
+      state: 'warning',
+      detail,
+      problem: 'rotation_unfinished',
+      remedy: rotateSecrets,
+    },
+  ];
 }
 
 const dayMs = 86_400_000;
@@ -57,11 +73,14 @@ export function authorityFindings(ca: string | undefined, nowMs: number): Findin
   if (certificates.length === 0 || endMs - nowMs > 365 * dayMs) return [];
   const check = 'certificate authority';
   if (endMs > nowMs) {
-    const detail = `expires at ${time(endMs)}, and no command works after that: skein cluster rotate-secrets --all`;
-    return [{ check, state: 'warning', detail }];
+    const detail = `expires at ${time(endMs)}, and no command works after that`;
+    return [
+      { check, state: 'warning', detail, problem: 'authority_expires', remedy: rotateSecrets },
+    ];
   }
-  const detail = `expired at ${time(endMs)}: on each manager, run skein cluster renew-authority`;
-  return [{ check, state: 'broken', detail }];
+  const detail = `expired at ${time(endMs)}: renew it on each manager`;
+  const remedy = [run('skein cluster renew-authority')];
+  return [{ check, state: 'broken', detail, problem: 'authority_expired', remedy }];
 }
 
 /** As long as `skein join` waits for its agent. */
@@ -90,12 +109,24 @@ export function backupFindings(
   return [{ check: 'backups', state: 'warning', detail }];
 }
 
-function troubleOf({ id, state, isUp, waitsFor, fault }: ManagerView): string | undefined {
-  if (!isUp) return `is down; if it is lost for good: skein host remove ${id}`;
-  if (fault?.includes('has not been promoted with this key') === true)
-    return `has joined again, and lacks the managers' secrets: skein host promote ${id}`;
-  if (fault !== undefined) return `its upkeep has failed: ${fault}`;
-  if (state === 'active') return waitsFor && `does not vote: waiting for ${waitsFor}`;
-  const change = state === 'joining' ? 'promoted' : 'demoted';
-  return `is being ${change}${waitsFor === undefined ? '' : `: waiting for ${waitsFor}`}`;
+function troubleOf(
+  manager: ManagerView,
+): Pick<Finding, 'detail' | 'problem' | 'remedy'> | undefined {
+  const { id, state, isUp, waitsFor, fault, faultCode } = manager;
+  if (!isUp)
+    return {
+      detail: `is down; if it is lost for good: skein host remove ${id}`,
+      problem: 'manager_down',
+    };
+  if (faultCode === notPromoted) {
+    const detail = "has joined again, and lacks the managers' secrets";
+    return { detail, problem: 'not_promoted', remedy: [run(`skein host promote ${id}`)] };
+  }
+  if (fault !== undefined) return { detail: `its upkeep has failed: ${fault}` };
+  const waiting = waitsFor === undefined ? '' : `: waiting for ${waitsFor}`;
+  if (state !== 'active')
+    return { detail: `is being ${state === 'joining' ? 'promoted' : 'demoted'}${waiting}` };
+  return waitsFor === undefined
+    ? undefined
+    : { detail: `does not vote${waiting}`, problem: 'member_unhealthy' };
 }

@@ -8,10 +8,11 @@ import { resolverSocket, type ResolverStatus } from '@skein/names';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { settingsPath } from '@skein/install';
-import type { Finding } from './finding';
+import { agentUnit } from '../client/local-agent';
+import { run, type Finding } from './finding';
+import { timeLimits } from './time-limits';
 
 const check = 'names';
-const timeoutMs = 5_000;
 const maxListed = 5;
 const driverPattern = /^skein(-swarm:.*)?$/;
 
@@ -41,14 +42,19 @@ function textIfReadable(path: string): string {
 }
 
 export async function checkNames(resolver: string, docker: string): Promise<Finding[]> {
+  const limit = timeLimits();
   // Before and after, to leave out containers that start or stop meanwhile.
-  const before = await engineEndpoints(docker);
-  const status = await statusOf(resolver);
+  const before = await engineEndpoints(docker, limit());
+  const status = await statusOf(resolver, limit());
   if (status === null) {
-    const detail = `no resolver answers at ${resolver}: run doctor as root, or restart the agent: systemctl restart skein-agent`;
-    return [{ check, state: 'broken', detail }];
+    const detail = `no resolver answers at ${resolver}`;
+    const remedy = [
+      run(process.getuid?.() === 0 ? `systemctl restart ${agentUnit}` : 'sudo skein doctor'),
+    ];
+    return [{ check, state: 'broken', detail, problem: 'resolver_silent', remedy }];
   }
-  const unserved = [...(await engineEndpoints(docker))].flatMap(([id, name]) => {
+  const after = before.size === 0 ? before : await engineEndpoints(docker, limit());
+  const unserved = [...after].flatMap(([id, name]) => {
     const fault = status.engineEndpoints[id];
     if (fault === null || !before.has(id)) return [];
     return `container ${name} cannot resolve containers of other hosts: ${fault ?? 'the agent does not know it; restart the container'}`;
@@ -66,8 +72,8 @@ export async function checkNames(resolver: string, docker: string): Promise<Find
   }));
 }
 
-function statusOf(path: string): Promise<ResolverStatus | null> {
-  const socket = createConnection(path).setTimeout(timeoutMs, () => socket.destroy());
+function statusOf(path: string, limitMs: number): Promise<ResolverStatus | null> {
+  const socket = createConnection(path).setTimeout(limitMs, () => socket.destroy());
   return new Promise((resolve) => {
     socket.on('close', () => resolve(null));
     const lines = createInterface({ input: socket }).on('error', () => resolve(null));
@@ -79,10 +85,10 @@ function statusOf(path: string): Promise<ResolverStatus | null> {
 }
 
 /** The names of running containers, by the ids of their endpoints on Skein's networks. Empty if no engine answers. */
-async function engineEndpoints(docker: string): Promise<Map<string, string>> {
+async function engineEndpoints(docker: string, limitMs: number): Promise<Map<string, string>> {
   const [networks, containers] = await Promise.all(
     ['/networks', '/containers/json'].map((path) =>
-      askEngine(docker, 'GET', path).catch(() => null),
+      askEngine(docker, 'GET', path, { limitMs }).catch(() => null),
     ),
   );
   const own = (networksSchema.safeParse(networks?.body).data ?? [])

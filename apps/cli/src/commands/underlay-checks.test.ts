@@ -10,7 +10,12 @@ function findingsOf(mtu: number | undefined, underlays: number[]): string[] {
   }));
   const outside = { id: 'x', name: 'x', vtep: '192.0.2.2', underlayMtu: 576 };
   const network = { name: 'web', mtu, hosts: hosts.map(({ id }) => id) };
-  return mtuFindings([network], [...hosts, outside]).map((one) => `${one.state}: ${one.detail}`);
+  return mtuFindings([network], [...hosts, outside]).map((one) =>
+    [
+      `${one.state}: ${one.detail}`,
+      ...(one.remedy ?? []).map((step) => 'command' in step && step.command),
+    ].join(' → '),
+  );
 }
 
 it.each([
@@ -27,7 +32,7 @@ it.each([
   [
     8_950,
     [9_000, 1_500],
-    /^broken: .* of h1 supports only 1450, .* lost: .*update web --mtu auto`$/,
+    /^broken: .* of h1 supports only 1450, .* lost: .*update web --mtu auto$/,
   ],
   [1_500, [1_500, 1_500], /^warning: .* of h0, h1 supports only 1450/],
 ])('names the hosts that limit the MTU %s over underlays of %j', (mtu, underlays, text) => {

@@ -3,12 +3,10 @@
 
 import type { Feature, HostView, NetworkView } from '@skein/contracts';
 import { mtuIn, usesTunnel, type Encryption } from '@skein/share';
-import type { Finding } from './finding';
+import { listed, run, type Finding } from './finding';
 
 type Network = Pick<NetworkView, 'name' | 'mtu' | 'hosts'> & Encryption;
 type Host = Pick<HostView, 'id' | 'name' | 'vtep' | 'underlayMtu'>;
-
-const maxNamedHosts = 5;
 
 export function mtuFindings(networks: readonly Network[], hosts: readonly Host[]): Finding[] {
   const byId = new Map(hosts.map((host) => [host.id, host]));
@@ -24,7 +22,7 @@ function mtuFinding(network: Network, hosts: readonly Host[]): Finding | undefin
   const [least, most] = [Math.min(...sizes), Math.max(...sizes)];
   const tight = hosts.filter((host) => mtuIn(network, host) < (mtu ?? most));
   if (tight.length === 0) return undefined;
-  const underlay = `the underlay of ${listed(tight)}`;
+  const underlay = `the underlay of ${named(tight)}`;
   const check = `network ${name}`;
   if (mtu === undefined) {
     const detail = `has an MTU of ${least} because of ${underlay}; other hosts support ${most}`;
@@ -33,9 +31,14 @@ function mtuFinding(network: Network, hosts: readonly Host[]): Finding | undefin
   // A sender's kernel reports a frame that its own underlay can't carry. A switch drops one for another host in silence.
   const isLost = least < most;
   const effect = isLost ? 'larger frames are lost' : 'larger frames must be sent again in parts';
-  const remedy = `raise the MTU there, or run \`skein network update ${name} --mtu auto\``;
-  const detail = `has an MTU of ${mtu}, but ${underlay} supports only ${least}, so ${effect}: ${remedy}`;
-  return { check, state: isLost ? 'broken' : 'warning', detail };
+  return {
+    check,
+    state: isLost ? 'broken' : 'warning',
+    detail: `has an MTU of ${mtu}, but ${underlay} supports only ${least}, so ${effect}: raise the MTU there, or let Skein choose that of the network`,
+    problem: 'mtu_too_high',
+    hosts: tight.map(({ id }) => id),
+    remedy: [run(`skein network update ${name} --mtu auto`)],
+  };
 }
 
 /** Hosts without BIG TCP work well, so this is only advice. */
@@ -45,7 +48,7 @@ export function bigTcpFindings(hosts: readonly Pick<HostView, 'name' | 'features
   );
   if (untuned.length === 0) return [];
   const detail =
-    `possible but off on ${listed(untuned)}: with SKEIN_TUNE_UNDERLAY=true the agent tunes the network card, ` +
+    `possible but off on ${named(untuned)}: with SKEIN_TUNE_UNDERLAY=true the agent tunes the network card, ` +
     'and TCP between such hosts is about 1.5 times as fast where the processor limits it';
   return [{ check: 'BIG TCP', state: 'ok', detail }];
 }
@@ -69,17 +72,14 @@ export function wireguardFindings(
   return [
     ...warning(
       slow,
-      `runs on ${listed(slow)} as ${programCost}: use a kernel with the module wireguard (Linux 5.6 or newer)`,
+      `runs on ${named(slow)} as ${programCost}: use a kernel with the module wireguard (Linux 5.6 or newer)`,
     ),
     ...warning(
       unable,
-      `is missing on ${listed(unable)}, which can't join encrypted networks: upgrade the agent, and install the kernel module wireguard or the package wireguard-go`,
+      `is missing on ${named(unable)}, which can't join encrypted networks: upgrade the agent, and install the kernel module wireguard or the package wireguard-go`,
     ),
   ];
 }
 
-export function listed(hosts: readonly Pick<HostView, 'name'>[]): string {
-  const names = hosts.slice(0, maxNamedHosts).map(({ name }) => name);
-  const more = hosts.length - names.length;
-  return `${names.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
-}
+const named = (hosts: readonly Pick<HostView, 'name'>[]): string =>
+  listed(hosts.map(({ name }) => name));

@@ -90,7 +90,9 @@ it.each([
   ['192.0.2.1', 'manager', /skein init --address 192\.0\.2\.9$/],
 ] as const)('tells whether the address %s of a %s is gone', (address, role, expected) => {
   const own = [{ device: 'eth0', address: '192.0.2.9' }];
-  expect(addressFault({ address, role }, own) ?? 'none').toMatch(expected);
+  expect(Object.values(addressFault({ address, role }, own) ?? ['none']).join(': ')).toMatch(
+    expected,
+  );
 });
 
 describe('a DNS name', () => {

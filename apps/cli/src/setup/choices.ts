@@ -36,16 +36,17 @@ export function ownAddresses(): (OwnAddress & { readonly mac: string })[] {
   );
 }
 
-/** With its remedy. Undefined while this machine has the host's address. */
+/** Undefined while this machine has the host's address. */
 export function addressFault(
   { address, role }: Pick<HostDescription, 'address' | 'role'>,
   own: readonly OwnAddress[] = ownAddresses(),
-): string | undefined {
+): { readonly text: string; readonly command: string } | undefined {
   if (own.some((each) => each.address === address)) return undefined;
   const candidates = candidatesOf(own);
   const next = candidates.length === 1 ? candidates[0]?.address : 'ADDRESS';
   const command = `skein ${role === 'manager' ? 'init' : 'join'} --address ${next}`;
-  return `no interface that is up has the address ${address}; this machine has ${listed(candidates)}: restore it, or run: ${command}`;
+  const text = `no interface that is up has the address ${address}; this machine has ${listed(candidates)}: restore it, or move the host`;
+  return { text, command };
 }
 
 /** For a worker that reaches no manager. */

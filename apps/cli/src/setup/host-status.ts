@@ -4,6 +4,7 @@ import { colors, Output } from '@skein/cli-output';
 import { readDescription, stateDir, unitsOf } from '@skein/install';
 import { askAgent } from '../client/local-agent';
 import { savedStateText } from '../commands/agent-checks';
+import { drainText, isDrainFault, undrainCommand } from '../commands/peer-checks';
 import { hostFaultText } from '../commands/host';
 import { addressFault, movedManagersHint } from './choices';
 import { demandRootAndSystemd } from './machine-checks';
@@ -19,10 +20,11 @@ export async function hostStatus(json: boolean): Promise<void> {
       return { unit, state: state?.trim() ?? 'unknown' };
     }),
   );
-  const fault = addressFault(host);
+  const moved = addressFault(host);
+  const fault = moved && `${moved.text}: ${moved.command}`;
   const trouble = fault ?? (agent === null ? 'the agent does not answer' : agent.trouble);
   const isCutOff = host.role === 'worker' && trouble !== fault && agent?.awaitsRestore !== true;
-  const { faults = [], paths = [], withoutManagerSince } = agent ?? {};
+  const { faults = [], paths = [], withoutManagerSince, isDrained = false } = agent ?? {};
   const savedState = agent === null ? undefined : savedStateText(agent);
   const { hostId, address, role, clusterId, managers } = host;
   const status = { hostId, address, role, clusterId, managers, isUp: trouble === undefined };
@@ -31,6 +33,12 @@ export async function hostStatus(json: boolean): Promise<void> {
     ['host', `${hostId} at ${address}, a ${role} of cluster ${clusterId}`],
     ['state', trouble === undefined ? colors.green('up') : colors.red(`not up: ${trouble}`)],
     ...(savedState === undefined ? [] : [['', colors.yellow(savedState)]]),
+    ...(isDrained
+      ? [
+          ['drain', colors.yellow(`${hostId} ${drainText(faults)}`)],
+          ['', `to end it, run on a manager: ${undrainCommand(hostId)}`],
+        ]
+      : []),
     ['managers', managers.map((each) => `${each.id} (${each.address})`).join(', ')],
     ...(isCutOff ? [['', movedManagersHint]] : []),
     [
@@ -39,10 +47,13 @@ export async function hostStatus(json: boolean): Promise<void> {
         .map(({ unit, state }) => `${unit.replace(/^skein.|\.service$/g, '')} ${state}`)
         .join(', '),
     ],
-    ...faults.map((fault) => ['fault', hostFaultText(fault)]),
+    ...faults
+      .filter((fault) => !isDrained || !isDrainFault(fault))
+      .map((fault) => ['fault', hostFaultText(fault)]),
     ...(broken.length === 0 ? [] : [['paths', `broken to ${broken.join(', ')}: see skein doctor`]]),
   ];
-  new Output(json).show({ ...status, trouble, withoutManagerSince, units, faults, paths }, () =>
-    rows.map(([name = '', text]) => `${colors.dim(name.padEnd(9))} ${text}`).join('\n'),
+  new Output(json).show(
+    { ...status, trouble, withoutManagerSince, isDrained, units, faults, paths },
+    () => rows.map(([name = '', text]) => `${colors.dim(name.padEnd(9))} ${text}`).join('\n'),
   );
 }

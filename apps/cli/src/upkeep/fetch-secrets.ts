@@ -47,6 +47,7 @@ async function newestOf<Reply extends { readonly generation?: number }>(
 ): Promise<Reply> {
   const found: Reply[] = [];
   const faults: string[] = [];
+  let facts: SkeinError['facts'] = {};
   const ask = async ({ id, address }: ManagerEntry): Promise<void> => {
     const signal = AbortSignal.timeout(timeoutMs);
     const gateway = new GatewayClient({
@@ -59,7 +60,12 @@ async function newestOf<Reply extends { readonly generation?: number }>(
     try {
       found.push(await fetch(gateway));
     } catch (thrown) {
-      faults.push(`${id}: ${SkeinError.from(thrown).message}`);
+      const {
+        message,
+        facts: { faultCode },
+      } = SkeinError.from(thrown);
+      faults.push(`${id}: ${message}`);
+      if (faultCode !== undefined) facts = { faultCode };
     }
   };
   await Promise.all(
@@ -67,5 +73,7 @@ async function newestOf<Reply extends { readonly generation?: number }>(
   );
   const [newest] = found.sort((one, other) => (other.generation ?? 0) - (one.generation ?? 0));
   if (newest !== undefined) return newest;
-  throw new SkeinError('unavailable', `No manager has given its secrets (${faults.join('; ')})`);
+  throw new SkeinError('unavailable', `No manager has given its secrets (${faults.join('; ')})`, {
+    facts,
+  });
 }

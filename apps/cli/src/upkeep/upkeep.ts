@@ -43,9 +43,9 @@ const loadedGeneration = (setup: HostSetup): number | undefined =>
 export async function upkeep(): Promise<void> {
   const saved = savedList();
   const { revision } = saved;
-  const faults: string[] = [];
+  const faults: SkeinError[] = [];
   const attempt = (work: Promise<void>) =>
-    work.catch((thrown: unknown) => void faults.push(SkeinError.from(thrown).message));
+    work.catch((thrown: unknown) => void faults.push(SkeinError.from(thrown)));
   await attempt(matchRole(saved, managerNeeds));
   const isDone = faults.length === 0;
   const hasRootKeys = existsSync(join(configFolder, rootKeysName));
@@ -53,11 +53,19 @@ export async function upkeep(): Promise<void> {
   const address = matched?.manager && listedAddressOf(matched.host);
   const generation = matched && loadedGeneration(matched);
   const report = (backupAt?: number): void => {
-    const fault = faults.join('; ').slice(0, maxFaultLength) || undefined;
+    const fault =
+      faults
+        .map(({ message }) => message)
+        .join('; ')
+        .slice(0, maxFaultLength) || undefined;
+    const faultCode = faults
+      .map(({ facts }) => facts['faultCode'])
+      .find((code) => typeof code === 'string');
     const result: UpkeepResult = {
       revision,
       isDone,
       fault,
+      faultCode,
       hasRootKeys,
       backupAt,
       address,
@@ -72,6 +80,6 @@ export async function upkeep(): Promise<void> {
   if (setup !== undefined) for (const task of tasks) await attempt(task(setup));
   report(setup && lastBackupMs(setup));
   if (faults.length === 0) return;
-  for (const fault of faults) stderr.line(fault);
+  for (const fault of faults) stderr.line(fault.message);
   process.exitCode = 1;
 }

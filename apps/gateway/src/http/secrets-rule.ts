@@ -4,6 +4,7 @@
 import { isSignedBy } from '@skein/authority';
 import {
   accessRequestText,
+  notPromoted,
   secretsRequestText,
   SkeinError,
   type HostIdentityRecord,
@@ -31,7 +32,9 @@ export function demandManager(
     !hasKey ||
     !isSignedBy(identity.publicKey, secretsRequestText(request), signature)
   ) {
-    throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`);
+    throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`, {
+      facts: { faultCode: notPromoted },
+    });
   }
   demandRecent(request, nowMs);
 }

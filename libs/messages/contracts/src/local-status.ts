@@ -17,4 +17,6 @@ export interface LocalStatus {
   readonly faults: readonly HostFault[];
   /** The worst path to each host, with the name of its network. */
   readonly paths: readonly Reachability[];
+  /** The hosts of `paths` that do not answer gossip either. Absent in earlier releases. */
+  readonly silentHosts?: readonly string[];
 }

@@ -37,6 +37,9 @@ export const managersRecordSchema = z.object({
 export const managerListSchema = managersRecordSchema.extend({ revision: revisionSchema });
 export type ManagerList = z.output<typeof managerListSchema>;
 
+/** The `faultCode` of a manager whose key is not the one that was promoted. Errors have it as their fact `faultCode`. */
+export const notPromoted = 'not_promoted';
+
 /** The outcome of the last `skein upkeep` on a host. */
 export const upkeepResultSchema = z.object({
   /** Of the list that it has read. */
@@ -44,6 +47,7 @@ export const upkeepResultSchema = z.object({
   /** The host matches that list. */
   isDone: z.boolean(),
   fault: z.string().max(1_000).optional(),
+  faultCode: z.string().max(64).optional(),
   hasRootKeys: z.boolean().optional(),
   backupAt: timeSchema.optional(),
   /** Of the secrets that the host has. Absent if it can't replace them. */
@@ -73,6 +77,8 @@ export const managerViewSchema = managerEntrySchema.omit({ publicKey: true }).ex
   waitsFor: z.string().optional(),
   /** Why its last upkeep has failed. */
   fault: z.string().optional(),
+  /** `not_promoted` if it has joined again with a new key. Absent for other faults. */
+  faultCode: z.string().optional(),
   /** The root keys of the cluster are on its disk. */
   hasRootKeys: z.boolean().optional(),
   /** Of its newest scheduled backup, or of its join if it has none. Absent with an external etcd. */

@@ -120,6 +120,7 @@ export class Managers {
       isUp: this.#options.view.state.host(id)?.state === 'up',
       waitsFor: this.#waitsFor.get(id),
       fault: this.#upkeepOf(id)?.fault,
+      faultCode: this.#upkeepOf(id)?.faultCode,
       hasRootKeys: this.#reports.get(id)?.upkeep?.hasRootKeys,
       backupAt: this.#reports.get(id)?.upkeep?.backupAt,
     });

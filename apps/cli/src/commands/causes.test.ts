@@ -1,0 +1,112 @@
+import { stripVTControlCharacters } from 'node:util';
+import { describe, expect, it } from '@jest/globals';
+import { causesOf, reportText, type Problem } from './causes';
+import { run, type Finding } from './finding';
+
+/** `host_off! h2` is a warning about h2. Without the mark, the finding is broken. */
+function findingOf(text: string): Finding {
+  const [name = '', ...hosts] = text.split(' ');
+  const problem = name.replace('!', '') as Problem;
+  return {
+    check: text,
+    state: name.endsWith('!') ? 'warning' : 'broken',
+    detail: 'bad',
+    problem,
+    hosts,
+  };
+}
+
+const folded = (texts: readonly string[]): string[] =>
+  causesOf(texts.map(findingOf)).map(
+    ({ check, consequences }) => `${check} +${consequences.length}`,
+  );
+
+describe('the causes of findings', () => {
+  it.each([
+    [
+      'a lost quorum explains the requests, its managers, and the paths to them',
+      [
+        'request_failed',
+        'not_ready',
+        'path_broken h1 h2',
+        'host_off! h2',
+        'host_off! h3',
+        'quorum_lost h2 h3',
+        'agent_cut_off h1',
+      ],
+      ['quorum_lost h2 h3 +6'],
+    ],
+    [
+      'a host that is off explains no path between other hosts',
+      ['path_broken h1 h3', 'path_broken h1 h2', 'host_off h2'],
+      ['host_off h2 +1', 'path_broken h1 h3 +0'],
+    ],
+    [
+      'a host that is off is no closed port',
+      ['overlay_port_closed h1 h2', 'path_broken h1 h2', 'host_off h2'],
+      ['host_off h2 +2'],
+    ],
+    [
+      'two hosts that are off are two causes',
+      ['host_off h2', 'host_off h3'],
+      ['host_off h2 +0', 'host_off h3 +0'],
+    ],
+    ['two checks find the same host', ['host_off! h2', 'host_off h2'], ['host_off! h2 +1']],
+    [
+      'a stopped agent explains its plugin, but not the gateway',
+      ['gateway_silent', 'plugin_unavailable', 'agent_stopped h1'],
+      ['agent_stopped h1 +1', 'gateway_silent +0'],
+    ],
+    [
+      'a stopped manager explains its agent, and through it the plugin',
+      ['plugin_unavailable', 'agent_stopped h1', 'gateway_silent', 'service_stopped! h1'],
+      ['service_stopped! h1 +3'],
+    ],
+    [
+      'a lost address explains why no manager answers',
+      ['quorum_lost h1', 'host_off! h1', 'agent_cut_off h4', 'address_gone'],
+      ['address_gone +3'],
+    ],
+    [
+      'what is broken comes before a warning',
+      ['host_off! h2', 'engine_silent'],
+      ['engine_silent +0', 'host_off! h2 +0'],
+    ],
+  ])('%s', (_title, findings, causes) => {
+    expect(folded(findings)).toEqual(causes);
+  });
+
+  it('are as bad as their worst consequence', () => {
+    const stateOf = (...texts: string[]) => causesOf(texts.map(findingOf))[0]?.state;
+    expect(stateOf('host_off! h2', 'manager_down! h2')).toBe('warning');
+    expect(stateOf('host_off! h2', 'path_broken h1 h2')).toBe('broken');
+  });
+
+  it('include each finding without a problem, and none that is good', () => {
+    const odd: Finding = { check: 'backups', state: 'warning', detail: 'none' };
+    const findings = [odd, { ...odd, state: 'ok' } as const, findingOf('address_gone')];
+    expect(causesOf(findings).map(({ check }) => check)).toEqual(['address_gone', 'backups']);
+  });
+
+  it('fold the paths of 5,000 hosts to one that is off', () => {
+    const paths = Array.from({ length: 5_000 }, (_, at) => `path_broken w${at} h2`);
+    expect(folded([...paths, 'host_off h2'])).toEqual(['host_off h2 +5000']);
+  });
+});
+
+it('the report begins with the cause and its remedy, and has one line for what follows', () => {
+  const remedy = [{ action: 'boot', host: 'h2' } as const, run('skein doctor', 'h3'), run('true')];
+  const findings: Finding[] = [
+    { check: 'gateway', state: 'ok', detail: 'answers' },
+    ...['ipam', 'hosts', 'hosts'].map((check) => ({ ...findingOf('request_failed'), check })),
+    { ...findingOf('quorum_lost h2 h3'), check: 'managers', remedy },
+  ];
+  expect(stripVTControlCharacters(reportText(findings, causesOf(findings))).split('\n')).toEqual([
+    '✘ managers: bad',
+    '  → start the machine h2',
+    '  → run on h3: skein doctor',
+    '  → run: true',
+    '  This also affects: ipam, hosts',
+    '✔ gateway: answers',
+  ]);
+});
