@@ -13,9 +13,9 @@ const logLines = 50;
 const passingCodes: readonly unknown[] = ['unavailable', 'deadline_exceeded', 'unknown_outcome'];
 
 /** Null if no agent answers in this folder. */
-export async function askAgent(stateDir: string): Promise<LocalStatus | null> {
+export async function askAgent(stateDir: string, limitMs = timeoutMs): Promise<LocalStatus | null> {
   const path = join(stateDir, statusSocketName);
-  const socket = createConnection({ path, signal: AbortSignal.timeout(timeoutMs) });
+  const socket = createConnection({ path, signal: AbortSignal.timeout(limitMs) });
   try {
     const parts = await socket.setEncoding('utf8').toArray();
     return JSON.parse(parts.join('')) as LocalStatus;

@@ -9,6 +9,7 @@ import { settingsPath, stateDir, type HostDescription } from '@skein/install';
 import { addressFault } from '../setup/choices';
 import { run, type Finding } from './finding';
 import { closedPortFindings, faultFindings } from './peer-checks';
+import { limitMs } from './time-limits';
 import { isStopped, lastErrorText, startRemedy, stateOfUnit } from './unit-checks';
 
 /** Where this machine has the files. */
@@ -54,7 +55,7 @@ export async function checkAgent(
   manager?: Promise<string | undefined>,
 ): Promise<Finding[]> {
   if (!existsSync(places.settings)) return [];
-  const status = await askAgent(places.stateDir);
+  const status = await askAgent(places.stateDir, limitMs());
   if (status !== null) return findingsOf(status, host?.ports.vxlan, await manager);
   const about = { check, state: 'broken', hosts: host && [host.hostId] } as const;
   const unit = await stateOfUnit(agentUnit);

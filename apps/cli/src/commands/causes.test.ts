@@ -51,6 +51,11 @@ describe('the causes of findings', () => {
       ['host_off h2', 'host_off h3'],
       ['host_off h2 +0', 'host_off h3 +0'],
     ],
+    [
+      'two checks find the same port',
+      ['overlay_port_closed h4', 'overlay_port_closed h1 h4'],
+      ['overlay_port_closed h4 +1'],
+    ],
     ['two checks find the same host', ['host_off! h2', 'host_off h2'], ['host_off! h2 +1']],
     [
       'a stopped agent explains its plugin, but not the gateway',

@@ -37,7 +37,7 @@ import { closedPortFindings, downFindings, faultFindings, isDrainFault } from '.
 import { containerFindings, removedOptionFindings } from './project-checks';
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
 import { storedRecoveryKey, withoutRecoveryKey } from './recovery-key';
-import { timeLimits, type TimeLimit } from './time-limits';
+import { limitMs } from './time-limits';
 import { bigTcpFindings, mtuFindings, wireguardFindings } from './underlay-checks';
 import { checkServices } from './unit-checks';
 import { versionFindings } from './version-checks';
@@ -50,11 +50,10 @@ export async function doctor({ api: { address }, out }: Session): Promise<void> 
   // Only root can read the files and sockets of a host.
   if (isHost) demandRootAndSystemd();
   const host = isHost ? readDescription() : undefined;
-  const limit = timeLimits();
   // One attempt only, so that problems are reported instead of retried.
-  const api = new Api(address, 1, 'cli', limit);
+  const api = new Api(address, 1, 'cli', limitMs);
   const checks = [
-    host === undefined ? examineFromOutside(api, limit) : examineHost(api, host, limit),
+    host === undefined ? examineFromOutside(api) : examineHost(api, host),
     examined('engines', checkEngines),
   ];
   const findings = (await out.progress('checking', Promise.all(checks))).flat();
@@ -64,11 +63,11 @@ export async function doctor({ api: { address }, out }: Session): Promise<void> 
   if (!ok) process.exitCode = 5;
 }
 
-async function examineHost(api: Api, host: HostDescription, limit: TimeLimit): Promise<Finding[]> {
+async function examineHost(api: Api, host: HostDescription): Promise<Finding[]> {
   const { hostId, role, store } = host;
   const isManager = role === 'manager';
   const ca = readText(join(configFolder, 'ca.pem'));
-  const probing = probeManagers(host, ca, limit, isManager ? api : undefined);
+  const probing = probeManagers(host, ca, isManager ? api : undefined);
   const manager = probing.then((managers) =>
     isManager
       ? undefined
@@ -94,12 +93,12 @@ async function examineHost(api: Api, host: HostDescription, limit: TimeLimit): P
 }
 
 /** On an administrator's machine, and on a host that was set up by hand. */
-async function examineFromOutside(api: Api, limit: TimeLimit): Promise<Finding[]> {
+async function examineFromOutside(api: Api): Promise<Finding[]> {
   const { address } = api;
   const isContext = contextOf(address) !== undefined;
   const [findings, managers] = await Promise.all([
     examineAll(api, usualPlaces),
-    isContext ? probeGateways(address, limit) : [],
+    isContext ? probeGateways(address) : [],
   ]);
   // A cluster that answers knows its managers better than this machine does.
   if (!isContext || managers.some(({ gateway }) => gateway === 'ready')) return findings;

@@ -12,7 +12,7 @@ import { dockerSocket, pluginSocket, stateDir } from '@skein/install';
 import { agentUnit } from '../client/local-agent';
 import { run, type Finding } from './finding';
 import { checkNames, installedResolver } from './name-checks';
-import { timeLimits, type TimeLimit } from './time-limits';
+import { limitMs } from './time-limits';
 
 /** Where this machine has the files and sockets. */
 export interface EnginePlaces {
@@ -57,11 +57,10 @@ const infoSchema = z.object({
 
 export async function checkEngines(places = usualPlaces): Promise<Finding[]> {
   if (!existsSync(places.agent)) return [];
-  const limit = timeLimits();
   const [ofDocker, ofCni, ofNetavark, ofNames] = await Promise.all([
-    docker(places, limit),
-    cni(places, limit),
-    netavark(places, limit),
+    docker(places),
+    cni(places),
+    netavark(places),
     checkNames(places.resolver(), places.docker),
   ]);
   const findings = [...ofDocker, ...ofCni, ...ofNetavark];
@@ -84,13 +83,10 @@ function fileIn(folders: readonly string[], name: string): string | undefined {
   return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
 }
 
-async function docker(
-  { docker: socket, plugin }: EnginePlaces,
-  limit: TimeLimit,
-): Promise<Finding[]> {
+async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding[]> {
   if (!existsSync(socket)) return [];
   const check = 'Docker';
-  const info = await answerOf(askEngine(socket, 'GET', '/info', { limitMs: limit() }));
+  const info = await answerOf(askEngine(socket, 'GET', '/info', { limitMs: limitMs() }));
   if (info === null) {
     const detail = `no engine answers at ${socket}`;
     // A restart also starts an engine that is stopped.
@@ -99,7 +95,7 @@ async function docker(
   }
   const { ServerVersion: version, Plugins, Swarm } = infoSchema.parse(info);
   const answer = await answerOf(
-    askEngine(plugin, 'POST', '/Plugin.Activate', { limitMs: limit() }),
+    askEngine(plugin, 'POST', '/Plugin.Activate', { limitMs: limitMs() }),
   );
   const own: Finding =
     answer === null
@@ -128,10 +124,7 @@ async function answerOf(asked: ReturnType<typeof askEngine>): Promise<unknown> {
 }
 
 /** Podman, containerd and others. They are connected by a configuration that names the plugin. */
-async function cni(
-  { cniPlugins, cniConfigurations: folder }: EnginePlaces,
-  limit: TimeLimit,
-): Promise<Finding[]> {
+async function cni({ cniPlugins, cniConfigurations: folder }: EnginePlaces): Promise<Finding[]> {
   if (!existsSync(folder)) return [];
   const configuration = readdirSync(folder)
     .map((name) => join(folder, name))
@@ -145,7 +138,7 @@ async function cni(
     const detail = `${configuration.path} names a plugin that is in none of ${cniPlugins.join(', ')}: run skein cni install`;
     return [{ check, state: 'broken', detail }];
   }
-  return checkPlugin(check, program, pluginConfiguration(configuration.text), limit);
+  return checkPlugin(check, program, pluginConfiguration(configuration.text));
 }
 
 /** The part of a list that a runtime passes to Skein's plugin. The plugin reports text that is not JSON. */
@@ -163,20 +156,12 @@ function pluginConfiguration(list: string): string {
 }
 
 /** Podman 4.5 and newer. Its plugin is the same script, so it answers CNI calls too. */
-async function netavark(
-  { agent, netavarkPlugins, cniPlugins }: EnginePlaces,
-  limit: TimeLimit,
-): Promise<Finding[]> {
+async function netavark({ agent, netavarkPlugins, cniPlugins }: EnginePlaces): Promise<Finding[]> {
   // Podman with CNI has no configuration of Skein until the cluster has a network.
   const isConnected = existsSync(join(agent, podmanSetupName));
   const program = fileIn([...netavarkPlugins, ...(isConnected ? cniPlugins : [])], 'skein');
   if (program === undefined) return [];
-  return checkPlugin(
-    'Podman',
-    program,
-    JSON.stringify({ cniVersion: '1.1.0', name: 'doctor' }),
-    limit,
-  );
+  return checkPlugin('Podman', program, JSON.stringify({ cniVersion: '1.1.0', name: 'doctor' }));
 }
 
 /** The codes with which a CNI plugin says that it cannot connect containers now. */
@@ -184,12 +169,7 @@ const unavailableCodes = [50, 51];
 const refusalSchema = z.object({ code: z.number(), msg: z.string() });
 
 /** Runs the plugin as runtimes do to learn whether it can connect containers. */
-function checkPlugin(
-  check: string,
-  program: string,
-  configuration: string,
-  limit: TimeLimit,
-): Promise<Finding[]> {
+function checkPlugin(check: string, program: string, configuration: string): Promise<Finding[]> {
   const env = { PATH: process.env['PATH'], CNI_COMMAND: 'STATUS', CNI_PATH: program };
   const findingOf = (error: ExecFileException | null, output: string): Finding => {
     if (error === null) return { check, state: 'ok', detail: `the agent answers ${program}` };
@@ -204,7 +184,7 @@ function checkPlugin(
     };
   };
   return new Promise((resolve) => {
-    const child = execFile(program, { env, timeout: limit() }, (error, output) =>
+    const child = execFile(program, { env, timeout: limitMs() }, (error, output) =>
       resolve([findingOf(error, output)]),
     );
     child.stdin?.on('error', () => undefined).end(configuration);

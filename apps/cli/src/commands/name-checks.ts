@@ -10,7 +10,7 @@ import { askEngine } from '../client/engine';
 import { settingsPath } from '@skein/install';
 import { agentUnit } from '../client/local-agent';
 import { run, type Finding } from './finding';
-import { timeLimits } from './time-limits';
+import { limitMs } from './time-limits';
 
 const check = 'names';
 const maxListed = 5;
@@ -42,10 +42,9 @@ function textIfReadable(path: string): string {
 }
 
 export async function checkNames(resolver: string, docker: string): Promise<Finding[]> {
-  const limit = timeLimits();
   // Before and after, to leave out containers that start or stop meanwhile.
-  const before = await engineEndpoints(docker, limit());
-  const status = await statusOf(resolver, limit());
+  const before = await engineEndpoints(docker);
+  const status = await statusOf(resolver);
   if (status === null) {
     const detail = `no resolver answers at ${resolver}`;
     const remedy = [
@@ -53,7 +52,7 @@ export async function checkNames(resolver: string, docker: string): Promise<Find
     ];
     return [{ check, state: 'broken', detail, problem: 'resolver_silent', remedy }];
   }
-  const after = before.size === 0 ? before : await engineEndpoints(docker, limit());
+  const after = before.size === 0 ? before : await engineEndpoints(docker);
   const unserved = [...after].flatMap(([id, name]) => {
     const fault = status.engineEndpoints[id];
     if (fault === null || !before.has(id)) return [];
@@ -72,8 +71,8 @@ export async function checkNames(resolver: string, docker: string): Promise<Find
   }));
 }
 
-function statusOf(path: string, limitMs: number): Promise<ResolverStatus | null> {
-  const socket = createConnection(path).setTimeout(limitMs, () => socket.destroy());
+function statusOf(path: string): Promise<ResolverStatus | null> {
+  const socket = createConnection(path).setTimeout(limitMs(), () => socket.destroy());
   return new Promise((resolve) => {
     socket.on('close', () => resolve(null));
     const lines = createInterface({ input: socket }).on('error', () => resolve(null));
@@ -85,10 +84,10 @@ function statusOf(path: string, limitMs: number): Promise<ResolverStatus | null>
 }
 
 /** The names of running containers, by the ids of their endpoints on Skein's networks. Empty if no engine answers. */
-async function engineEndpoints(docker: string, limitMs: number): Promise<Map<string, string>> {
+async function engineEndpoints(docker: string): Promise<Map<string, string>> {
   const [networks, containers] = await Promise.all(
     ['/networks', '/containers/json'].map((path) =>
-      askEngine(docker, 'GET', path, { limitMs }).catch(() => null),
+      askEngine(docker, 'GET', path, { limitMs: limitMs() }).catch(() => null),
     ),
   );
   const own = (networksSchema.safeParse(networks?.body).data ?? [])

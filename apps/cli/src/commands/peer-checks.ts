@@ -46,7 +46,7 @@ export const undrainCommand = (host: string): string => `skein host undrain ${ho
 /** The agent's fault names the containers that wait. */
 export const drainText = (faults: readonly HostFault[]): string =>
   [
-    'is drained, so no container starts or restarts on it',
+    'is drained, so it accepts no new containers',
     ...faults.filter(isDrainFault).map(({ message }) => message),
   ].join('. ');
 

@@ -2,7 +2,7 @@
 
 import { createConnection } from 'node:net';
 import { sendWithNode } from '../client/send-http';
-import { laterMs } from './time-limits';
+import { limitMs, shortLimitMs } from './time-limits';
 
 /** `refused`: the machine runs, but nothing listens. `silent`: the kernel accepts, but no process speaks. */
 export type PortState = 'open' | 'refused' | 'silent' | 'unreachable';
@@ -18,7 +18,9 @@ export interface Port {
 }
 
 export function probePort({ address: host, port, greets = false }: Port): Promise<PortState> {
-  const socket = createConnection({ host, port, signal: AbortSignal.timeout(laterMs) });
+  const socket = createConnection({ host, port });
+  // On a busy machine, the timer fires before this process has looked at what has arrived.
+  const timer = setTimeout(() => setImmediate(() => socket.destroy()), shortLimitMs);
   return new Promise<PortState>((resolve) => {
     let state: PortState = 'unreachable';
     socket.on('connect', () => (greets ? (state = 'silent') : resolve('open')));
@@ -26,7 +28,10 @@ export function probePort({ address: host, port, greets = false }: Port): Promis
     socket.on('error', ({ code }: NodeJS.ErrnoException) => {
       if (code === 'ECONNREFUSED') state = 'refused';
     });
-  }).finally(() => socket.destroy());
+  }).finally(() => {
+    clearTimeout(timer);
+    socket.destroy();
+  });
 }
 
 /** OpenSSL's codes. */
@@ -39,18 +44,14 @@ const untrustedCodes: readonly unknown[] = [
   'CERT_SIGNATURE_FAILURE',
 ];
 
-export async function probeGateway(
-  url: string,
-  ca: string | undefined,
-  limitMs: number,
-): Promise<GatewayState> {
+export async function probeGateway(url: string, ca: string | undefined): Promise<GatewayState> {
   const { hostname, port, protocol } = new URL(url);
   const address = hostname.replace(/^\[|\]$/g, '');
   const ofPort = probePort({ address, port: Number(port || (protocol === 'https:' ? 443 : 80)) });
   const stop = new AbortController();
   // A machine that is off need not be waited for twice.
   void ofPort.then((state) => state === 'open' || stop.abort());
-  const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(limitMs)]);
+  const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(limitMs())]);
   try {
     const request = { method: 'GET', headers: {}, body: undefined, signal };
     const reply = await sendWithNode(`${url}/readyz`, request, { ca });

@@ -8,7 +8,7 @@ import { movedManagersHint } from '../setup/choices';
 import { listed, run, startSkein, type Finding } from './finding';
 import { openPorts } from './peer-checks';
 import { probeGateway, probePort, type GatewayState, type PortState } from './probes';
-import type { TimeLimit } from './time-limits';
+import { limitMs } from './time-limits';
 
 export interface ProbedManager {
   /** A context knows only addresses. */
@@ -27,7 +27,6 @@ const silentCodes: readonly string[] = ['unavailable', 'deadline_exceeded', 'mem
 export async function probeManagers(
   host: HostDescription,
   ca: string,
-  limit: TimeLimit,
   api: Api | undefined,
 ): Promise<ProbedManager[]> {
   const { managers, ports, hostId, store } = host;
@@ -43,7 +42,7 @@ export async function probeManagers(
     managers.map(async ({ id, address: listedAddress }) => {
       const address = id === hostId ? host.address : listedAddress;
       const [gateway, state, isStoreSilent] = await Promise.all([
-        probeGateway(`https://${hostAndPort(address, ports.gateway)}`, ca, limit()),
+        probeGateway(`https://${hostAndPort(address, ports.gateway)}`, ca),
         probePort({ address, port: ports.nats, greets: true }),
         isSilent(id),
       ]);
@@ -55,14 +54,15 @@ export async function probeManagers(
   return probed.map((each) => ({ ...each, isStoreSilent: each.isStoreSilent && !isBlind }));
 }
 
-export const probeGateways = (
-  { url, urls = [url], ca }: GatewayAddress,
-  limit: TimeLimit,
-): Promise<ProbedManager[]> =>
+export const probeGateways = ({
+  url,
+  urls = [url],
+  ca,
+}: GatewayAddress): Promise<ProbedManager[]> =>
   Promise.all(
     urls.map(async (each) => {
       const address = new URL(each).hostname.replace(/^\[|\]$/g, '');
-      return { id: address, address, gateway: await probeGateway(each, ca, limit()) };
+      return { id: address, address, gateway: await probeGateway(each, ca) };
     }),
   );
 

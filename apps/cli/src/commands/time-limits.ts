@@ -1,15 +1,12 @@
 // How long `skein doctor` waits for an answer. Its checks run side by side, and none waits in vain more than twice, so it ends within
 // ten seconds if nothing answers. There is no limit for the whole run: a large cluster that keeps answering is checked to the end.
 
-/** Long enough for an election of the managers. */
-const firstMs = 5_000;
-/** For a request that is sent after an earlier one has used up that time. */
-export const laterMs = 2_500;
+/** From the start of the process. It is long enough for an election of the managers. */
+const firstEndMs = 5_500;
 
-/** The limit of a request that is sent now, in milliseconds. */
-export type TimeLimit = () => number;
+/** For a connection, and for a request that is sent late. A machine that has needed very long to load this program gets more time. */
+export const shortLimitMs = Math.max(2_500, Math.ceil(performance.now() / 2));
 
-export function timeLimits(): TimeLimit {
-  const endMs = performance.now() + firstMs;
-  return () => Math.max(laterMs, Math.ceil(endMs - performance.now()));
-}
+/** The limit of a request that is sent now. */
+export const limitMs = (): number =>
+  Math.max(shortLimitMs, Math.ceil(firstEndMs - performance.now()));
