@@ -5,7 +5,7 @@ import { time } from '@skein/cli-output';
 import type { LocalStatus, Reachability } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
 import { agentUnit, askAgent } from '../client/local-agent';
-import { settingsPath, stateDir, type HostDescription } from '@skein/install';
+import { readDescription, settingsPath, stateDir, type HostDescription } from '@skein/install';
 import { addressFault } from '../setup/choices';
 import { run, type Finding } from './finding';
 import { closedPortFindings, faultFindings } from './peer-checks';
@@ -32,8 +32,10 @@ export function isWorker(places: AgentPlaces): boolean {
   return existsSync(places.settings) && !existsSync(places.gateway);
 }
 
-export function checkAddress(host: HostDescription): Finding[] {
-  const fault = addressFault(host);
+/** On a host of `init` or `join`. */
+export async function checkAddress(): Promise<Finding[]> {
+  const host = process.getuid?.() === 0 ? readDescription() : undefined;
+  const fault = host && addressFault(host);
   if (fault === undefined) return [];
   return [
     {
@@ -120,8 +122,8 @@ function troubleFindings(
     detail: `host ${host} is not up: ${trouble}`,
     hosts: [host],
   } as const;
-  if (troubleCode === 'host_removed')
-    return [{ ...about, problem: 'host_removed', remedy: [run('systemctl reboot')] }];
+  // The registry's text offers two remedies, and both end the host's containers.
+  if (troubleCode === 'host_removed') return [{ ...about, problem: 'host_removed' }];
   const mayAsk = manager !== undefined && unansweredCodes.includes(troubleCode);
   return [
     {

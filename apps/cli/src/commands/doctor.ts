@@ -49,11 +49,13 @@ export async function doctor({ api: { address }, out }: Session): Promise<void> 
     existsSync(join(configFolder, descriptionName));
   // Only root can read the files and sockets of a host.
   if (isHost) demandRootAndSystemd();
-  const host = isHost ? readDescription() : undefined;
   // One attempt only, so that problems are reported instead of retried.
   const api = new Api(address, 1, 'cli', limitMs);
   const checks = [
-    host === undefined ? examineFromOutside(api) : examineHost(api, host),
+    examined('address', checkAddress),
+    examined('host', () =>
+      isHost ? examineHost(api, readDescription()!) : examineFromOutside(api),
+    ),
     examined('engines', checkEngines),
   ];
   const findings = (await out.progress('checking', Promise.all(checks))).flat();
@@ -89,7 +91,7 @@ async function examineHost(api: Api, host: HostDescription): Promise<Finding[]> 
       finding(`manager ${id}`, 'ok', 'answers; run doctor there to check the whole cluster'),
     )
     .filter(({ check }) => ofQuorum.every((each) => each.check !== check));
-  return [...checkAddress(host), ...ofQuorum, ...answering, ...others.flat()];
+  return [...ofQuorum, ...answering, ...others.flat()];
 }
 
 /** On an administrator's machine, and on a host that was set up by hand. */
@@ -305,12 +307,21 @@ async function hosts(
   mayProbe: boolean,
 ): Promise<Finding[]> {
   return examined('hosts', async () => {
-    const [known, { managers, rollout }] = await Promise.all([listing, managersOf(api)]);
+    const probing = listing.then((listed) =>
+      downFindings(
+        listed.filter(({ state }) => state !== 'up'),
+        mayProbe,
+      ),
+    );
+    const [known, down, { managers, rollout }] = await Promise.all([
+      listing,
+      probing,
+      managersOf(api),
+    ]);
     if (known.length === 0) return [finding('hosts', 'warning', 'no host has registered')];
-    const down = known.filter((each) => each.state !== 'up');
     return [
       finding('hosts', 'ok', upText(known.length - down.length, known.length)),
-      ...(await downFindings(down, mayProbe)),
+      ...down,
       ...known.flatMap(({ id, name, faults = [], isDraining: isDrained = false }) =>
         faultFindings(`host ${name}`, { id, faults, isDrained }),
       ),
