@@ -8,6 +8,7 @@ import { busy } from './busy-step';
 import { secondsSince } from './checks';
 import { Client, rates, type Requests } from './client';
 import { clusterTest } from './cluster-test-step';
+import { doctor } from './doctor/step';
 import { warningsOf } from './host-setup';
 import { powerCut, uninstall } from './host-steps';
 import { hostIds, Hosts } from './hosts';
@@ -67,6 +68,7 @@ const steps = [
   restore,
   fullDisk,
   clusterTest,
+  doctor,
   laptop,
   monitoring,
   proxy,
