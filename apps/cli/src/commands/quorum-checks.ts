@@ -8,7 +8,6 @@ import { movedManagersHint } from '../setup/choices';
 import { listed, run, startSkein, type Finding } from './finding';
 import { openPorts } from './peer-checks';
 import { probeGateway, probePort, type GatewayState, type PortState } from './probes';
-import { limitMs } from './time-limits';
 
 export interface ProbedManager {
   /** A context knows only addresses. */

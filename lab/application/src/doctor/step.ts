@@ -84,7 +84,9 @@ class Visit {
 }
 
 function hostOf(name: string): HostId {
-  const host = [...hostIds, worker].find((each) => [each, addressOf(each)].includes(name));
+  const host = ([...hostIds, worker] as const).find((each) =>
+    [each, addressOf(each)].includes(name),
+  );
   demand(host !== undefined, `doctor names '${name}', which is no host`);
   return host;
 }
