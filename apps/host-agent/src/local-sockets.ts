@@ -101,5 +101,6 @@ function statusOf({
     }),
     paths: paths.map((path) => ({ ...path, network: nameOf(path.network) })),
     silentHosts: paths.map(({ host }) => host).filter((host) => !alive.has(host)),
+    downHosts: share.hosts.flatMap(({ id, live }) => (live || id === hostId ? [] : id)),
   };
 }

@@ -85,11 +85,19 @@ function findingsOf(
   vxlanPort: number | undefined,
   manager: string | undefined,
 ): Finding[] {
-  const { host, faults, paths, isDrained = false } = status;
+  const { host, faults, paths, isDrained = false, downHosts = [] } = status;
   const savedState = savedStateText(status);
   const findings: Finding[] = [
     ...troubleFindings(status, manager),
     ...pathFindings(status, vxlanPort),
+    ...downHosts.map((peer): Finding => ({
+      check: `host ${peer}`,
+      state: 'warning',
+      detail: 'is down, so its containers may be out of reach; a manager can tell why',
+      problem: 'host_down',
+      hosts: [peer],
+      remedy: manager === undefined ? undefined : [run('skein doctor', manager)],
+    })),
     ...(savedState === undefined
       ? []
       : [{ check, state: 'warning', detail: `host ${host} ${savedState}` } as const]),

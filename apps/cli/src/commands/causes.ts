@@ -102,6 +102,7 @@ const onceForEachHost: readonly Problem[] = [
   'host_stopped',
   'host_off',
   'host_silent',
+  'host_down',
   'overlay_port_closed',
   'host_drained',
 ];

@@ -2,13 +2,12 @@
 
 import { X509Certificate } from 'node:crypto';
 import { time } from '@skein/cli-output';
-import {
-  notPromoted,
-  type BackupSchedule,
-  type HostView,
-  type ManagerView,
-  type Rollout,
-  type UnregisteredHost,
+import type {
+  BackupSchedule,
+  HostView,
+  ManagerView,
+  Rollout,
+  UnregisteredHost,
 } from '@skein/contracts';
 import { run, type Finding } from './finding';
 
@@ -118,7 +117,7 @@ function troubleOf(
       detail: `is down; if it is lost for good: skein host remove ${id}`,
       problem: 'manager_down',
     };
-  if (faultCode === notPromoted) {
+  if (faultCode === 'not_promoted') {
     const detail = "has joined again, and lacks the managers' secrets";
     return { detail, problem: 'not_promoted', remedy: [run(`skein host promote ${id}`)] };
   }

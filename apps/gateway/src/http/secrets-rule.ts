@@ -4,7 +4,6 @@
 import { isSignedBy } from '@skein/authority';
 import {
   accessRequestText,
-  notPromoted,
   secretsRequestText,
   SkeinError,
   type HostIdentityRecord,
@@ -33,7 +32,7 @@ export function demandManager(
     !isSignedBy(identity.publicKey, secretsRequestText(request), signature)
   ) {
     throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`, {
-      facts: { faultCode: notPromoted },
+      facts: { faultCode: 'not_promoted' },
     });
   }
   demandRecent(request, nowMs);

@@ -274,8 +274,9 @@ export const brokenStates: readonly BrokenState[] = [
       await operator.hosts.cutPower('h3');
     },
     askedOn: [worker],
-    problem: 'host_off',
+    problem: 'host_down',
     names: ['h3'],
+    isWarning: true,
   },
   {
     title: 'the cluster has two managers',

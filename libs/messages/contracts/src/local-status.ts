@@ -19,4 +19,6 @@ export interface LocalStatus {
   readonly paths: readonly Reachability[];
   /** The hosts of `paths` that do not answer gossip either. Absent in earlier releases. */
   readonly silentHosts?: readonly string[];
+  /** The other hosts of its networks that the cluster counts as down. No path to them is tested. Absent in earlier releases. */
+  readonly downHosts?: readonly string[];
 }

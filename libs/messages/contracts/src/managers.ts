@@ -37,9 +37,6 @@ export const managersRecordSchema = z.object({
 export const managerListSchema = managersRecordSchema.extend({ revision: revisionSchema });
 export type ManagerList = z.output<typeof managerListSchema>;
 
-/** The `faultCode` of a manager whose key is not the one that was promoted. Errors have it as their fact `faultCode`. */
-export const notPromoted = 'not_promoted';
-
 /** The outcome of the last `skein upkeep` on a host. */
 export const upkeepResultSchema = z.object({
   /** Of the list that it has read. */
@@ -47,6 +44,7 @@ export const upkeepResultSchema = z.object({
   /** The host matches that list. */
   isDone: z.boolean(),
   fault: z.string().max(1_000).optional(),
+  /** The fact `faultCode` of its error. */
   faultCode: z.string().max(64).optional(),
   hasRootKeys: z.boolean().optional(),
   backupAt: timeSchema.optional(),
