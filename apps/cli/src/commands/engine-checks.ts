@@ -1,7 +1,7 @@
 // The part of `skein doctor` that checks the container engines of this machine: whether they have Skein's plugin, and whether the agent
 // answers it. A machine without an agent needs neither.
 
-import { execFile } from 'node:child_process';
+import { execFile, type ExecFileException } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { podmanSetupName, swarmDriver } from '@skein/contracts';
@@ -9,8 +9,10 @@ import { readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine } from '../client/engine';
 import { dockerSocket, pluginSocket, stateDir } from '@skein/install';
-import type { Finding } from './finding';
+import { agentUnit } from '../client/local-agent';
+import { run, type Finding } from './finding';
 import { checkNames, installedResolver } from './name-checks';
+import { limitMs } from './time-limits';
 
 /** Where this machine has the files and sockets. */
 export interface EnginePlaces {
@@ -41,7 +43,11 @@ const usualPlaces: EnginePlaces = {
   cniConfigurations: '/etc/cni/net.d',
 };
 
-const startAgent = 'start the agent: systemctl start skein-agent';
+const pluginUnavailable = {
+  state: 'broken',
+  problem: 'plugin_unavailable',
+  remedy: [run(`systemctl restart ${agentUnit}`)],
+} as const;
 
 const infoSchema = z.object({
   ServerVersion: z.string(),
@@ -51,16 +57,15 @@ const infoSchema = z.object({
 
 export async function checkEngines(places = usualPlaces): Promise<Finding[]> {
   if (!existsSync(places.agent)) return [];
-  const [ofDocker, ofCni, ofNetavark] = await Promise.all([
+  const [ofDocker, ofCni, ofNetavark, ofNames] = await Promise.all([
     docker(places),
     cni(places),
     netavark(places),
+    checkNames(places.resolver(), places.docker),
   ]);
   const findings = [...ofDocker, ...ofCni, ...ofNetavark];
   // Only where an agent serves an engine: the findings above say why it does not.
-  if (findings.some(({ state }) => state === 'ok')) {
-    findings.push(...(await checkNames(places.resolver(), places.docker)));
-  }
+  if (findings.some(({ state }) => state === 'ok')) findings.push(...ofNames);
   if (ofCni.length > 0) return findings;
   const has = (program: string): boolean => fileIn(places.programs, program) !== undefined;
   if (has('podman') && ofNetavark.length === 0) findings.push(withoutPlugin('Podman'));
@@ -81,15 +86,20 @@ function fileIn(folders: readonly string[], name: string): string | undefined {
 async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding[]> {
   if (!existsSync(socket)) return [];
   const check = 'Docker';
-  const info = await answerOf(askEngine(socket, 'GET', '/info'));
+  const info = await answerOf(askEngine(socket, 'GET', '/info', { limitMs: limitMs() }));
   if (info === null) {
-    return [{ check, state: 'broken', detail: `no engine answers at ${socket}: start Docker` }];
+    const detail = `no engine answers at ${socket}`;
+    // A restart also starts an engine that is stopped.
+    const remedy = [run('systemctl restart docker')];
+    return [{ check, state: 'broken', detail, problem: 'engine_silent', remedy }];
   }
   const { ServerVersion: version, Plugins, Swarm } = infoSchema.parse(info);
-  const answer = await answerOf(askEngine(plugin, 'POST', '/Plugin.Activate'));
+  const answer = await answerOf(
+    askEngine(plugin, 'POST', '/Plugin.Activate', { limitMs: limitMs() }),
+  );
   const own: Finding =
     answer === null
-      ? { check, state: 'broken', detail: `no plugin answers at ${plugin}: ${startAgent}` }
+      ? { check, detail: `no plugin answers at ${plugin}`, ...pluginUnavailable }
       : { check, state: 'ok', detail: `the plugin answers Docker ${version}` };
   if (Swarm?.LocalNodeState !== 'active') return [own];
   const hasPlugin = Plugins?.Network?.includes(swarmDriver) === true;
@@ -154,29 +164,37 @@ async function netavark({ agent, netavarkPlugins, cniPlugins }: EnginePlaces): P
   return checkPlugin('Podman', program, JSON.stringify({ cniVersion: '1.1.0', name: 'doctor' }));
 }
 
-async function checkPlugin(
-  check: string,
-  program: string,
-  configuration: string,
-): Promise<Finding[]> {
-  const refusal = await statusOf(program, configuration);
-  return refusal === null
-    ? [{ check, state: 'ok', detail: `the agent answers ${program}` }]
-    : [{ check, state: 'broken', detail: refusal }];
+/** The codes with which a CNI plugin says that it cannot connect containers now. */
+const unavailableCodes = [50, 51];
+const refusalSchema = z.object({ code: z.number(), msg: z.string() });
+
+/** Runs the plugin as runtimes do to learn whether it can connect containers. */
+function checkPlugin(check: string, program: string, configuration: string): Promise<Finding[]> {
+  const env = { PATH: process.env['PATH'], CNI_COMMAND: 'STATUS', CNI_PATH: program };
+  const findingOf = (error: ExecFileException | null, output: string): Finding => {
+    if (error === null) return { check, state: 'ok', detail: `the agent answers ${program}` };
+    if (error.killed === true)
+      return { check, detail: `the agent does not answer ${program}`, ...pluginUnavailable };
+    const { code = 0, msg: detail = error.message } = refusalIn(output) ?? {};
+    return {
+      check,
+      state: 'broken',
+      detail,
+      ...(unavailableCodes.includes(code) && pluginUnavailable),
+    };
+  };
+  return new Promise((resolve) => {
+    const child = execFile(program, { env, timeout: limitMs() }, (error, output) =>
+      resolve([findingOf(error, output)]),
+    );
+    child.stdin?.on('error', () => undefined).end(configuration);
+  });
 }
 
-/** The script's own errors if no agent answers. */
-const noAgent = /agent (is not running|has not answered)/;
-
-/** Runs the plugin as runtimes do to learn whether it can connect containers. Returns its error, or null. */
-function statusOf(program: string, text: string): Promise<string | null> {
-  const env = { PATH: process.env['PATH'], CNI_COMMAND: 'STATUS', CNI_PATH: program };
-  return new Promise((resolve) => {
-    const child = execFile(program, { env }, (error, stdout) => {
-      const reason = /"msg" *: *"([^"]*)"/.exec(stdout)?.[1] ?? error?.message;
-      const hint = noAgent.test(stdout) ? `: ${startAgent}` : '';
-      resolve(error === null ? null : `${reason}${hint}`);
-    });
-    child.stdin?.on('error', () => undefined).end(text);
-  });
+function refusalIn(output: string): z.output<typeof refusalSchema> | undefined {
+  try {
+    return refusalSchema.parse(JSON.parse(output));
+  } catch {
+    return undefined;
+  }
 }

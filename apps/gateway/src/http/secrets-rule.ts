@@ -31,7 +31,9 @@ export function demandManager(
     !hasKey ||
     !isSignedBy(identity.publicKey, secretsRequestText(request), signature)
   ) {
-    throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`);
+    throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`, {
+      facts: { faultCode: 'not_promoted' },
+    });
   }
   demandRecent(request, nowMs);
 }

@@ -17,4 +17,8 @@ export interface LocalStatus {
   readonly faults: readonly HostFault[];
   /** The worst path to each host, with the name of its network. */
   readonly paths: readonly Reachability[];
+  /** The hosts of `paths` that do not answer gossip either. Absent in earlier releases. */
+  readonly silentHosts?: readonly string[];
+  /** The other hosts of its networks that the cluster counts as down. No path to them is tested. Absent in earlier releases. */
+  readonly downHosts?: readonly string[];
 }

@@ -50,6 +50,8 @@ export const upkeepResultSchema = z.object({
   /** The host matches that list. */
   isDone: z.boolean(),
   fault: z.string().max(1_000).optional(),
+  /** The fact `faultCode` of its error. */
+  faultCode: z.string().max(64).optional(),
   hasRootKeys: z.boolean().optional(),
   backupAt: timeSchema.optional(),
   /** Of the secrets that the host has. Absent if it can't replace them. */
@@ -83,6 +85,8 @@ export const managerViewSchema = managerEntrySchema.omit({ publicKey: true }).ex
   waitsFor: z.string().optional(),
   /** Why its last upkeep has failed. */
   fault: z.string().optional(),
+  /** `not_promoted` if it has joined again with a new key. Absent for other faults. */
+  faultCode: z.string().optional(),
   /** The root keys of the cluster are on its disk. */
   hasRootKeys: z.boolean().optional(),
   /** Of its newest scheduled backup, or of its join if it has none. Absent with an external etcd. */
