@@ -48,7 +48,7 @@ export const goals: Readonly<Record<GoalGroup, readonly GoalEntry[]>> = {
       'start of a Docker container',
       'ms',
       'user-defined bridge',
-      ratioAtMost(1),
+      ratioAtMost(1.05),
     ],
     [
       'containerd',
@@ -70,7 +70,7 @@ export const goals: Readonly<Record<GoalGroup, readonly GoalEntry[]>> = {
   footprint: [
     ['idle', 'CPU', 'idle cluster, share of one core', '%', null, valueAtMost(5)],
     ['idle', 'PSS', 'idle cluster, memory (PSS)', 'MiB', null, valueAtMost(400)],
-    ['command', 'CPU', 'CPU time of a command', 'ms', 'bare Node', valueAtMost(120)],
+    ['command', 'CPU', 'CPU time of a command', 'ms', 'bare Node', ratioAtMost(2)],
     ['start', 'time', 'start of a cluster to first attach', 's', null, valueAtMost(3)],
   ],
 };

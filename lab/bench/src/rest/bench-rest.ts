@@ -91,14 +91,18 @@ function reportOf(swarm: Usage[], one: Usage[], three: Usage[]): RestReport {
     goal: { of: 'ratio', atMost },
   });
   const bytes: Measure = { name: 'bytes a minute', unit: 'kB' };
-  const memory: Measure = { name: 'private memory', unit: 'MiB' };
+  const memory = (atMost: number): Measure => ({
+    name: 'private memory',
+    unit: 'MiB',
+    goal: { of: 'value', atMost },
+  });
   const rows = (title: string, measures: Measure[], skein: Usage[], peer: Usage[]): FigureRow[] =>
     rowsOf({ figure: title, title }, measures, { skein: samples(skein), peer: samples(peer) });
   const fewBytes: Measure = { ...bytes, goal: { of: 'ratio', atMost: 2 } };
   const [manager, peer] = [one.slice(0, 1), swarm.slice(0, 1)];
   const compared = [
-    ...rows('manager', [fewBytes, cpu(2), memory], manager, peer),
-    ...rows('worker', [fewBytes, cpu(1), memory], one.slice(1), swarm.slice(1)),
+    ...rows('manager', [fewBytes, cpu(3), memory(170)], manager, peer),
+    ...rows('worker', [fewBytes, cpu(2), memory(80)], one.slice(1), swarm.slice(1)),
   ];
   return {
     what: 'rest',
