@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, it } from '@jest/globals';
-import { causesOf, reportText, type Problem } from './causes';
-import { run, type Finding } from './finding';
+import { causesOf, reportText } from './causes';
+import { run, type Finding, type Problem } from './finding';
 
 /** `host_off! h2` is a warning about h2. Without the mark, the finding is broken. */
 function findingOf(text: string): Finding {

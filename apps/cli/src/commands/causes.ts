@@ -1,48 +1,7 @@
 // Which problems of `skein doctor` follow from which, and the report that names the causes first. Pure.
 
 import { colors } from '@skein/cli-output';
-import { listed, type Finding, type RemedyStep } from './finding';
-
-/** A cause comes before all that can follow from it. Of independent problems, the earlier one should be mended first. */
-export const problems = [
-  'no_cluster',
-  'authority_expired',
-  'address_gone',
-  'service_stopped',
-  'service_frozen',
-  'agent_stopped',
-  'agent_silent',
-  'certificate_unknown',
-  'token_refused',
-  'host_removed',
-  'quorum_lost',
-  'not_promoted',
-  'nats_port_closed',
-  'host_stopped',
-  'host_off',
-  'host_silent',
-  'host_down',
-  'manager_down',
-  'member_unhealthy',
-  'gateway_silent',
-  'not_ready',
-  'store_full',
-  'request_failed',
-  'agent_cut_off',
-  'engine_silent',
-  'plugin_unavailable',
-  'resolver_silent',
-  'program_failed',
-  'mtu_too_high',
-  'overlay_port_closed',
-  'path_broken',
-  'host_behind',
-  'host_drained',
-  'rotation_unfinished',
-  'authority_expires',
-  'too_few_managers',
-] as const;
-export type Problem = (typeof problems)[number];
+import { listed, problems, type Finding, type Problem, type RemedyStep } from './finding';
 
 interface Effects {
   readonly anywhere?: readonly Problem[];

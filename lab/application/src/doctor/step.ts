@@ -124,11 +124,15 @@ async function visit(
     demand(names.every(isNamed) && crosses === (isWarning ? 0 : 1), `doctor prints: ${stdout}`);
     return stdout;
   });
+  const seconds = doctor.slowestSeconds;
+  // From here on, hosts may boot on the processors that the machine of `doctor` shares with them. That time is only shown.
   await doctor.follow(places[0], printed);
   for (const place of places) await untilFound(place, '', true);
   await state.tidy?.(operator);
-  saw(`${title}: ${problem} within ${doctor.slowestSeconds} s; ${doctor.done.join('; ')}`);
-  if (doctor.slowestSeconds > answerSeconds) failed(`${title}: doctor may take ${answerSeconds} s`);
+  const later =
+    doctor.slowestSeconds > seconds ? ` (${doctor.slowestSeconds} s in the repair)` : '';
+  saw(`${title}: ${problem} within ${seconds} s${later}; ${doctor.done.join('; ')}`);
+  if (seconds > answerSeconds) failed(`${title}: doctor may take ${answerSeconds} s`);
 }
 
 export const doctorStep = (states: readonly BrokenState[]): Step => ({
