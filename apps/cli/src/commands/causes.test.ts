@@ -69,8 +69,14 @@ describe('the causes of findings', () => {
     ],
     [
       'a lost address explains why no manager answers',
-      ['quorum_lost h1', 'host_off! h1', 'agent_cut_off h4', 'address_gone'],
-      ['address_gone +3'],
+      [
+        'quorum_lost h1',
+        'host_off! h1',
+        'agent_cut_off h4',
+        'tunnel_address_missing h4',
+        'address_gone',
+      ],
+      ['address_gone +4'],
     ],
     [
       'what is broken comes before a warning',

@@ -29,6 +29,7 @@ export const problems = [
   'engine_silent',
   'plugin_unavailable',
   'resolver_silent',
+  'tunnel_address_missing',
   'program_failed',
   'mtu_too_high',
   'overlay_port_closed',

@@ -50,6 +50,8 @@ export const drainText = (faults: readonly HostFault[]): string =>
     ...faults.filter(isDrainFault).map(({ message }) => message),
   ].join('. ');
 
+const faultsOfWholeHost = ['tunnel_address_missing', 'program_failed'] as const;
+
 interface FaultyHost {
   readonly id: string;
   readonly faults: readonly HostFault[];
@@ -68,10 +70,9 @@ export function faultFindings(
       check,
       state: stateOfFault(fault),
       detail: hostFaultText(fault),
-      problem:
-        fault.code === 'program_failed' && fault.endpoint === undefined
-          ? 'program_failed'
-          : undefined,
+      problem: faultsOfWholeHost.find(
+        (code) => code === fault.code && fault.endpoint === undefined,
+      ),
       hosts: [id],
     }));
   if (!isDrained) return findings;
