@@ -176,7 +176,10 @@ it('needs a rule of its own under deny, and ends when that rule goes', async () 
 });
 
 it('leaves an event, serves only the token that has opened it, and ends with that token', async () => {
-  const [bob, alice] = [await newToken('forward-bob', 'viewer'), await newToken('forward-alice', 'operator')];
+  const [bob, alice] = [
+    await newToken('forward-bob', 'viewer'),
+    await newToken('forward-alice', 'operator'),
+  ];
   const viewer = { authorization: `Bearer ${bob.token}` };
   expect((await open({ target: 'db', port: 8 }, viewer)).status).toBe(403);
   const { token } = alice;
