@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, it } from '@jest/globals';
+import { forTerminal } from '@skein/machine';
 import { causesOf, reportText } from './causes';
 import { run, type Finding, type Problem } from './finding';
 
@@ -79,6 +80,11 @@ describe('the causes of findings', () => {
       ['address_gone +4'],
     ],
     [
+      'a manager that was installed again may have left its old address',
+      ['host_off! h4', 'not_promoted! h4'],
+      ['not_promoted! h4 +1'],
+    ],
+    [
       'what is broken comes before a warning',
       ['host_off! h2', 'engine_silent'],
       ['engine_silent +0', 'host_off! h2 +0'],
@@ -112,7 +118,8 @@ it('the report begins with the cause and its remedy, and has one line for what f
     ...['ipam', 'hosts', 'hosts'].map((check) => ({ ...findingOf('request_failed'), check })),
     { ...findingOf('quorum_lost h2 h3'), check: 'managers', remedy },
   ];
-  expect(stripVTControlCharacters(reportText(findings, causesOf(findings))).split('\n')).toEqual([
+  const text = forTerminal(reportText(findings, causesOf(findings)));
+  expect(stripVTControlCharacters(text).split('\n')).toEqual([
     '✘ managers: bad',
     '  → start the machine h2',
     '  → run on h3: skein doctor',

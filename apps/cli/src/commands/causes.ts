@@ -45,7 +45,7 @@ const effects: Readonly<Partial<Record<Problem, Effects>>> = {
   token_refused: { anywhere: ['request_failed'] },
   host_removed: { anywhere: ['agent_cut_off', 'host_off', ...ofPaths] },
   quorum_lost: { anywhere: ofNoCluster, onItsHosts: unreached },
-  not_promoted: { onItsHosts: ['host_stopped', 'member_unhealthy'] },
+  not_promoted: { onItsHosts: [...unreached, 'member_unhealthy'] },
   nats_port_closed: { anywhere: ['agent_cut_off'] },
   host_stopped: { onItsHosts: ['host_off', ...ofLostHost] },
   host_off: { onItsHosts: ofLostHost },
